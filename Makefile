@@ -1,5 +1,5 @@
 PYTHON ?= python3
-# `make test PYTHON=python3.13`: another Python has an environment of its own, beside the one of every day.
+# `make test PYTHON=python3.13`: another Python has an environment of its own, beside .venv.
 VENV := $(if $(filter command,$(origin PYTHON)),.venv-$(notdir $(PYTHON)),.venv)
 BIN := $(VENV)/bin
 # A worker for each core; the tests of a file stay together, since they share a host.
@@ -19,7 +19,7 @@ test: setup
 test-pythons:
 	@for version in 3.11 3.12 3.13; do $(MAKE) --no-print-directory test PYTHON=python$$version || exit 1; done
 
-## test-hypercorn: the same tests, with every host on the engine that serves TLS and HTTP/2
+## test-hypercorn: the same tests, with every host on hypercorn
 test-hypercorn: setup
 	@QUARTET_TEST_ENGINE=hypercorn $(BIN)/python -m pytest $(EVERY_CORE)
 
@@ -52,11 +52,11 @@ autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
 ## bench: run every benchmark (some ten minutes on an idle machine), report in docs/benchmarks.md and on /benchmarks
-bench: $(VENV)/.benchmarks
+bench: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks
 
 ## bench-peers: install the other gateways under .cache/peers and measure beside them; a later `make bench` does so too
-bench-peers: $(VENV)/.benchmarks
+bench-peers: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals
 	@$(BIN)/python -m benchmarks --only gateway
 
@@ -70,7 +70,9 @@ test-newest test-lowest: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@)
 
 ## setup: build .venv with everything that the other targets need
+# Tests start hundreds of hosts. Where PYTHONDONTWRITEBYTECODE is set, each of them would compile the source again.
 setup: $(VENV)/.ready
+	@$(BIN)/python -m compileall -q host plugins quartet quartet_raft
 
 # No step installs anything but the versions of the lock files, whatever was published since; pip is the one of the Python.
 PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
