@@ -1,7 +1,7 @@
 """Structured logs on standard error: a console form for people, JSON for machines.
 
 The supervisor binds `plugin` before it opens a plugin's nursery, so that every line from inside carries it. What
-libraries log through the standard library comes out in the same form. `crash_log.py` has the form of crash_log.
+libraries log through the standard library comes out in the same form. `crash_log.py` formats crashes.
 """
 
 import logging

@@ -1,4 +1,4 @@
-"""How late the event loop is: what every request waits in addition, whoever blocks the loop."""
+"""Measures the lag of the event loop, which every request has to wait in addition."""
 
 from collections.abc import Callable
 

@@ -218,7 +218,7 @@ def test_run_whose_host_died_is_told_without_made_up_figures(open_page: Open) ->
 
 @pytest.mark.parametrize(
     ("status", "headline", "following"),
-    [(503, "This part is not running", "Try again in 2 s"), (429, "Too much at once", "Try again in 2 s")],
+    [(503, "This part is not running", "Try again in 2 s"), (429, "Too many requests", "Try again in 2 s")],
 )
 def test_refusal_is_told_with_what_to_do_next(open_page: Open, status: int, headline: str, following: str) -> None:
     page = open_page("/frontrow", allowed=(f"status of {status}",)).page

@@ -125,7 +125,7 @@ def test_fault_bar_breaks_tells_and_heals(open_page: Open) -> None:
     bar.get_by_role("button", name="Kill").click()
     expect(bar.get_by_role("status")).to_have_text("Kill: done.")
     bar.get_by_role("button", name="Heal all").click()
-    expect(bar.get_by_role("status")).to_contain_text("There is no such thing")
+    expect(bar.get_by_role("status")).to_contain_text("Not found")
 
 
 def test_host_page_logs_what_changes(open_page: Open) -> None:

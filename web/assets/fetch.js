@@ -91,7 +91,7 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
   } catch (error) {
     if (error instanceof Problem || signal?.aborted) throw error;
     if (timeout.aborted) throw new Problem({ kind: "timeout", detail: `No answer within ${timeout_ms / 1000} s.` });
-    if (error instanceof SyntaxError) throw new Problem({ kind: "garbled", detail: "The answer is no valid JSON." });
+    if (error instanceof SyntaxError) throw new Problem({ kind: "garbled", detail: "The answer is not valid JSON." });
     throw new Problem({ kind: "offline", detail: "The connection failed." });
   }
 }
@@ -142,25 +142,25 @@ export function explain(error) {
         next: "See whether the process runs (quartet run), then try again.",
       };
     case "timeout":
-      return { headline: "The host took too long", detail: said, next: "It may still be at work. Try again, or with less." };
+      return { headline: "The host took too long", detail: said, next: "It may still be working. Try again, or send a smaller request." };
     case "garbled":
-      return { headline: "The answer cannot be read", detail: said, next: "Something between here and the host changed it." };
+      return { headline: "The answer cannot be read", detail: said, next: "A proxy may have changed it." };
     default:
       break;
   }
   if (error.status === 503) {
     return { headline: "This part is not running", detail: said, next: `Try again${wait}; the host's page says why it is down.` };
   }
-  if (error.status === 429) return { headline: "Too much at once", detail: said, next: `Try again${wait}.` };
+  if (error.status === 429) return { headline: "Too many requests", detail: said, next: `Try again${wait}.` };
   if (error.status === 401 || error.status === 403) {
     return { headline: "Not allowed from here", detail: said, next: "This is for administrators: the host's configuration has their token." };
   }
-  if (error.status === 404) return { headline: "There is no such thing", detail: said, next: "It may have been deleted." };
+  if (error.status === 404) return { headline: "Not found", detail: said, next: "It may have been deleted." };
   if (error.status >= 400 && error.status < 500) {
-    return { headline: "The host refused this", detail: said, next: "Change what is marked and send it again." };
+    return { headline: "The host refused this", detail: said, next: "Correct the marked fields and try again." };
   }
   const id = error.request_id === "" ? "" : ` Its log has the details under request ${error.request_id}.`;
-  return { headline: "The host failed at this", detail: said, next: `Try again.${id}` };
+  return { headline: "The host had an error", detail: said, next: `Try again.${id}` };
 }
 
 /**

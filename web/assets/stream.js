@@ -131,7 +131,7 @@ export class Stream {
     const allowed = this.#options.staleAfter_ms ?? 5000;
     if (heardAt === null) return;
     if (Date.now() - heardAt > 3 * allowed && this.#connection !== null) {
-      this.#lost(this.#connection, new Problem({ kind: "timeout", detail: "Nothing was heard." }));
+      this.#lost(this.#connection, new Problem({ kind: "timeout", detail: "The host sent nothing." }));
     } else if (Date.now() - heardAt > allowed && this.state.name === "live") this.#become({ name: "stale" });
   }
 

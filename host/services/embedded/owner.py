@@ -1,4 +1,4 @@
-"""As whom an embedded server runs, and what that user can reach."""
+"""The user that runs an embedded server, and the paths that this user can reach."""
 
 import os
 import pwd

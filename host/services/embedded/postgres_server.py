@@ -1,8 +1,8 @@
 """One server process of the embedded Postgres: its settings, its start and its end.
 
-It listens on a unix socket alone, in a directory of mode 0700: who may enter it is trusted, nobody else can connect.
+It listens on a unix socket alone, in a directory of mode 0700: only its owner and root can connect.
 Plugins are the user `quartet`, owner of the database `quartet` and no superuser, so an SQL injection runs no program.
-`fsync` and `synchronous_commit` stay on: this is the truth, whatever it runs on.
+`fsync` and `synchronous_commit` stay on, because Postgres has the only durable copy of the data.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """The embedded Redis: a private server on a unix socket, without persistence, kept up and stopped with the host.
 
-What it holds may be lost at any time, and is: nothing is written to disk. When full it refuses writes (`noeviction`),
+It writes nothing to disk, so a restart loses all its data. When full it refuses writes (`noeviction`),
 as dropping a hold silently would be worse than an error.
 """
 

@@ -2,7 +2,7 @@
 
 The states of the loop, for both servers alike: clear leftovers → spawn → answering → (ended by itself → back-off →
 again). The first start must succeed, since a host that cannot start its servers has to say so; later ones are tried
-for ever, as the disk may be full for a while and nobody is served by giving up.
+for ever, because the disk may be full only for a while.
 """
 
 import logging

@@ -1,8 +1,8 @@
-"""Values of Python as Postgres's, and back: psycopg's adapters, with what they have looked up kept for the next use.
+"""Converts values between Python and Postgres with psycopg's adapters, and caches the adapters.
 
 psycopg looks up a dumper for each type of parameter and a loader for each type of column, which costs more than the
 conversion. So a connection keeps one `Transformer` for all its statements. What a dumper or a loader does can depend on
-settings of the session (the time zone, the style of dates), so a change of these ends its life.
+settings of the session (the time zone, the style of dates), so a change of these discards it.
 """
 
 from typing import Any, cast

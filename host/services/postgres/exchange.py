@@ -1,4 +1,4 @@
-"""What is said over one connection to Postgres, and every wait for an answer.
+"""Sends statements over one Postgres connection and waits for their results.
 
 - A cancelled statement is cancelled on the server too, and its answer read to the end, within `settle_timeout_s`;
   failing that the connection is closed. It is never left busy.
@@ -6,7 +6,7 @@
   returns its result, and Trio delivers the cancellation at the next checkpoint. So `Cancelled` out of a single
   statement means that it had no effect, unless the connection is closed.
 - Every wait for an answer ends within `response_timeout_s`, also when the server is stalled or the link is dead.
-- COMMIT, once sent, is seen through.
+- A cancellation does not interrupt a COMMIT that was sent.
 
 Source: libpq 17, "Asynchronous Command Processing" and "Canceling Queries in Progress".
 """

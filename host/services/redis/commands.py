@@ -1,6 +1,6 @@
 """redis-py's command methods for our connections, and Lua scripts.
 
-redis-py's command classes build arguments and know nothing of sockets. Here they are put on the seat of an
+redis-py's command classes build arguments and know nothing of sockets. Here they call an
 `execute_command` that may be a shared connection, a dedicated one or a pipeline. Replies are bytes: nothing is
 decoded.
 """

@@ -1,4 +1,4 @@
-"""Redis Pub/Sub on a connection of its own, honest about what it may have missed.
+"""Redis Pub/Sub on a connection of its own. It reports gaps in the messages.
 
 Redis delivers at most once: what is published while a subscriber is away, or too slow, is gone (Redis documentation,
 "Pub/Sub", delivery semantics). A reader here is told so, in its place among the messages: it receives `Missed` and

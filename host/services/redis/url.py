@@ -1,4 +1,4 @@
-"""Where a Redis is and who we are there, read from a URL.
+"""Parses the address and the credentials of a Redis from a URL.
 
 - `unix:///run/redis.sock?db=0` (`password` and `username` in the query or before the `@`)
 - `redis://user:password@host:6379/0`

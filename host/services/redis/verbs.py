@@ -1,4 +1,4 @@
-"""Redis' commands by name: packed, their replies shaped as redis-py shapes them, and those refused that harm others."""
+"""Packs Redis commands, parses replies as redis-py does, and refuses commands that would disturb other callers."""
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
