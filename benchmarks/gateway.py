@@ -108,6 +108,7 @@ def gateway(upstream_port: int) -> Iterator[tuple[int, int, float]]:
         keys = os.environ | {"BENCH_KEY": KEY, "BENCH_UPSTREAM_KEY": "sk-upstream"}
         began = time.perf_counter()
         command = [sys.executable, "-m", "host.cli", "run", "--config", str(config)]
+        command += ["--set", "overview.prove_at_start=false"]
         with subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=keys
         ) as process:

@@ -58,6 +58,7 @@ from host.services.loop_lag import run_loop_lag
 from host.services.metrics import MetricsPage
 from host.siblings import Siblings
 from host.site import Site
+from host.start_proofs import StartProofs
 from host.start_report import TRUSTED, plugin_lines, ready_line
 from host.supervisor import Supervisor
 from host.systemd import Systemd
@@ -221,7 +222,6 @@ class Application:
             pages=Pages(WEB, self._page_site),
             rate_limits=server.rate_limit.to_rates(),
         )
-        self._app: ASGIApp = with_middleware(self.dispatcher, settings)
         token = settings.admin.token.reveal() if settings.admin.token else None
         authorize = admin_guard(token, trusts_machine=self._trusts_machine)
         data_dir = settings.data.dir.absolute()
@@ -237,6 +237,8 @@ class Application:
         self.supervisor = Supervisor(host_services, plugins, self._run_ended)
         self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.waits_for))
         self.site = Site(version(HOST_DISTRIBUTION), self.supervisor)
+        self._proofs = StartProofs(self.dispatcher, self.site, server.allowed_hosts)
+        self._app: ASGIApp = with_middleware(self._proofs, self.dispatcher, settings)
         self._whole = whole = WholeHost(self.site, metrics, link)
         if link is not None:
             self._membership = Membership(link, self.site, self.dispatcher, whole, self._change_asked_by_manager)
@@ -368,6 +370,8 @@ class Application:
                     await self._plugins.place_again()
 
             changing.start_soon(run_changes)
+            if self.settings.overview.prove_at_start:
+                changing.start_soon(self._proofs.run, self.options.link)
             await self._stop.wait()
             changing.cancel_scope.cancel("the host stops")
 

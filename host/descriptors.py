@@ -208,7 +208,8 @@ class Figure:
 class Card:
     """The plugin's place on the overview: the hard thing, the promise, and its live figures.
 
-    `proof_url` is POSTed by the card's button with `proof_body` and answers the result as JSON with `verdict`.
+    `proof_url` is POSTed by the card's button with `proof_body` and answers the result as JSON with `verdict`. With
+    `proves_at_start` the host posts it once after its start, as an administrator, and the card shows the result.
     """
 
     title: str
@@ -218,6 +219,7 @@ class Card:
     figures: Callable[[], Awaitable[Sequence[Figure]]]
     proof_url: str = ""
     proof_body: Mapping[str, Any] = field(default_factory=dict)
+    proves_at_start: bool = False
 
 
 @dataclass(frozen=True, slots=True)

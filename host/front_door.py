@@ -29,9 +29,8 @@ def bind_configured(settings: Settings) -> list[socket.socket]:
     return bind(server.host, server.port, backlog_connections=server.limits.backlog_connections, socket_mode=mode)
 
 
-def with_middleware(dispatcher: Dispatcher, settings: Settings) -> ASGIApp:
-    """The dispatcher, behind what the configuration puts in front of it."""
-    app: ASGIApp = dispatcher
+def with_middleware(app: ASGIApp, dispatcher: Dispatcher, settings: Settings) -> ASGIApp:
+    """`app`, which calls the dispatcher, behind the middleware that the configuration asks for."""
     if settings.log.access != "off":
         app = AccessLog(app, settings.log.access)
     server = settings.server

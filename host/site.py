@@ -43,6 +43,8 @@ class Site:
         """The plugins that were up in a worker that has ended, and that start in another."""
         self.takes_connections = True
         """Whether visitors come here: not to a worker that still starts beside others."""
+        self.proofs: dict[str, dict[str, Any]] = {}
+        """The proofs that ran after the start, by plugin: `measured_at` and `result`."""
         self._began_s = trio.current_time()
         self._without_figures: dict[str, str] = {}
 
@@ -121,7 +123,7 @@ class Site:
             card = unit.card
             if card is not None:
                 figures = await self._figures(unit.name, card) if unit.state in UP else []
-                cards.append(_card(unit, card, figures))
+                cards.append(_card(unit, card, figures) | {"proof": self.proofs.get(unit.name)})
                 if for_merging:
                     for shown, figure in zip(cards[-1]["figures"], figures, strict=True):
                         shown["adds_up"] = figure.adds_up

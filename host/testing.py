@@ -41,6 +41,8 @@ if TYPE_CHECKING:
 
     from host.application import Application
 
+# A test counts its own requests and runs, so its host runs no proof by itself.
+_NO_PROOFS = "overview.prove_at_start=false"
 START_TIMEOUT_S = 60.0
 STOP_TIMEOUT_S = 40.0
 
@@ -96,7 +98,9 @@ async def running_host(
     from host.errors import HostError
 
     config = _write_config(data_dir, plugins, postgres_url, redis_url)
-    application = Application(load_settings(config, {}, (*engine_sets(), *sets)), Options(owns_process=False))
+    application = Application(
+        load_settings(config, {}, (_NO_PROOFS, *engine_sets(), *sets)), Options(owns_process=False)
+    )
     failure: HostError | None = None
     async with trio.open_nursery() as nursery:
         try:
@@ -172,7 +176,7 @@ def started_host(config: Path, *, sets: tuple[str, ...] = (), python: str = sys.
     """
     # As `quartet` itself, without the working directory on the module path.
     command = [python, "-P", "-m", "quartet", "run", "--config", str(config)]
-    command += [word for item in (*engine_sets(), *sets) for word in ("--set", item)]
+    command += [word for item in (_NO_PROOFS, *engine_sets(), *sets) for word in ("--set", item)]
     environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment

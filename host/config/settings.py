@@ -219,6 +219,12 @@ class DataSettings(Section):
     dir: FilePath = Path("data")
 
 
+class OverviewSettings(Section):
+    """`[overview]`: the first page of the site."""
+
+    prove_at_start: bool = True
+
+
 class LogSettings(Section):
     """`[log]`: how much is logged, and in which form."""
 
@@ -255,6 +261,7 @@ class Settings(Section):
     postgres: PostgresSettings = PostgresSettings()
     redis: RedisSettings = RedisSettings()
     data: DataSettings = DataSettings()
+    overview: OverviewSettings = OverviewSettings()
     log: LogSettings = LogSettings()
     plugins: Annotated[Mapping[str, Any], Field(exclude=True, repr=False)] = {}
     path: Annotated[Path | None, Field(exclude=True)] = None
@@ -306,6 +313,7 @@ SECTIONS: Final[Mapping[str, type[Section]]] = {
     "postgres": PostgresSettings,
     "redis": RedisSettings,
     "data": DataSettings,
+    "overview": OverviewSettings,
     "log": LogSettings,
 }
 RESERVED_KEYS: Final = frozenset(PluginSettings.model_fields)

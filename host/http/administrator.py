@@ -18,6 +18,9 @@ from host.http.security import is_from_this_machine
 UNGUESSABLE_CHARS: Final = 20
 """Random characters that nobody finds by asking, were there no limit at all: some 80 bits in hex."""
 
+FROM_HOST: Final = "quartet.from_host"
+"""A key in the scope of a request that the host sends to itself. No engine sets it."""
+
 # By this the site's pages know that they should ask for the token.
 _CHALLENGE: Final = {"WWW-Authenticate": 'Bearer realm="admin"'}
 
@@ -35,6 +38,8 @@ def admin_guard(token: str | None, *, trusts_machine: bool) -> Callable[[Scope],
     failures = ClientLimiter()
 
     def authorize(scope: Scope) -> None:
+        if scope.get(FROM_HOST):
+            return
         headers = dict(scope["headers"])
         if expected is None:
             if trusts_machine and is_from_this_machine(scope, headers):

@@ -54,9 +54,7 @@ def merged_overview(documents: Mapping[int, Document]) -> dict[str, Any]:
         for card in document["cards"]:
             cards[card["plugin"]].append(card)
     return {
-        "cards": [
-            {**_worst(same), "figures": _merged_figures([card["figures"] for card in same])} for same in cards.values()
-        ],
+        "cards": [_merged_card(same) for same in cards.values()],
         "host": merged_host({number: document["host"] for number, document in documents.items()}),
     }
 
@@ -81,6 +79,11 @@ def merged_metrics(texts: Mapping[int, bytes]) -> bytes:
                 labels = b"{" + label + (b"," if sample[2] else b"}")
                 samples.setdefault(family, []).append(sample[1] + labels + sample[3])
     return b"".join(b"".join(comments[family] + samples.get(family, [])) for family in comments)
+
+
+def _merged_card(cards: Sequence[Document]) -> dict[str, Any]:
+    proof = next((card["proof"] for card in cards if card.get("proof")), None)
+    return {**_worst(cards), "figures": _merged_figures([card["figures"] for card in cards]), "proof": proof}
 
 
 def _merged_plugins(documents: Mapping[int, Sequence[Document]]) -> list[dict[str, Any]]:

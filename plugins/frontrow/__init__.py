@@ -154,6 +154,7 @@ def quartet_card(ctx: PluginContext, state: Plugin) -> Card:
         figures=state.figures,
         proof_url=run_routes.STAMPEDE,
         proof_body={"buyers": 1000, "seats": 1},
+        proves_at_start=True,
     )
 
 

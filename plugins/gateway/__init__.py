@@ -169,11 +169,12 @@ def quartet_card(ctx: PluginContext, state: "Gateway") -> Card:
     return Card(
         title="Gateway",
         href="/gateway",
-        hard_thing="AI infrastructure that keeps working",
+        hard_thing="Answers while an AI provider is down",
         promise="A provider dies under load. No request fails before its first token; a stream that is cut says so.",
         figures=state.figures,
         proof_url="/api/gateway/proof",
         proof_body={"rate": 200, "seconds": 3},
+        proves_at_start=True,
     )
 
 

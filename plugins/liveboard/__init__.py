@@ -121,11 +121,12 @@ def quartet_card(ctx: PluginContext, state: Liveboard) -> Card:
     return Card(
         title="Liveboard",
         href="/liveboard",
-        hard_thing="Real-time convergence",
+        hard_thing="The same drawing on every screen",
         promise="Every screen shows the same picture and the same digest, whatever order things arrived in.",
         figures=state.figures,
         proof_url="/api/liveboard/proof",
         proof_body={"seed": 0, "seeds": 50},
+        proves_at_start=True,
     )
 
 

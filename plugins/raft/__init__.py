@@ -89,11 +89,12 @@ def quartet_card(ctx: PluginContext, state: RaftLab) -> Card:
     return Card(
         title="Raft lab",
         href="/raft-lab",
-        hard_thing="Consensus under failure",
+        hard_thing="Five servers agree while one dies",
         promise="Kill the leader: another takes over, and nothing that was committed is lost.",
         figures=state.figures,
         proof_url=routes.FAILOVER,
         proof_body={},
+        proves_at_start=True,
     )
 
 

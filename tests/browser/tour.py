@@ -20,9 +20,9 @@ SAMPLES_TIMEOUT_S = 60
 THEATRE = "The Late Show"
 ARENA = "Harbour Lights Tour"
 OUTCOMES = {
-    "frontrow": r"^1 booked, 999 rejected, 0 oversold, in .* from the gun to the last verdict\.$",
+    "frontrow": r"^1 booked, 999 rejected, 0 oversold, in .*\.$",
     "raft": r"^n\d took over from n\d in .*, in term [\d,]+\. 0 of [\d,]+ acknowledged writes? lost\.$",
-    "liveboard": r"^50 of 50 networks converged, with [\d,]+ operations saved",
+    "liveboard": r"^50 of 50 runs on a bad network ended equal, with [\d,]+ operations saved",
     "gateway": r"^\d+ of 600 requests answered, 0 failed",
 }
 """What a card says of a proof that holds."""

@@ -21,6 +21,7 @@ import { Stream } from "./stream.js";
  * @property {string} promise
  * @property {string} [proof_url]
  * @property {Record<string, unknown>} [proof_body]
+ * @property {{measured_at: number, result: any} | null} [proof] the proof that the host ran after its start
  * @property {string} state
  * @property {Figure[]} figures
  */

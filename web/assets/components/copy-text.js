@@ -41,7 +41,7 @@ export class CopyText extends HTMLElement {
       // No clipboard outside a secure context: mark the text, so that one key does it.
       const pre = this.querySelector("pre");
       if (pre !== null) getSelection()?.selectAllChildren(pre);
-      this.#button.textContent = "Marked: press Ctrl+C";
+      this.#button.textContent = "Selected: press Ctrl+C";
     }
     setTimeout(() => {
       this.#button.textContent = "Copy";

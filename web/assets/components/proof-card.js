@@ -36,6 +36,7 @@ export class ProofCard extends HTMLElement {
         this.#card = overview.cards.find((card) => card.plugin === plugin) ?? this.#card;
         this.#showState(found?.state ?? this.#card?.state ?? "off", found?.reason ?? "");
         if (this.#card !== null) this.#showFigures(this.#card);
+        if (this.stage && this.#card?.proof && !this.dataset.verdict) this.#showResult(this.#card.proof.result, "At the host’s start: ");
       },
     });
   }
@@ -106,10 +107,8 @@ export class ProofCard extends HTMLElement {
     try {
       await this.stage?.begin();
       const { data } = await requestJson(url, { method: "POST", body, timeout_ms: PROOF_TIMEOUT_MS });
-      this.#say(String(data?.verdict ?? "unknown"), OUTCOMES[this.getAttribute("plugin") ?? ""]?.(data) ?? "");
-      this.#showEvidence(data?.url);
+      this.#showResult(data);
       this.stage?.show(data);
-      this.dispatchEvent(new CustomEvent("proved", { bubbles: true, detail: data }));
     } catch (error) {
       const { headline, detail, next } = explain(error);
       this.#say("unknown", [`${headline}.`, detail, next].join(" "));
@@ -117,6 +116,14 @@ export class ProofCard extends HTMLElement {
       this.#isBusy = false;
       this.#enable();
     }
+  }
+
+  /** @param {any} result */
+  #showResult(result, prefix = "") {
+    const outcome = OUTCOMES[this.getAttribute("plugin") ?? ""]?.(result);
+    this.#say(String(result?.verdict ?? "unknown"), outcome ? prefix + outcome : "");
+    this.#showEvidence(result?.url);
+    this.dispatchEvent(new CustomEvent("proved", { bubbles: true, detail: result }));
   }
 
   /**

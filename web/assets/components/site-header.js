@@ -81,7 +81,7 @@ class SiteHeader extends HTMLElement {
       this.#banner.className = "gone-banner";
       this.#banner.setAttribute("role", "alert");
       const words = document.createElement("p");
-      words.textContent = "The host does not answer. What you see is what it said last. ";
+      words.textContent = "The host does not answer. This page shows the last known state. ";
       const wait = document.createElement("span");
       wait.className = "figure";
       wait.setAttribute("aria-hidden", "true");
