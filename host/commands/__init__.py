@@ -36,20 +36,19 @@ class CommandModule(Protocol):
         """Carry the command out and return its exit code."""
 
 
-# What each command does, in the order of the help: what one does first comes first. It stands here, so that the help
-# and the start of a command import no other command.
+# In the order of the help. The texts are here so that printing the help imports no command.
 HELP: Mapping[str, str] = {
     "run": "run the host with the enabled plugins, until Ctrl-C or SIGTERM",
-    "plugins": "list the plugins that are there, or check one",
+    "plugins": "list, check or install plugins",
     "check-config": "find every mistake in the configuration, without starting anything",
     "schema": "print the JSON Schema of config.toml, with the sections of the enabled plugins",
     "routes": "list the routes of the host and of the enabled plugins, without starting anything",
-    "new-plugin": "write a new plugin: a distribution that works as it stands, with its tests",
-    "doctor": "look for the usual mistakes: versions, port, servers, folders, limits, plugins",
+    "new-plugin": "create a working plugin package with tests",
+    "doctor": "check the installation: versions, port, servers, folders, limits, plugins",
     "dump": "write the plugins' data in Postgres to a file, while the host runs or not",
-    "restore": "put a dump in the place of the plugins' data in Postgres",
+    "restore": "restore the plugins' data in Postgres from a dump",
     "psql": "open the database in psql, the terminal of PostgreSQL",
-    "version": "show the version of Quartet and of what it stands on",
+    "version": "show the versions of Quartet and its dependencies",
 }
 NAMES = tuple(HELP)
 

@@ -17,7 +17,7 @@ EXAMPLE = "quartet dump quartet.dump\nquartet dump - > quartet.dump"
 
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="the file to write, in the format of pg_dump -Fc; - is standard output")
-    parser.add_argument("--replace", action="store_true", help="write over the file if it exists")
+    parser.add_argument("--replace", action="store_true", help="overwrite the file if it exists")
     add_config_options(parser)
 
 

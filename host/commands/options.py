@@ -30,7 +30,7 @@ def add_config_options(parser: ArgumentParser) -> None:
 
 def add_json_option(parser: ArgumentParser) -> None:
     """Declare `--json`."""
-    parser.add_argument("--json", action="store_true", help="write JSON for machines")
+    parser.add_argument("--json", action="store_true", help="print JSON")
 
 
 def settings_from(arguments: Namespace, sets: list[str] | None = None) -> tuple[Settings, list[str]]:

@@ -38,7 +38,7 @@ def add_arguments(parser: ArgumentParser) -> None:
     actions = parser.add_subparsers(title="actions", metavar="ACTION", required=True)
     listing = actions.add_parser(
         "list",
-        help="all plugins, enabled or not",
+        help="list all plugins, enabled or not",
         description="List all plugins. Only the enabled ones are imported.",
         epilog="example: quartet plugins list --json",
     )

@@ -14,7 +14,7 @@ EXAMPLE = 'quartet psql\nquartet psql -c "SELECT count(*) FROM frontrow.orders"\
 
 
 def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("-c", "--command", metavar="SQL", dest="sql", help="run this and end")
+    parser.add_argument("-c", "--command", metavar="SQL", dest="sql", help="run this SQL and exit")
     parser.add_argument("options", nargs="*", metavar="OPTION", help="options of psql, after --")
     add_config_options(parser)
 

@@ -33,7 +33,7 @@ _HEAD_BYTES: Final = 4096
 
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="a file that quartet dump or pg_dump -Fc wrote")
-    parser.add_argument("--replace", action="store_true", help="delete the data that are there now")
+    parser.add_argument("--replace", action="store_true", help="delete the existing data")
     add_config_options(parser)
 
 

@@ -22,7 +22,7 @@ EXAMPLE = "quartet run\nquartet run --config production.toml --set log.format=js
 
 
 def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--strict-plugins", action="store_true", help="end when any enabled plugin fails")
+    parser.add_argument("--strict-plugins", action="store_true", help="exit when any enabled plugin fails")
     parser.add_argument("--log-format", choices=["auto", "console", "json"], help="the same as --set log.format=…")
     loudness = parser.add_mutually_exclusive_group()
     loudness.add_argument("-v", "--verbose", action="store_true", help="the same as --set log.level=debug")

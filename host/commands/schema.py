@@ -13,7 +13,7 @@ EXAMPLE = "quartet schema > config.schema.json\nquartet schema --markdown > keys
 
 
 def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--markdown", action="store_true", help="print tables of every key for people instead")
+    parser.add_argument("--markdown", action="store_true", help="print Markdown tables of all keys instead")
     add_config_options(parser)
 
 
