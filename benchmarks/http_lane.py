@@ -1,10 +1,11 @@
-"""Requests per second of the native engine, uvicorn, granian and hypercorn with one bare ASGI app and with TLS.
+"""Requests per second of the native engine, uvicorn, granian and hypercorn on a bare ASGI app, with and without TLS.
 
     python -m benchmarks.http_lane [--seconds N] [--rounds N] [--only NAME]
 
 Each server runs alone in a process of its own on one core; the load comes from the other: wrk where it is installed,
 else a small generator of our own, both without pipelining. The servers take turns, round by round, and the best round
 of each counts: noise only ever takes away. `cpu_us` is the processor time for each request, which noise touches least.
+With two workers (`_2`) a server may use all cores; on two cores it shares them with the load.
 Prints one line for each round, then one JSON object.
 """
 
@@ -16,6 +17,7 @@ import platform
 import re
 import select
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -23,7 +25,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -43,9 +45,9 @@ def on_core(core: int) -> list[str]:
 
 
 @contextmanager
-def served(name: str, folder: str | None) -> Iterator[tuple[int, int]]:
+def served(name: str, folder: str | None, workers: int = 1) -> Iterator[tuple[int, int]]:
     """A server in a process of its own, over TLS with the certificate of a folder; its port and process id."""
-    command = [sys.executable, "-m", "benchmarks.http_servers", name, *([folder] if folder else [])]
+    command = [sys.executable, "-m", "benchmarks.http_servers", name, str(workers), *([folder] if folder else [])]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
         try:
@@ -53,12 +55,9 @@ def served(name: str, folder: str | None) -> Iterator[tuple[int, int]]:
             wait_until_served(port)
             yield port, process.pid
         finally:
-            # A signal that lets granian end its worker.
-            process.terminate()
-            try:
-                process.wait(10)
-            except subprocess.TimeoutExpired:
-                process.kill()
+            for pid in (process.pid, *children_of(process.pid)):
+                with suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
 
 
 def wait_until_served(port: int) -> None:
@@ -81,13 +80,15 @@ def cpu_s(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
+def children_of(pid: int) -> list[int]:
+    """The processes that a process has started."""
+    listed = subprocess.run(["ps", "-A", "-o", "pid=,ppid="], capture_output=True, text=True, check=True).stdout
+    return [int(child) for child, parent in map(str.split, listed.splitlines()) if int(parent) == pid]
+
+
 def cost_s(pid: int) -> float:
     """The processor time of a server and its workers."""
-    try:
-        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-    except OSError:
-        children = []
-    return cpu_s(pid) + sum(cpu_s(int(child)) for child in children)
+    return cpu_s(pid) + sum(map(cpu_s, children_of(pid)))
 
 
 def load(port: int, seconds: float, context: ssl.SSLContext | None) -> tuple[float, float]:
@@ -142,6 +143,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=4, help="how long each round loads each server")
     parser.add_argument("--rounds", type=int, default=3, help="rounds, of which the best counts")
     parser.add_argument("--only", choices=SERVERS, action="append", help="leave the other servers out; may be repeated")
+    parser.add_argument("--workers", type=int, action="append", help="1 and 2 by default; may be repeated")
     options = parser.parse_args()
     # granian comes with the group `benchmarks`; the report says what was not measured.
     servers = options.only or [name for name in SERVERS if name == "native" or find_spec(name)]
@@ -150,16 +152,16 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         context = certify(Path(folder))
         for number in range(options.rounds):
-            for name, is_tls in itertools.product(servers, (False, True)):
-                with served(name, folder if is_tls else None) as (port, pid):
+            for workers, name, is_tls in itertools.product(options.workers or (1, 2), servers, (False, True)):
+                with served(name, folder if is_tls else None, workers) as (port, pid):
                     load(port, 1, context if is_tls else None)
                     began_s = cost_s(pid)
                     rps, p99_ms = load(port, options.seconds, context if is_tls else None)
                     cost_us = (cost_s(pid) - began_s) / (rps * options.seconds) * 1e6
-                label = f"{name}_tls" if is_tls else name
+                label = name + ("_tls" if is_tls else "") + (f"_{workers}" if workers > 1 else "")
                 print(
-                    f"round {number + 1}: {label:>13} {rps:8.0f} requests/s, p99 {p99_ms:.2f} ms,"
-                    f" {cost_us:.1f} µs of its core each",
+                    f"round {number + 1}: {label:>15} {rps:8.0f} requests/s, p99 {p99_ms:.2f} ms,"
+                    f" {cost_us:.1f} µs of processor time each",
                     flush=True,
                 )
                 best[label] = max(best.get(label, (0.0, 0.0)), (rps, p99_ms))
@@ -176,7 +178,9 @@ def main() -> None:
         "python": platform.python_version(),
         "cores": os.cpu_count(),
     }
-    if "native" in servers:
+    if {"native", "hypercorn"} <= best.keys():
+        document["tls_times_hypercorn"] = round(best["native_tls"][0] / best["hypercorn_tls"][0], 1)
+    if "native" in best:
         document["tls_share"] = round(best["native_tls"][0] / best["native"][0], 2)
     print(json.dumps(document))
 

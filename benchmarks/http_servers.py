@@ -1,6 +1,6 @@
 """The servers that `benchmarks.http_lane` compares, each as its own documentation starts it, with one bare ASGI app.
 
-    python -m benchmarks.http_servers NAME [FOLDER]
+    python -m benchmarks.http_servers NAME WORKERS [FOLDER]
 
 Serves on a free port, which is printed first; over TLS with the `cert.pem` and `key.pem` of the folder.
 """
@@ -8,6 +8,7 @@ Serves on a free port, which is printed first; over TLS with the `cert.pem` and 
 import os
 import socket
 import sys
+import tempfile
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -27,24 +28,29 @@ async def app(scope: Any, receive: Any, send: Any) -> None:
     await send({"type": "http.response.body", "body": BODY})
 
 
-def serve_native(files: Files) -> None:
+def serve_native(files: Files, workers: int) -> None:
     """Quartet's own engine."""
     import trio
 
+    from host.http.accept_balance import AcceptBalance
     from host.http.certificates import TLS
     from host.http.engine import bind, engine_named
     from host.http.limits import Limits
 
+    sockets = bind("127.0.0.1", 0)
+    print(sockets[0].getsockname()[1], flush=True)
+    with tempfile.NamedTemporaryFile() as counts:
+        balances = [AcceptBalance(Path(counts.name), number + 1, workers) for number in range(workers)]
+    balance = balances[_fork(workers)] if workers > 1 else None
+
     async def run() -> None:
-        sockets = bind("127.0.0.1", 0)
-        print(sockets[0].getsockname()[1], flush=True)
         tls = None if files is None else TLS(*map(Path, files))
-        await engine_named("native", tls=tls).serve(app, sockets, Limits(), drain=trio.Event())
+        await engine_named("native", tls=tls).serve(app, sockets, Limits(), drain=trio.Event(), balance=balance)
 
     trio.run(run)
 
 
-def serve_uvicorn(files: Files) -> None:
+def serve_uvicorn(files: Files, workers: int) -> None:
     """uvicorn with uvloop and httptools."""
     import uvicorn
 
@@ -59,11 +65,13 @@ def serve_uvicorn(files: Files) -> None:
         ssl_certfile=certificate,
         ssl_keyfile=key,
     )
-    uvicorn.Server(config).run([_announced_listener()])
+    listener = _announced_listener()
+    _fork(workers)
+    uvicorn.Server(config).run([listener])
 
 
-def serve_granian(files: Files) -> None:
-    """granian (Rust) with one worker and uvloop."""
+def serve_granian(files: Files, workers: int) -> None:
+    """granian (Rust) with uvloop."""
     from granian import Granian
     from granian.constants import HTTPModes, Interfaces, Loops
 
@@ -74,6 +82,7 @@ def serve_granian(files: Files) -> None:
     Granian(
         "benchmarks.http_servers:app",
         port=port,
+        workers=workers,
         interface=Interfaces.ASGINL,
         loop=Loops.uvloop,
         http=HTTPModes.http1,
@@ -84,7 +93,7 @@ def serve_granian(files: Files) -> None:
     ).serve()
 
 
-def serve_hypercorn(files: Files) -> None:
+def serve_hypercorn(files: Files, workers: int) -> None:
     """hypercorn on Trio."""
     import hypercorn.trio
     import trio
@@ -94,10 +103,11 @@ def serve_hypercorn(files: Files) -> None:
     config.bind = [f"fd://{_announced_listener().detach()}"]
     config.loglevel = "error"
     config.certfile, config.keyfile = files or (None, None)
+    _fork(workers)
     trio.run(hypercorn.trio.serve, app, config)
 
 
-SERVERS: dict[str, Callable[[Files], None]] = {
+SERVERS: dict[str, Callable[[Files, int], None]] = {
     "native": serve_native,
     "uvicorn": serve_uvicorn,
     "granian": serve_granian,
@@ -111,6 +121,11 @@ def pin(core: int) -> None:
         os.sched_setaffinity(0, {core})
 
 
+def _fork(workers: int) -> int:
+    """Go on as so many processes that share the listener. Returns the index of this one."""
+    return next((index for index in range(1, workers) if os.fork() == 0), 0)
+
+
 def _announced_listener() -> socket.socket:
     listener = socket.create_server(("127.0.0.1", 0), backlog=1024)
     print(listener.getsockname()[1], flush=True)
@@ -118,6 +133,7 @@ def _announced_listener() -> socket.socket:
 
 
 if __name__ == "__main__":
-    pin(0)
-    name, *folders = sys.argv[1:]
-    SERVERS[name]((f"{folders[0]}/cert.pem", f"{folders[0]}/key.pem") if folders else None)
+    name, count, *folders = sys.argv[1:]
+    if count == "1":
+        pin(0)
+    SERVERS[name]((f"{folders[0]}/cert.pem", f"{folders[0]}/key.pem") if folders else None, int(count))

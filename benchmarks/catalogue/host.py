@@ -57,7 +57,7 @@ HOST: Final = (
         "http_lane",
         "host",
         "HTTP/1.1 requests",
-        "One bare ASGI app on each server, alone on one core; 32 connections, the load on the other core.",
+        "One bare ASGI app on each server, 32 connections. One worker has its own core; two share with the load.",
         (
             *(
                 Measure(
@@ -71,9 +71,15 @@ HOST: Final = (
                     ),
                     times=1.2,
                 )
-                for label, case in (("requests answered", ""), ("requests answered over TLS", "_tls"))
+                for label, case in (
+                    ("requests answered", ""),
+                    ("requests answered over TLS", "_tls"),
+                    ("requests answered by two workers", "_2"),
+                    ("requests answered by two workers over TLS", "_tls_2"),
+                )
             ),
             Measure("the rate over TLS, as a share of that without", "tls_share", least=0.6),
+            Measure("the rate over TLS, as a multiple of hypercorn's", "tls_times_hypercorn", least=5),
             Measure(
                 "p99",
                 "native_p99_ms",
@@ -84,6 +90,22 @@ HOST: Final = (
         ),
         ("--seconds", "3"),
         quick=("--rounds", "1", "--seconds", "1"),
+        limit_s=400,
+    ),
+    Entry(
+        "workers",
+        "host",
+        "Workers",
+        "The whole host with 1, 2 and 4 workers: every proof of the overview, then cached answers of the gateway.",
+        (
+            Measure("requests per second of processor time, one worker", "per_cpu_s.1"),
+            Measure("the same with two workers, as a share of that", "efficiency.2", least=0.9),
+            Measure("the same with four workers", "efficiency.4"),
+            Measure("share of the work that the busier of two workers did", "busiest_share.2", is_less_better=True),
+            count("proofs that failed", "proofs_failed", 0),
+        ),
+        quick=("--rounds", "1", "--seconds", "1"),
+        limit_s=400,
     ),
     Entry(
         "fanout",
@@ -107,7 +129,7 @@ HOST: Final = (
         "http_client",
         "host",
         "HTTP client under httpx's API",
-        "The house's transport and httpx's own in turns against one server; the floor answers out of memory.",
+        "The host's transport and httpx's own in turns against one server; the floor answers out of memory.",
         tuple(
             Measure(
                 f"a request, {words}",

@@ -1,0 +1,96 @@
+"""The whole host with 1, 2 and 4 workers: whether every proof holds, and what a request costs.
+
+    python -m benchmarks.workers [--seconds N] [--rounds N] [--workers N]
+
+Each host has all four plugins and is started by `quartet run`. It first runs the proof of every card on the overview.
+Then 32 connections per worker ask the gateway for a cached answer. The gateway uses Postgres and Redis in all hosts, so
+that they do the same work. Processor time is that of the manager and all workers; the best round counts.
+Prints one line for each proof and round, then one JSON object.
+"""
+
+import argparse
+import json
+import os
+import platform
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+import httpx
+
+from benchmarks.http_load import many_at_once, post
+from benchmarks.servers import cpu_seconds
+from host.testing import HostProcess, host_process
+
+CONNECTIONS_PER_WORKER = 32
+REQUEST = post("/v1/chat/completions", b'{"model":"demo","messages":[{"role":"user","content":"hello"}]}')
+GATEWAY = ("use_postgres=true", "use_redis=true", "providers_from_environment=false")
+
+
+@dataclass(frozen=True, slots=True, order=True)
+class Round:
+    """Requests per second of processor time and per second, and the busiest worker's share of that time."""
+
+    per_cpu_s: float
+    per_s: float
+    busiest_share: float
+
+
+def verdicts_of(host: HostProcess) -> dict[str, str]:
+    """Run each card's proof, on a connection of its own."""
+    cards = httpx.get(f"{host.url}/-/overview.json", timeout=60).json()["cards"]
+    answers = {
+        card["plugin"]: httpx.post(host.url + card["proof_url"], json=card["proof_body"], timeout=120) for card in cards
+    }
+    return {plugin: answer.json().get("verdict", answer.text) for plugin, answer in answers.items()}
+
+
+def one_round(host: HostProcess, workers: int, seconds: float) -> Round:
+    """Load the host for so many seconds."""
+    state = httpx.get(f"{host.url}/-/plugins.json", timeout=60).json()["host"]
+    pids = {host.pid, *(worker["pid"] for worker in state.get("workers", ()))}
+    before = {pid: cpu_seconds(pid) for pid in pids}
+    port = int(host.url.rpartition(":")[2])
+    count, took_s = many_at_once(port, REQUEST, CONNECTIONS_PER_WORKER * workers, seconds, b"200 OK")
+    used_s = [cpu_seconds(pid) - before[pid] for pid in pids]
+    return Round(count / sum(used_s), count / took_s, max(used_s) / sum(used_s))
+
+
+def main() -> None:
+    """Measure and print."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--seconds", type=float, default=4, help="the length of a round")
+    parser.add_argument("--rounds", type=int, default=4)
+    parser.add_argument("--workers", type=int, action="append", help="1, 2 and 4 by default; may be repeated")
+    options = parser.parse_args()
+    best: dict[int, Round] = {}
+    proofs: dict[int, dict[str, str]] = {}
+    for workers in options.workers or (1, 2, 4):
+        sets = (f"server.workers={workers}", *(f"plugins.gateway.{key}" for key in GATEWAY))
+        with tempfile.TemporaryDirectory() as folder, host_process(data_dir=Path(folder), sets=sets) as host:
+            proofs[workers] = verdicts_of(host)
+            print(f"{workers} workers: {proofs[workers]}", flush=True)
+            one_round(host, workers, 1)
+            for _ in range(options.rounds):
+                found = one_round(host, workers, options.seconds)
+                print(
+                    f"{workers} workers: {found.per_s:.0f} requests/s, {found.per_cpu_s:.0f} per CPU second", flush=True
+                )
+                best[workers] = max(best.get(workers, found), found)
+    fewest = best[min(best)]
+    document = {
+        "benchmark": "workers",
+        "per_s": {workers: round(found.per_s) for workers, found in best.items()},
+        "per_cpu_s": {workers: round(found.per_cpu_s) for workers, found in best.items()},
+        "efficiency": {workers: round(found.per_cpu_s / fewest.per_cpu_s, 2) for workers, found in best.items()},
+        "busiest_share": {workers: round(found.busiest_share, 2) for workers, found in best.items()},
+        "proofs": proofs,
+        "proofs_failed": sum(verdict != "holds" for verdicts in proofs.values() for verdict in verdicts.values()),
+        "python": platform.python_version(),
+        "cores": os.cpu_count(),
+    }
+    print(json.dumps(document))
+
+
+if __name__ == "__main__":
+    main()
