@@ -1,6 +1,6 @@
 """Soak all four plugins of one host: load, faults at random, and every promise checked at the end.
 
-    python -m tests.soak [--minutes 10] [--seed 0] [--report docs/soak.md]
+    python -m tests.soak [--minutes 10] [--workers 1] [--seed 0] [--report docs/soak.md]
 
 Prints the outcome as JSON; the exit code is 1 when a promise was broken.
 """
@@ -25,11 +25,12 @@ def main() -> None:
     """Run it and say what it came to."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--minutes", type=float, default=10)
+    parser.add_argument("--workers", type=int, default=1, help="with more than one, workers are killed, too")
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--report", type=Path, metavar="FILE", help="write a page of documentation")
     parser.add_argument("--log", type=Path, metavar="FILE", help="write what the host has logged")
     options = parser.parse_args()
-    plan = Plan(options.minutes * 60, max(1, round(options.minutes * 15 / KILLS_EVERY_S)))
+    plan = Plan(options.minutes * 60, max(1, round(options.minutes * 15 / KILLS_EVERY_S)), options.workers)
     outcome = run(plan, options.seed)
     document = asdict(outcome)
     print(json.dumps({name: document[name] for name in document if name not in ("samples", "log")}, indent=1))

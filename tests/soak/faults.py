@@ -15,6 +15,7 @@ from tests.soak.visitors import AWAY, Tally
 
 BETWEEN_S = (0.5, 3.0)
 """From the end of one fault to the next."""
+BETWEEN_WORKER_KILLS_S = (3.0, 15.0)
 NODES = 5
 LAB = "/api/raft/actions"
 
@@ -54,6 +55,16 @@ class Faults:
                 with contextlib.suppress(*AWAY):
                     await self._kinds[name]()
                     self.struck[name] = self.struck.get(name, 0) + 1
+
+    async def kill_workers_for(self, seconds: float, *, leader: bool) -> None:
+        """Let so many seconds pass. Where there are several workers, kill one now and then, at least once."""
+        ends_at = trio.current_time() + seconds
+        name = "the leader of the workers killed" if leader else "another worker killed"
+        while self._house.workers > 1 and trio.current_time() < ends_at:
+            await trio.sleep(min(seconds / 2, self._lot.uniform(*BETWEEN_WORKER_KILLS_S)))
+            await self._house.kill_worker(leader=leader)
+            self.struck[name] = self.struck.get(name, 0) + 1
+        await trio.sleep_until(ends_at)
 
     async def heal(self) -> None:
         """Make whole what does not mend itself."""

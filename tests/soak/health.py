@@ -76,9 +76,10 @@ class Health:
     async def _look(self) -> Idle:
         host = (await self._house.http.get("/-/overview.json")).json()["host"]
         metrics = (await self._house.http.get("/metrics")).text
-        (line,) = (line for line in metrics.splitlines() if line.startswith("quartet_engine_open_connections "))
+        (tasks,) = (each["tasks"] for each in host.get("workers", [host]) if each["pid"] == self._house.pid)
+        lines = [line for line in metrics.splitlines() if line.startswith("quartet_engine_open_connections")]
         files = len(os.listdir(f"/proc/{self._house.pid}/fd"))
-        return Idle(host["tasks"], files, round(float(line.split()[1])))
+        return Idle(tasks, files, sum(round(float(line.split()[1])) for line in lines))
 
 
 def slope_mib_per_min(samples: list[Sample]) -> float:

@@ -39,7 +39,12 @@ class House:
 
     folder: Path
     sections: dict[str, dict[str, Any]] = field(default_factory=lambda: SECTIONS)
+    workers: int = 1
     life: int = 0
+    lab_life: int = 0
+    """Counts the Raft labs: each process that runs the plugin begins with an empty store."""
+    pid: int = 0
+    """The process that runs all plugins: the host itself, or the leader of its workers."""
     url: str = ""
     is_open: trio.Event = field(default_factory=trio.Event)
     is_closing: trio.Event = field(default_factory=trio.Event)
@@ -50,14 +55,10 @@ class House:
     kills: int = 0
     lines: list[str] = field(default_factory=list)
     """All that ended processes have logged."""
+    _worker_pids: list[int] = field(default_factory=list)
     _stack: ExitStack = field(default_factory=ExitStack)
     _process: HostProcess | None = None
     _http: httpx.AsyncClient | None = None
-
-    @property
-    def pid(self) -> int:
-        assert self._process is not None
-        return self._process.pid
 
     @property
     def http(self) -> httpx.AsyncClient:
@@ -69,9 +70,12 @@ class House:
         """Start the process, and wait until every plugin is ready."""
         self._write_config()
         self._process = await trio.to_thread.run_sync(
-            lambda: self._stack.enter_context(started_host(self.folder / "config.toml"))
+            lambda: self._stack.enter_context(
+                started_host(self.folder / "config.toml", sets=(f"server.workers={self.workers}",))
+            )
         )
         self.life += 1
+        self.lab_life += 1
         self.url = self._process.url
         await self._open_client()
         await self.until_ready()
@@ -85,13 +89,25 @@ class House:
 
     async def _is_ready(self) -> bool:
         try:
-            answer = await self.http.get("/-/plugins.json")
-            states = [plugin["state"] for plugin in answer.json()["host"]["plugins"]]
-            return states.count("ready") == PLUGINS - sum(
-                not each.get("enabled", True) for each in self.sections.values()
-            )
+            host = (await self.http.get("/-/plugins.json")).json()["host"]
         except httpx.TransportError:
             return False
+        enabled = PLUGINS - sum(not each.get("enabled", True) for each in self.sections.values())
+        if sum(plugin["state"] == "ready" for plugin in host["plugins"]) != enabled:
+            return False
+        pids = {worker.get("worker"): worker["pid"] for worker in host.get("workers", [host])}
+        leader = min((plugin.get("workers", [None]) for plugin in host["plugins"]), key=len)[0]
+        self.pid, self._worker_pids = pids[leader], list(pids.values())
+        return len(pids) == self.workers
+
+    async def kill_worker(self, *, leader: bool) -> None:
+        """SIGKILL the leader or another worker, and wait for its replacement."""
+        await self.until_ready()
+        pid = self.pid if leader else min(set(self._worker_pids) - {self.pid})
+        os.kill(pid, signal.SIGKILL)
+        self.lab_life += leader
+        while pid in self._worker_pids:
+            await self.until_ready()
 
     def let_in(self) -> None:
         """Open the doors."""

@@ -32,7 +32,7 @@ class LabUser(Visitor):
     async def visit(self) -> None:
         # The lab of another process is another store.
         period = int(trio.current_time() / KEYS_LAST_S)
-        key = f"{self.house.life}-{period}-{self.lot.randrange(KEYS)}"
+        key = f"{self.house.lab_life}-{period}-{self.lot.randrange(KEYS)}"
         chance = self.lot.random()
         if chance < 0.5:
             await self._do(Operation("get", key.encode()), "GET", key)
@@ -45,7 +45,7 @@ class LabUser(Visitor):
         await self.pause(0.3)
 
     async def _do(self, operation: Operation, method: str, key: str, value: str | None = None) -> None:
-        called_us = _now_us()
+        called_us, lab_life = _now_us(), self.house.lab_life
         try:
             body = {"json": {"value": value}} if value is not None else {}
             answer = await self.http.request(method, f"{STORE}/{key}", **body)  # type: ignore[arg-type]
@@ -56,7 +56,7 @@ class LabUser(Visitor):
         # A refusal by rate took no effect; neither did a node that is down.
         if answer.status_code in (409, 429):
             self.tally.note("lab: refused")
-        elif not self.tally.check("lab", answer, 200, 404):
+        elif not self.tally.check("lab", answer, 200, 404) or lab_life != self.house.lab_life:
             self._leave_open(operation, called_us)
         else:
             self._history.append(_seen(self._client, operation, called_us, returned_us, answer))

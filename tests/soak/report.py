@@ -10,7 +10,7 @@ from tests.soak.run import FILES_SLACK, SLOPE_MIB_PER_MIN_MAX, Outcome
 CHECKED = """\
 | promise | how it is checked | found |
 | --- | --- | --- |
-| no seat has two owners, and who was told "confirmed" owns the seats | {orders:,} orders that buyers were told of; \
+| no seat has two owners, and every confirmed order owns its seats | {orders:,} orders that buyers were told of; \
 {invariants} invariants counted in the database | {audit} |
 | every stampede holds | {runs:,} of them, judged as they ended and again at the end; \
 without a verdict: {runs_unknown} | holds |
@@ -29,10 +29,11 @@ Written by `{command}` on {date}:
 
 Buyers, users of the Raft lab, people who draw, clients of the gateway, watchers and rude connections come and go on one
 host, while a seeded deck of faults breaks servers, plugins, providers and nodes. In the first quarter the host itself
-is killed and started again; its last process is then watched to the end. A short run of the same is among the tests.
+is killed and started again; its last process is then watched to the end. With several workers, workers are killed
+throughout, and the watched process is their last leader. The tests include a short run.
 """
 IDLE = """\
-When nobody is there: {before.tasks} tasks and {before.files} open files before, {after.tasks} and {after.files} after.
+Without clients: {before.tasks} tasks and {before.files} open files before, {after.tasks} and {after.files} after.
 More tasks fail, and so do more than {slack} more files (connections that pools keep).
 """
 
@@ -54,7 +55,8 @@ def page_of(outcome: Outcome) -> str:
     verdict = "every promise held" if not outcome.problems else "**not all was well**"
     struck = {"the host killed with SIGKILL": outcome.kills, **dict(sorted(outcome.struck.items()))}
     head = HEAD.format(
-        command=f"python -m tests.soak --minutes {outcome.seconds / 60:g} --seed {outcome.seed} --report docs/soak.md",
+        command=f"python -m tests.soak --minutes {outcome.seconds / 60:g} --workers {outcome.workers}"
+        f" --seed {outcome.seed} --report docs/soak.md",
         date=time.strftime("%Y-%m-%d"),
         cores=os.cpu_count(),
         system=platform.system(),
@@ -73,7 +75,7 @@ def page_of(outcome: Outcome) -> str:
             "| --- | --- |",
             *(f"| {name} | {count} |" for name, count in struck.items()),
             "",
-            "## What the process takes",
+            "## Tasks, files and memory",
             "",
             IDLE.format(before=outcome.idle_before, after=outcome.idle_after, slack=FILES_SLACK),
             _memory(outcome),
@@ -82,7 +84,7 @@ def page_of(outcome: Outcome) -> str:
             "| --- | --- | --- |",
             *(f"| {at} | {life} | {mib} |" for at, life, mib in _by_half_minute(outcome.samples)),
             "",
-            "## What visitors met",
+            "## What the clients saw",
             "",
             "| what | times |",
             "| --- | --- |",

@@ -4,11 +4,13 @@
 2. The last process is warmed up under load; then everybody leaves, and its idle tasks and files are counted.
 3. The rest: load and faults on that process alone, its memory sampled.
 4. Everything is healed, everybody leaves; the counts must come back, and every promise is checked.
+
+With several workers, their leader is killed in part 1 and watched afterwards. The others are killed in part 3.
 """
 
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -36,6 +38,8 @@ RUDE = 2
 IDLE_TIMEOUT_S = 90.0
 FILES_SLACK = 12
 """Connections to Postgres that a pool opened after the first count, and keeps: plugins may hold ten each."""
+RELAY_TASKS = 2
+"""Per further worker: the request that counts the tasks has more of them in the worker that answers it."""
 SLOPE_MIB_PER_MIN_MAX = 5.0
 """Of the second half. What is bounded fills up for some minutes yet: windows of the lab's past, kept answers, pools."""
 SLOPE_FROM_S = 120.0
@@ -50,6 +54,7 @@ class Plan:
 
     seconds: float
     kills: int
+    workers: int = 1
 
     @property
     def first_s(self) -> float:
@@ -70,6 +75,7 @@ class Outcome:
 
     seed: int
     seconds: float
+    workers: int
     kills: int
     struck: dict[str, int]
     counts: dict[str, int]
@@ -85,7 +91,7 @@ class Outcome:
 async def soak(folder: Path, plan: Plan, seed: int, say: Callable[[str], None]) -> Outcome:
     """Run it, and `say` what is being done. Raises nothing for a broken promise; that is in the outcome."""
     lot = Random(seed)
-    house, tally, history = House(folder), Tally(), list[Seen]()
+    house, tally, history = House(folder, workers=plan.workers), Tally(), list[Seen]()
     await house.start()
     health, sold = Health(house), await buyers.open_sale(house)
     faults = Faults(house, tally, Random(lot.random()))
@@ -98,7 +104,7 @@ async def soak(folder: Path, plan: Plan, seed: int, say: Callable[[str], None]) 
         house.let_in()
         async with _striking(faults):
             for _ in range(plan.kills):
-                await trio.sleep(plan.first_s / plan.kills)
+                await faults.kill_workers_for(plan.first_s / plan.kills, leader=True)
                 await house.kill()
                 say(f"{health.now_s():.0f} s: the host was killed, and is back")
         await trio.sleep(plan.warm_s)
@@ -110,12 +116,12 @@ async def soak(folder: Path, plan: Plan, seed: int, say: Callable[[str], None]) 
         began_s = health.now_s()
         house.let_in()
         async with _striking(faults):
-            await trio.sleep(plan.rest_s)
+            await faults.kill_workers_for(plan.rest_s, leader=False)
         ended_s = health.now_s()
         say(f"{health.now_s():.0f} s: everything is healed, everybody leaves")
         await faults.heal()
         await house.close()
-        idle_after = await health.idle(idle_before, IDLE_TIMEOUT_S)
+        idle_after = await health.idle(_at_most(idle_before, house), IDLE_TIMEOUT_S)
         say(f"{health.now_s():.0f} s: {idle_after}; every promise is checked")
         promises = {
             "frontrow": await buyers.settle(house, tally, sold),
@@ -132,6 +138,7 @@ async def soak(folder: Path, plan: Plan, seed: int, say: Callable[[str], None]) 
     return Outcome(
         seed=seed,
         seconds=plan.seconds,
+        workers=plan.workers,
         kills=house.kills,
         struck=faults.struck,
         counts=dict(sorted(tally.counts.items())),
@@ -166,9 +173,13 @@ async def _striking(faults: Faults) -> AsyncIterator[None]:
         nursery.cancel_scope.cancel()
 
 
+def _at_most(before: Idle, house: House) -> Idle:
+    return replace(before, tasks=before.tasks + RELAY_TASKS * (house.workers - 1))
+
+
 def _unhealthy(house: House, before: Idle, after: Idle, slope: float | None, exit_code: int) -> Iterator[str]:
     """What is wrong with the process."""
-    allowed = Idle(before.tasks, before.files + FILES_SLACK, before.connections)
+    allowed = replace(_at_most(before, house), files=before.files + FILES_SLACK)
     yield from (f"left over after all have gone: {what}" for what in after.exceeds(allowed))
     if slope is not None and slope > SLOPE_MIB_PER_MIN_MAX:
         yield f"memory grows by {slope:.2f} MiB a minute"
