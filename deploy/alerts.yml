@@ -9,6 +9,11 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} does not answer on /metrics: is the host running, and does its loop turn?"
+      - alert: QuartetWorkerRestarted
+        expr: increase(quartet_worker_restarts_total[15m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A worker of {{ $labels.instance }} died or hung: the log has its exit code"
       - alert: QuartetPluginDown
         expr: max by (instance, plugin) (quartet_plugin_state{state=~"failed|backoff"}) == 1
         for: 1m

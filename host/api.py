@@ -71,6 +71,7 @@ from host.errors import ServiceUnavailable as ServiceUnavailable
 from host.hookspecs import hookimpl as hookimpl
 from host.json_file import read_json_file as read_json_file
 from host.secret import Secret as Secret
+from host.siblings import Siblings as Siblings
 from host.units import Duration as Duration
 from host.units import Size as Size
 

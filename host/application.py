@@ -13,9 +13,7 @@ With `[server] workers`, each worker is such a program: its sockets and embedded
 
 import os
 import socket
-from collections.abc import Callable
 from contextlib import ExitStack
-from dataclasses import dataclass
 from functools import partial
 from importlib.metadata import version
 from pathlib import Path
@@ -39,6 +37,7 @@ from host.http.pages import Pages
 from host.http.system import system_routes
 from host.inventory import Inventory, take_inventory
 from host.lending import Lender
+from host.options import Options as Options
 from host.plugin_run import HostServices
 from host.plugins import HOST_DISTRIBUTION
 from host.process import (
@@ -70,24 +69,6 @@ from host.workers.whole_host import WholeHost
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
 WEB = Path(__file__).parents[1] / "web"
-
-
-@dataclass(frozen=True, slots=True)
-class Options:
-    """How the host is run, beside its configuration.
-
-    `safe_mode` leaves third-party plugins out; `strict_plugins` ends the host when one cannot be loaded or started.
-    `reload` reads the configuration anew for SIGHUP. `announce` takes the lines for the person at the terminal.
-    `owns_process`: the process is the host's alone, which then hears its signals (in the main thread), tunes its
-    garbage collector, and ends it when a stop hangs. `link`: it is one of several workers.
-    """
-
-    safe_mode: bool = False
-    strict_plugins: bool = False
-    reload: Callable[[], Settings] | None = None
-    announce: Callable[[str], None] = lambda line: None
-    owns_process: bool = True
-    link: WorkerLink | None = None
 
 
 class Application:
@@ -185,10 +166,14 @@ class Application:
                     # Before anybody can ask whether the host is ready.
                     self._plugins.admit(inventory, self.settings)
                     if self._membership is not None:
-                        self._membership.start(services)
+                        self._membership.start(services, self.dispatcher)
                         if self._membership.serves_late:
                             await self._settle()
-                    serve = partial(engine.serve, self._app, sockets, limits, drain=self._draining)
+                            # A worker that failed its trial must not take connections from the others.
+                            while self._stop.is_set() and sockets:
+                                sockets.pop().close()
+                    balance = link.assignment.balance() if link is not None and sockets else None
+                    serve = partial(engine.serve, self._app, sockets, limits, drain=self._draining, balance=balance)
                     await serving.start(serve)
                     services.start_soon(self._watch_failures)
                     services.start_soon(self._tell_systemd)
@@ -282,7 +267,7 @@ class Application:
             waiting.start_soon(cancel_when_draining)
             await self.supervisor.wait_settled()
             if self._membership is not None:
-                await self._membership.wait_known()
+                await self._membership.wait_until_fit_to_serve()
             waiting.cancel_scope.cancel("settled")
 
     def _announce(self, took_s: float) -> None:
@@ -347,6 +332,8 @@ class Application:
         self.supervisor.drain()
         self._remove_socket_files()
         self._draining.set()
+        if self._membership is not None:
+            await self._membership.finish_relayed(trio.current_time() + server.limits.grace_s)
 
     def _remove_socket_files(self) -> None:
         while self._socket_files:

@@ -105,6 +105,7 @@ class Mount:
     counts them with those of all other mounts, a `RateLimit` is this mount's own, "none" is for apps that do it
     themselves, by key for instance.
     `lifespan` runs the app's ASGI lifespan with the plugin; `mount_app` sets it for apps of frameworks.
+    `workers="one"` sends all its requests to the same worker, for state that a plugin keeps in memory.
     """
 
     path: str
@@ -117,6 +118,7 @@ class Mount:
     websocket: WebSocketPolicy = field(default_factory=WebSocketPolicy)
     rate_limit: Literal["site", "none"] | RateLimit = "site"
     lifespan: bool = False
+    workers: Literal["one", "every"] = "every"
 
 
 PageContext = Callable[[Mapping[str, str]], Awaitable[Mapping[str, Any]]]

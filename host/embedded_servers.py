@@ -53,7 +53,9 @@ class EmbeddedServers:
 
         async with trio.open_nursery() as starting:
             if "postgres" in needed and settings.postgres.url.is_embedded:
-                wanted = sum(most for service, most in users if service == "postgres") * settings.server.worker_count
+                # One more worker runs while they are replaced.
+                workers = settings.server.worker_count + 1
+                wanted = sum(most for service, most in users if service == "postgres") * workers
                 most = max(CONNECTIONS_MIN, wanted + CONNECTIONS_SPARE)
                 run = partial(run_embedded_postgres, settings={"max_connections": str(most)})
                 starting.start_soon(start, "postgres", run)

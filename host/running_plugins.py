@@ -44,6 +44,8 @@ class RunningPlugins:
         for name in [name for name in self._supervisor.units if name not in wanted]:
             await self._supervisor.remove(name)
             self._dispatcher.remove(name)
+            if self._membership is not None:
+                self._membership.refresh()
         # Only now: until it has stopped, a plugin is one that runs.
         self._note_absent(inventory)
         for name, plugin in wanted.items():

@@ -12,6 +12,11 @@ class Siblings:
     This one is for a host of one process, where there is nobody to ask.
     """
 
+    @property
+    def is_leader(self) -> bool:
+        """Whether this worker leads now. At most one does, so it can do work that is needed only once."""
+        return True
+
     def answer(self, answer: Answer) -> None:
         """Answer the others with `answer(question)` from now on: what it returns must be ready for JSON."""
 

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 # A test counts its own requests and runs, so its host runs no proof by itself.
 _NO_PROOFS = "overview.prove_at_start=false"
-START_TIMEOUT_S = 60.0
+START_TIMEOUT_S = 120.0
 STOP_TIMEOUT_S = 40.0
 
 # Names the engine that serves the hosts of tests; without it they run on the default.

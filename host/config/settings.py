@@ -3,7 +3,6 @@
 The defaults are here; config.toml repeats them, and a test keeps the two equal.
 """
 
-import os
 import re
 from collections.abc import Mapping
 from ipaddress import ip_address
@@ -47,6 +46,7 @@ from host.http.limits import Limits
 from host.http.rate_limits import SITE_LIMIT, RateLimits
 from host.secret import Secret, ServiceUrl
 from host.units import Duration, unusable
+from host.workers.cores import usable_cores
 
 PLUGIN_NAME: Final = re.compile(r"[a-z][a-z0-9_]*", re.ASCII)
 
@@ -157,7 +157,7 @@ class ServerSettings(Section):
         """The number of processes; "auto" is one for each core that this process may use."""
         if self.workers != "auto":
             return self.workers
-        return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+        return usable_cores()
 
     @property
     def is_loopback(self) -> bool:

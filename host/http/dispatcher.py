@@ -8,7 +8,7 @@ answer has not begun within its time limit, and lets a stopping owner end what i
 import itertools
 import re
 import secrets
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from typing import NoReturn
 
 import structlog
@@ -36,6 +36,8 @@ OnCrash = Callable[[str, BaseException], None]
 
 # Kept when a proxy or client sends one, so that one request has one name in everybody's logs.
 _REQUEST_ID = re.compile(rb"[A-Za-z0-9._-]{1,64}")
+# A key in the scope of a request that another worker has passed on. That worker counts the request.
+RELAYED = "quartet.relayed"
 CLOSE_RESTART = 1012
 CLOSE_CRASHED = 1011
 # Between two looks at the time limits of requests.
@@ -48,6 +50,7 @@ class Dispatcher:
     """The app that an engine serves. All methods belong to the Trio thread.
 
     `on_crash(owner, error)` is called once for each exception that left a mount; it must not raise.
+    Workers set two hooks: `place` may wrap each mount, and `hold(owner)` delays requests while their owner moves.
     """
 
     def __init__(
@@ -60,6 +63,8 @@ class Dispatcher:
         rate_limits: RateLimits | None = None,
     ) -> None:
         self.on_crash = on_crash
+        self.place: Callable[[Mount], Mount] = lambda mount: mount
+        self.hold: Callable[[str], Awaitable[None]] | None = None
         self._limits = limits or Limits()
         self._policy = policy or Policy()
         self._pages = pages
@@ -75,7 +80,7 @@ class Dispatcher:
         Raises:
             HostError: a path is malformed, is there twice or belongs to another owner; a page's template is missing.
         """
-        self._table.mount(owner, routes)
+        self._table.mount(owner, [self.place(route) if isinstance(route, Mount) else route for route in routes])
 
     def unmount(self, owner: str, retry_after_s: float = 1) -> None:
         """Answer 503 with Retry-After on the owner's routes from now on. Requests under way go on; see `drain`."""
@@ -114,12 +119,18 @@ class Dispatcher:
         """The paths of all mounts."""
         return self._table.paths
 
+    def entries_of(self, owner: str) -> list[Entry]:
+        """The owner's path prefixes with their limits."""
+        return self._table.entries_of(owner)
+
     def statistics(self) -> dict[str, OwnerStatistics]:
         """Counts by owner; what no mount got is under ""."""
         return self._table.statistics()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request or WebSocket."""
+        if self.hold is not None and (entry := self._table.find(scope["path"])) is not None:
+            await self.hold(entry.owner.name)
         if scope["type"] == "http":
             await self._serve_http(scope, receive, send)
         elif scope["type"] == "websocket":
@@ -152,7 +163,8 @@ class Dispatcher:
             answer = problem_response(problem)
         if answer is not None:
             # Counted first: a client that closes once it has the answer cancels what comes after it.
-            owner.count(answer.status)
+            if RELAYED not in scope:
+                owner.count(answer.status)
             await answer.send(exchange.app_send, head=scope["method"] == "HEAD")
             return
         assert entry is not None
@@ -202,7 +214,8 @@ class Dispatcher:
                 await self._end_cancelled(owner, entry, exchange)
         finally:
             owner.leave(limit)
-            owner.count(exchange.status)
+            if RELAYED not in scope:
+                owner.count(exchange.status)
         if not exchange.is_complete:
             raise AnswerAborted("the answer was begun and not finished")
 

@@ -18,6 +18,7 @@ import trio
 
 from host.descriptors import ASGIApp
 from host.errors import HostError
+from host.http.accept_balance import AcceptBalance
 from host.http.certificates import TLS
 from host.http.limits import KIB, Limits
 
@@ -83,6 +84,7 @@ class Engine(Protocol):
         limits: Limits,
         *,
         drain: trio.Event,
+        balance: AcceptBalance | None = None,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
         """Serve until drained; `task_status.started()` comes once connections are accepted. Closes `sockets`.
@@ -93,6 +95,8 @@ class Engine(Protocol):
 
         The app sees no lifespan. A client that leaves gets its HTTP handlers cancelled; a WebSocket's handler
         first reads `websocket.disconnect`. Cancelling `serve` closes every connection at once.
+
+        `balance` is given when other processes accept from the same sockets. Hypercorn does not use it.
         """
 
     def statistics(self) -> EngineStatistics:

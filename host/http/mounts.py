@@ -181,6 +181,10 @@ class MountTable:
         """The path of each mount."""
         return self._entries.keys()
 
+    def entries_of(self, name: str) -> list[Entry]:
+        """See `Dispatcher.entries_of`."""
+        return [entry for entry in self._entries.values() if entry.owner.name == name]
+
     def remove(self, name: str) -> None:
         """See `Dispatcher.remove`."""
         owner = self.owner(name)

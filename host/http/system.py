@@ -39,7 +39,7 @@ def system_routes(
 
     async def readyz(request: Request) -> Response:
         plugin = request.query.get("plugin")
-        if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.elsewhere}:
+        if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.order}:
             raise HttpProblem(404, f"no plugin {plugin!r} is enabled")
         is_ready, lines = await whole.readiness(plugin)
         verdict = "ready" if is_ready else "not ready"

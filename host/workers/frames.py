@@ -6,6 +6,7 @@ Only processes of this host can reach the sockets, which lie in a folder of its 
 
 import marshal
 import struct
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 import trio
@@ -33,7 +34,10 @@ class Frames:
         Raises:
             ChannelClosed: nobody is there to read it.
         """
-        data = marshal.dumps(message, _VERSION)
+        try:
+            data = marshal.dumps(message, _VERSION)
+        except ValueError:
+            data = marshal.dumps(_plain(message), _VERSION)
         try:
             await self._stream.send_all(_LENGTH.pack(len(data)) + data)
         except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
@@ -60,3 +64,16 @@ class Frames:
         taken = bytes(self._received[:size])
         del self._received[:size]
         return taken
+
+
+def _plain(value: Any) -> Any:
+    """The value in built-in types. `marshal` refuses subclasses, such as `http.HTTPStatus`."""
+    if isinstance(value, bool | bytes | bytearray | memoryview):
+        return value
+    if isinstance(value, int):
+        return int(value)
+    if isinstance(value, str):
+        return value.encode().decode()
+    if isinstance(value, Mapping):
+        return {key: _plain(member) for key, member in value.items()}
+    return tuple(map(_plain, value)) if isinstance(value, Iterable) else value

@@ -1,7 +1,7 @@
-"""A worker as it sees itself: what its manager has given it, and what it knows of the others.
+"""A worker's channel to its manager.
 
-The manager tells everybody the same: who leads, where each worker can be asked, and what runs there. A worker tells the
-manager what it runs. When the manager is gone, its workers end, so that none is left with the sockets.
+The manager tells every worker which one leads and which plugins run where. A worker reports the state of its plugins.
+When the manager is gone, the workers end, so that none of them keeps the sockets.
 """
 
 import json
@@ -11,12 +11,13 @@ from collections.abc import Callable, Mapping, MutableMapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 import structlog
 import trio
 
 from host.errors import ServiceUnavailable
+from host.http.accept_balance import AcceptBalance
 from host.services.embedded import Endpoint
 from host.workers.frames import ChannelClosed, Frames
 from host.workers.relay import ask
@@ -28,20 +29,26 @@ BEAT_S: Final = 2.0
 ASK_TIMEOUT_S: Final = 2.0
 """How long another worker may take for its part of a document about the whole host."""
 
+Start = Literal["first", "late", "trial"]
+"""When a worker begins to accept connections: at once, after its plugins have settled, or only when it is ready."""
+
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """What a manager gives to a worker that it starts: numbers of open files, and paths.
-
-    `serves_late`: others serve already, so that this one takes connections only once its plugins are up.
-    """
+    """What a manager gives to a new worker. `channel` and `sockets` are file descriptors."""
 
     number: int
-    channel: int
-    sockets: tuple[int, ...]
+    worker_count: int
     folder: str
     config: str
-    serves_late: bool
+    reloads: int
+    start: Start
+    channel: int = -1
+    sockets: tuple[int, ...] = ()
+
+    def balance(self) -> AcceptBalance:
+        """The worker's share in accepting connections. One more worker runs during a replacement."""
+        return AcceptBalance(Path(self.folder) / "connections", self.number, self.worker_count + 1)
 
     def to_text(self) -> str:
         """For the environment of the new process."""
@@ -61,13 +68,14 @@ class Assignment:
 class HostState:
     """What the manager said last. `workers` has, for each that has reported, the plugins that it runs.
 
-    `reloads` counts the configurations that were read; `servers` are the embedded ones.
+    `reloads` counts the configurations that were read, `restarts` the workers that died. `servers` are embedded.
     """
 
     leader: int | None = None
     workers: dict[int, dict[str, Any]] = field(default_factory=dict)
     servers: dict[str, dict[str, Any]] = field(default_factory=dict)
     reloads: int = 0
+    restarts: int = 0
 
 
 class WorkerLink:
@@ -75,11 +83,11 @@ class WorkerLink:
 
     def __init__(self, assignment: Assignment) -> None:
         self.number = assignment.number
-        self.serves_late = assignment.serves_late
+        self.serves_late = assignment.start != "first"
         self.state = HostState()
         self.endpoints: dict[str, Endpoint] = {}
         self.on_change: Callable[[], None] = lambda: None
-        self._assignment = assignment
+        self.assignment = assignment
         self._report: dict[str, Any] = {}
         self._has_news = trio.Event()
 
@@ -94,7 +102,7 @@ class WorkerLink:
 
     def sockets(self) -> list[socket.socket]:
         """The sockets that all workers serve."""
-        sockets = [socket.socket(fileno=number) for number in self._assignment.sockets]
+        sockets = [socket.socket(fileno=number) for number in self.assignment.sockets]
         for sock in sockets:
             sock.set_inheritable(False)
             sock.setblocking(False)
@@ -118,7 +126,7 @@ class WorkerLink:
 
     async def run(self, *, task_status: trio.TaskStatus[None]) -> None:
         """Follow the manager; started once it has said something. Returns when it is gone."""
-        sock = socket.socket(fileno=self._assignment.channel)
+        sock = socket.socket(fileno=self.assignment.channel)
         sock.set_inheritable(False)
         async with trio.SocketStream(trio.socket.from_stdlib_socket(sock)) as stream:
             frames = Frames(stream)
@@ -139,7 +147,7 @@ class WorkerLink:
     ) -> dict[int, Any]:
         """The answers of all workers that run (of those that run `plugin`), this one's from `own`; by their number.
 
-        One that does not answer in time is left out.
+        One that does not answer in time is left out. One that still starts is asked only for a plugin, or as leader.
         """
         answers: dict[int, Any] = {}
 
@@ -150,7 +158,14 @@ class WorkerLink:
                 else:
                     answers[number] = await ask(self.path_of(number), question, argument)
 
-        asked = {number for number, told in self.state.workers.items() if plugin is None or plugin in told["plugins"]}
+        if plugin is None:
+            asked = {
+                number
+                for number, told in self.state.workers.items()
+                if told["is_settled"] or number == self.state.leader
+            }
+        else:
+            asked = {number for number, told in self.state.workers.items() if plugin in told["plugins"]}
         async with trio.open_nursery() as nursery:
             for number in asked | {self.number}:
                 nursery.start_soon(ask_one, number)
@@ -158,7 +173,7 @@ class WorkerLink:
 
     def path_of(self, number: int) -> str:
         """The socket at which a worker is asked."""
-        return socket_path(self._assignment.folder, number)
+        return socket_path(self.assignment.folder, number)
 
     async def _report_news(self, frames: Frames) -> None:
         with suppress(ChannelClosed):

@@ -1,25 +1,21 @@
-"""The process that was started, when the host has several workers: binds the sockets once, runs the embedded servers
-once, and keeps the workers up.
+"""The process that was started, when the host has several workers.
 
-It serves nothing itself. One worker leads: it also runs the plugins that run in one worker only. When it ends, another
-takes them over at once; when it is to be replaced, it lets go of them first, so that they never run twice.
+It binds the sockets, runs the embedded servers and handles signals. The workers of its pool serve all requests.
 """
 
+import fcntl
 import os
-import shutil
 import signal
 import socket
 import tempfile
-from collections.abc import Callable
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from random import random
-from typing import Any, Final
+from typing import Any
 
-import structlog
 import trio
 
-from host.application import Options
 from host.config.settings import Settings
 from host.crashes import leaves
 from host.embedded_servers import EmbeddedServers
@@ -27,20 +23,13 @@ from host.errors import ConfigError, HostError
 from host.front_door import bind_configured, trusts_machine
 from host.http.engine import SocketFile, socket_files, urls
 from host.inventory import Inventory, take_inventory
-from host.process import EXIT_FAILURE, EXIT_FORCED, EXIT_OK, HARD_STOP_S, end_if_it_hangs, handle_signals
+from host.options import Options
+from host.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, handle_signals
 from host.reloading import changed_by, read_again
-from host.restart import backoff_s
 from host.start_report import TRUSTED, plugin_lines, ready_line
 from host.systemd import Systemd
-from host.workers.link import Assignment
-from host.workers.process import WorkerProcess
-
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
-
-STABLE_S: Final = 30.0
-"""A worker that has run for so long is replaced without a pause."""
-REPLACEMENT_S: Final = 120.0
-"""How long a new worker may take until it is ready, before the old ones are kept."""
+from host.workers.link import Assignment, Start
+from host.workers.pool import WorkerPool
 
 
 class Manager:
@@ -52,19 +41,17 @@ class Manager:
         self._announce = options.announce
         self._servers = EmbeddedServers(options.announce)
         self._systemd = Systemd(os.environ)
-        self._workers: dict[int, WorkerProcess] = {}
-        self._leader: int | None = None
+        self._worker_count = settings.server.worker_count
         self._reloads = 0
-        self._changed = trio.Event()
         self._stop = trio.Event()
         self._asked = trio.Event()
         self._wanted: set[str] = set()
         self._abort = trio.CancelScope()
-        self._exit_code = EXIT_OK
         self._sockets: list[socket.socket] = []
         self._socket_files: list[SocketFile] = []
-        self._has_started = False
         self._folder = ""
+        self._config_text = b""
+        self._pool = WorkerPool(self._sockets, self._stop, self._assignment, self._shared_state)
 
     async def run(self) -> int:
         """Run until told to stop, and return the exit code.
@@ -80,10 +67,10 @@ class Manager:
                     abort=self._hurry,
                     reload=partial(self._ask, "reload"),
                     replace=partial(self._ask, "replace"),
-                    reopen=partial(self._signal_all, signal.SIGUSR1),
+                    reopen=partial(self._pool.signal_all, signal.SIGUSR1),
                 )
                 await signals.start(heard)
-                with self._abort, tempfile.TemporaryDirectory(prefix="quartet-") as self._folder:
+                with self._abort, _runtime_folder() as self._folder:
                     await self._run()
                 signals.cancel_scope.cancel("the host has stopped")
         except BaseExceptionGroup as group:
@@ -93,125 +80,58 @@ class Manager:
             raise (own[0] if len(own) == 1 else HostError("; ".join(map(str, own)))) from group
         finally:
             self._close_sockets()
-        return EXIT_FORCED if self._abort.cancelled_caught else self._exit_code
+        return EXIT_FORCED if self._abort.cancelled_caught else self._pool.exit_code
 
     async def _run(self) -> None:
         began_s = trio.current_time()
         inventory = take_inventory(self.settings, safe_mode=self._options.safe_mode)
         if inventory.problems:
             raise ConfigError(inventory.problems)
-        self._sockets = self._systemd.sockets()
+        self._keep_config(self.settings)
+        self._sockets += self._systemd.sockets()
         if not self._sockets:
-            self._sockets = bind_configured(self.settings)
+            self._sockets += bind_configured(self.settings)
             self._socket_files = socket_files(self._sockets)
         addresses = urls(self._sockets, tls=self.settings.server.certfile is not None)
         trusted = trusts_machine(self.settings, self._sockets, warns=False)
         async with trio.open_nursery() as services:
             await self._servers.start(services, self.settings, inventory)
-            self._keep_config()
             async with trio.open_nursery() as nursery:
-                for _ in range(self.settings.server.worker_count):
-                    nursery.start_soon(self._keep_up)
                 nursery.start_soon(self._drain)
-                await self._until(lambda: self._is_settled() or self._stop.is_set())
+                await self._pool.start(nursery, self._worker_count)
                 if not self._stop.is_set():
-                    self._has_started = True
                     records = [{"enabled": True, "restarts": 0, **record} for record in self._records()]
                     for line in plugin_lines(records):
                         self._announce(line)
                     if trusted:
                         self._announce(TRUSTED)
                     took_s = trio.current_time() - began_s
-                    self._announce(ready_line(addresses, took_s, records, len(self._workers)))
+                    self._announce(ready_line(addresses, took_s, records, self._worker_count))
                     self._systemd.notify("READY=1")
                     services.start_soon(self._systemd.run_watchdog)
                     services.start_soon(self._carry_out, services, nursery)
             services.cancel_scope.cancel("the host has stopped")
 
-    def _is_settled(self) -> bool:
-        workers = list(self._workers.values())
-        return len(workers) == self.settings.server.worker_count and all(worker.is_settled for worker in workers)
-
     def _records(self) -> list[dict[str, Any]]:
-        """What runs, once each."""
+        """One record for each plugin that runs."""
         found: dict[str, dict[str, Any]] = {}
-        for worker in self._workers.values():
+        for worker in self._pool.workers.values():
             for name, plugin in worker.plugins.items():
                 found.setdefault(name, plugin["record"])
         return list(found.values())
 
-    async def _keep_up(self) -> None:
-        """Keep one worker up: replace it when it ends, until the host stops or it was itself replaced."""
-        failures = 0
-        while not self._stop.is_set():
-            number = next(number for number in range(1, 1000) if number not in self._workers)
-            worker = WorkerProcess(self._assignment(number), self._sockets)
-            self._workers[number] = worker
-            self._notify()
-            began_s = trio.current_time()
-            try:
-                await worker.run(self._notify, self._state, self._next_change)
-            finally:
-                del self._workers[number]
-                if self._leader == number:
-                    self._leader = None
-                self._notify()
-            if self._stop.is_set() or worker.is_retired:
-                return
-            if worker.failure or not self._has_started:
-                # It has said why.
-                self._exit_code = worker.exit_code or EXIT_FAILURE
-                self._stop.set()
-                return
-            log.error("a worker has ended and is replaced", worker=number, exit_code=worker.exit_code)
-            failures = 1 if trio.current_time() - began_s > STABLE_S else failures + 1
-            if failures > 1:
-                with trio.move_on_after(backoff_s(failures, random())):
-                    await self._stop.wait()
-
-    def _assignment(self, number: int) -> Assignment:
+    def _assignment(self, number: int, start: Start) -> Assignment:
         config = f"{self._folder}/config.toml" if self.settings.path is not None else ""
-        return Assignment(number, -1, (), self._folder, config, serves_late=bool(self._workers))
+        return Assignment(number, self._worker_count, self._folder, config, self._reloads, start)
 
-    def _state(self) -> dict[str, Any]:
-        """What every worker is told."""
-        self._choose_leader()
+    def _shared_state(self) -> dict[str, Any]:
         return {
-            "leader": self._leader,
-            "workers": {
-                number: {"plugins": worker.plugins}
-                for number, worker in self._workers.items()
-                if worker.plugins and not worker.is_retired
-            },
             "servers": {
                 name: {"url": at.url, "version": at.version, "pid": at.pid(), "restarts": at.restarts()}
                 for name, at in self._servers.endpoints.items()
             },
             "reloads": self._reloads,
         }
-
-    def _choose_leader(self) -> None:
-        """The plugins that run in one worker move only once nobody runs them."""
-        leader = self._workers.get(self._leader) if self._leader is not None else None
-        if leader is not None and not leader.is_retired:
-            return
-        self._leader = None
-        if any(worker.has_single for worker in self._workers.values()):
-            return
-        candidates = [number for number, worker in self._workers.items() if not worker.is_retired]
-        settled = [number for number in candidates if self._workers[number].is_settled]
-        self._leader = min(settled or candidates, default=None)
-
-    def _notify(self) -> None:
-        self._changed.set()
-        self._changed = trio.Event()
-
-    def _next_change(self) -> trio.Event:
-        return self._changed
-
-    async def _until(self, holds: Callable[[], bool]) -> None:
-        while not holds():
-            await self._changed.wait()
 
     def _ask(self, what: str) -> None:
         self._wanted.add(what)
@@ -224,13 +144,17 @@ class Manager:
             self._asked = trio.Event()
             wanted, self._wanted = self._wanted, set()
             replaces = "replace" in wanted
-            if await self._read_again(services, replaces=replaces) and replaces:
-                await self._replace_all(nursery)
+            before = self.settings, self._config_text
+            if not await self._read_again(services, replaces=replaces):
+                continue
+            if not replaces:
+                self._reloads += 1
+                self._pool.notify()
+            elif not await self._pool.replace_all(nursery):
+                self._keep_config(*before)
 
     async def _read_again(self, services: trio.Nursery, *, replaces: bool) -> bool:
-        """Read the configuration, and have the workers read it; False when it cannot be used. New workers can also take
-        over the host's own part.
-        """
+        """Read the configuration; False if it cannot be used. Only new workers can apply the host's own sections."""
         assert self._options.reload is not None
 
         async def prepare(new: Settings, inventory: Inventory) -> None:
@@ -243,46 +167,24 @@ class Manager:
         found = await read_again(self._options.reload, prepare, safe_mode=self._options.safe_mode)
         if found is None:
             return False
-        self.settings, _ = found
-        self._keep_config()
-        if not replaces:
-            self._reloads += 1
-            self._notify()
+        self._keep_config(found[0])
         return True
 
-    async def _replace_all(self, nursery: trio.Nursery) -> None:
-        """Replace the workers one by one: each drains once another, of the code that is installed now, is ready."""
-        for old in [worker for worker in self._workers.values() if not worker.is_retired]:
-            before = set(self._workers.values())
-            nursery.start_soon(self._keep_up)
-            await self._until(lambda before=before: set(self._workers.values()) - before)  # type: ignore[misc]
-            (new,) = set(self._workers.values()) - before
-            with trio.move_on_after(REPLACEMENT_S):
-                await self._until(lambda new=new: new.has_ended or (new.is_settled and new.is_ready))  # type: ignore[misc]
-            if new.has_ended or not (new.is_settled and new.is_ready):
-                new.retire()
-                new.terminate()
-                log.error("a new worker was not ready: the old ones go on", worker=new.number)
-                return
-            old.retire()
-            self._notify()
-            await self._until(lambda old=old: old.has_ended or not old.has_single)  # type: ignore[misc]
-            old.terminate()
-            await self._until(lambda old=old: old.has_ended)  # type: ignore[misc]
-        log.info("all workers are replaced")
-
-    def _keep_config(self) -> None:
-        """Keep the configuration as it was read: a worker that is replaced later gets the same."""
-        if self.settings.path is not None:
-            shutil.copyfile(self.settings.path, Path(self._folder) / "config.toml")
-
-    def _signal_all(self, number: signal.Signals) -> None:
-        for worker in self._workers.values():
-            worker.signal(number)
+    def _keep_config(self, settings: Settings, text: bytes | None = None) -> None:
+        """Copy the checked file for the workers, so that one that is restarted later reads the same."""
+        self.settings = settings
+        if settings.path is not None:
+            self._config_text = Path(settings.path).read_bytes() if text is None else text
+            draft = Path(self._folder) / "config.draft"
+            draft.write_bytes(self._config_text)
+            draft.replace(draft.with_suffix(".toml"))
 
     def _hurry(self, reason: str) -> None:
         """The second signal: the workers cancel everything, too."""
-        self._signal_all(signal.SIGTERM)
+        self._pool.exit_code = EXIT_FORCED
+        self._pool.signal_all(signal.SIGTERM)
+        if not self._pool.workers:
+            self._abort.cancel(reason)
 
     async def _drain(self) -> None:
         """Have all workers drain, and refuse connections when they do."""
@@ -290,9 +192,10 @@ class Manager:
         self._systemd.notify("STOPPING=1")
         server = self.settings.server
         end_if_it_hangs(server.drain_delay + server.limits.grace_s + HARD_STOP_S + 5)
-        self._signal_all(signal.SIGTERM)
+        for worker in self._pool.workers.values():
+            worker.terminate()
         with trio.move_on_after(server.drain_delay):
-            await self._until(lambda: not self._workers)
+            await self._pool.until(lambda: not self._pool.workers)
         self._close_sockets()
 
     def _close_sockets(self) -> None:
@@ -302,8 +205,20 @@ class Manager:
             self._sockets.pop().close()
 
 
+@contextmanager
+def _runtime_folder() -> Iterator[str]:
+    """A private folder for the workers' sockets. The lock keeps systemd-tmpfiles from cleaning it (tmpfiles.d(5))."""
+    with tempfile.TemporaryDirectory(prefix="quartet-") as folder:
+        descriptor = os.open(folder, os.O_RDONLY)
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+            yield folder
+        finally:
+            os.close(descriptor)
+
+
 def _own_part(settings: Settings) -> Any:
-    """What this process has used itself."""
+    """The settings that the manager itself uses."""
     server = settings.server
     own = (server.host, server.port, server.socket_mode, server.workers)
     return own, settings.data, settings.postgres, settings.redis

@@ -1,19 +1,18 @@
-"""What makes an `Application` one of several workers: it answers the others, tells its manager what it runs, and does
-what the manager says.
-"""
+"""Makes an `Application` one of several workers: it answers the others, reports to its manager, and follows orders."""
 
 from collections.abc import Sequence
 from typing import Protocol
 
 import trio
 
+from host.descriptors import ASGIApp, Receive, Scope, Send
 from host.http.dispatcher import Dispatcher
 from host.plugins import LoadedPlugin
 from host.site import Site
-from host.supervisor import Supervised
+from host.supervisor import PluginState, Supervised
 from host.workers.link import WorkerLink
 from host.workers.relay import serve_relayed
-from host.workers.remote_plugins import RemotePlugins, report_of
+from host.workers.remote_plugins import RemotePlugins
 from host.workers.whole_host import WholeHost
 
 
@@ -31,12 +30,12 @@ class Membership:
     ) -> None:
         self._link = link
         self._site = site
-        self._dispatcher = dispatcher
         self._whole = whole
         self._on_order = on_order
         self._remote_plugins = RemotePlugins(link, site, dispatcher)
-        self._reloads = link.state.reloads
+        self._reloads = link.assignment.reloads
         self._led = link.leads
+        self._relayed: set[trio.Event] = set()
         site.takes_connections = not link.serves_late
 
     @property
@@ -44,12 +43,30 @@ class Membership:
         """Whether others serve already: then connections come here only once the plugins are up."""
         return self._link.serves_late
 
-    def start(self, services: trio.Nursery) -> None:
-        """Answer the others from now on, and follow the manager."""
-        services.start_soon(serve_relayed, self._dispatcher, self._whole.answer, self._link.listener())
-        self._site.supervisor.subscribe(self._tell)
+    def start(self, services: trio.Nursery, app: ASGIApp) -> None:
+        """Answer the others with `app` from now on, and follow the manager."""
+
+        async def tracked(scope: Scope, receive: Receive, send: Send) -> None:
+            ended = trio.Event()
+            # WebSockets are closed when their plugin stops.
+            if scope["type"] == "http":
+                self._relayed.add(ended)
+            try:
+                await app(scope, receive, send)
+            finally:
+                self._relayed.discard(ended)
+                ended.set()
+
+        services.start_soon(serve_relayed, tracked, self._whole.answer, self._link.listener())
+        self._site.supervisor.subscribe(self.refresh)
         self._link.on_change = self._follow
         self._follow()
+
+    async def finish_relayed(self, deadline: float) -> None:
+        """Wait for the requests that other workers have passed to this one, as the engine does for its own."""
+        with trio.move_on_at(deadline):
+            while self._relayed:
+                await next(iter(self._relayed)).wait()
 
     def settled(self) -> None:
         """Tell the manager that this worker has started."""
@@ -60,14 +77,16 @@ class Membership:
         """The plugins that this worker is to run now."""
         return self._remote_plugins.placed_here(plugins)
 
-    def refresh(self) -> None:
+    def refresh(self, _changed: Supervised | None = None) -> None:
         """Look again at what runs elsewhere."""
         self._remote_plugins.refresh()
         self._tell()
 
-    async def wait_known(self) -> None:
-        """Return when it is known where each plugin runs that runs in one worker."""
+    async def wait_until_fit_to_serve(self) -> None:
+        """Return when the leader's routes are known. A worker on trial also waits for its required plugins."""
         await self._remote_plugins.wait_known()
+        if self._link.assignment.start == "trial":
+            await self._site.supervisor.wait_for(self._is_ready)
 
     def _follow(self) -> None:
         """The manager has said something."""
@@ -77,11 +96,16 @@ class Membership:
             self._on_order(reload=state.reloads != reloads)
         self.refresh()
 
-    def _tell(self, _changed: Supervised | None = None) -> None:
-        units = self._site.supervisor.units
-        found = self._site.readiness()
+    def _is_ready(self) -> bool:
+        return self._site.required.isdisjoint(self._site.readiness()["down"])
+
+    def _tell(self) -> None:
+        units, single = self._site.supervisor.units, self._remote_plugins.single
+        failed = {name for name, unit in units.items() if unit.state is PluginState.FAILED}
         self._link.tell(
-            plugins={name: report_of(unit) for name, unit in units.items()},
-            is_ready=not self._site.required.intersection(found["down"]),
-            has_single=self._remote_plugins.runs_single,
+            plugins={name: self._remote_plugins.report_of(unit) for name, unit in units.items()},
+            is_ready=self._is_ready(),
+            has_failed=not self._site.required.isdisjoint({*failed, *self._site.not_loaded}),
+            has_single=not single.isdisjoint(units),
+            leads=self._link.leads and single <= units.keys(),
         )

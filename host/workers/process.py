@@ -1,4 +1,4 @@
-"""One worker as its manager sees it: a process, a channel to it, and what it said last."""
+"""The manager's handle on one worker: its process, the channel to it, and its latest report."""
 
 import os
 import signal
@@ -14,7 +14,7 @@ import structlog
 import trio
 
 from host.workers.frames import ChannelClosed, Frames
-from host.workers.link import VARIABLE, Assignment
+from host.workers.link import BEAT_S, VARIABLE, Assignment
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
 
@@ -22,6 +22,8 @@ TOLD_EVERY_S: Final = 0.02
 """Changes that come together are told together."""
 SILENT_S: Final = 20.0
 """A worker that says nothing for so long hangs, and is killed."""
+FIRST_REPORT_S: Final = 120.0
+"""The same for a worker that still imports its plugins."""
 
 
 class WorkerProcess:
@@ -37,6 +39,22 @@ class WorkerProcess:
         self._process: trio.Process | None = None
         self._said: dict[str, Any] = {}
         self._heard_s = 0.0
+        self._is_terminated = False
+
+    @property
+    def has_reported(self) -> bool:
+        """Whether it has reported its plugins, and answers the other workers."""
+        return "plugins" in self._said
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether it has ended, or has given up a required plugin."""
+        return self.has_ended or bool(self._said.get("has_failed"))
+
+    @property
+    def leads(self) -> bool:
+        """Whether it has taken over the leader's plugins."""
+        return bool(self._said.get("leads"))
 
     @property
     def is_settled(self) -> bool:
@@ -63,13 +81,11 @@ class WorkerProcess:
         """Why the whole host is to end, "" when it is not."""
         return str(self._said.get("failure", ""))
 
-    def retire(self) -> None:
-        """It is to end, and nobody is to come in its place."""
-        self.is_retired = True
-
     def terminate(self) -> None:
-        """Have it drain and end."""
-        self.signal(signal.SIGTERM)
+        """Have it drain and end. Signals it only once, because a second signal would cut its requests."""
+        if not self._is_terminated:
+            self._is_terminated = True
+            self.signal(signal.SIGTERM)
 
     def signal(self, number: signal.Signals) -> None:
         """Send it a signal, if it still runs."""
@@ -81,19 +97,16 @@ class WorkerProcess:
     ) -> None:
         """Run the process until it ends: tell it the `state` after each change, and note what it says."""
         ours, theirs = socket.socketpair()
-        given = replace(
-            self._assignment, channel=theirs.fileno(), sockets=tuple(sock.fileno() for sock in self._sockets)
-        )
-        with theirs:
-            self._process = await trio.lowlevel.open_process(
-                # As this process was started, so that the same code and configuration are found.
-                [sys.executable, *sys.orig_argv[1:]],
-                env={**os.environ, VARIABLE: given.to_text()},
-                pass_fds=(given.channel, *given.sockets),
-                stdin=subprocess.DEVNULL,
-                # Ctrl-C is for the manager, who passes it on once.
-                process_group=0,
-            )
+        try:
+            with theirs:
+                self._process = await self._spawn(theirs)
+        except OSError as error:
+            log.error("a worker cannot be started", worker=self.number, reason=str(error))
+            ours.close()
+            self.has_ended = True
+            return
+        if self._is_terminated:
+            self.signal(signal.SIGTERM)
         self._heard_s = trio.current_time()
         try:
             async with (
@@ -111,7 +124,20 @@ class WorkerProcess:
             self.exit_code = self._process.returncode
             if self.exit_code is None:
                 self._process.kill()
-            on_news()
+            self._assignment.balance().leave()
+
+    async def _spawn(self, channel: socket.socket) -> trio.Process:
+        sockets = tuple(sock.fileno() for sock in self._sockets)
+        given = replace(self._assignment, channel=channel.fileno(), sockets=sockets)
+        return await trio.lowlevel.open_process(
+            # As this process was started, so that the same code and configuration are found.
+            [sys.executable, *sys.orig_argv[1:]],
+            env={**os.environ, VARIABLE: given.to_text()},
+            pass_fds=(given.channel, *sockets),
+            stdin=subprocess.DEVNULL,
+            # Ctrl-C is for the manager, which passes it on once.
+            process_group=0,
+        )
 
     async def _listen(self, frames: Frames, on_news: Callable[[], None]) -> None:
         with suppress(ChannelClosed):
@@ -131,15 +157,17 @@ class WorkerProcess:
                 if now != told:
                     await frames.send(now)
                     told = now
-                await changed.wait()
+                # The restart of an embedded server sets no event.
+                with trio.move_on_after(BEAT_S):
+                    await changed.wait()
                 await trio.sleep(TOLD_EVERY_S)
 
     async def _watch(self) -> None:
-        """Kill it when it hangs. One that starts, or drains, has other limits."""
+        """Kill it when it hangs."""
         while True:
             await trio.sleep(1)
             silent_s = trio.current_time() - self._heard_s
-            if self._said and silent_s > SILENT_S:
+            if silent_s > (SILENT_S if self._said else FIRST_REPORT_S):
                 log.error("a worker hangs and is killed", worker=self.number, silent_s=round(silent_s))
                 assert self._process is not None
                 self._process.kill()

@@ -1,8 +1,7 @@
-"""Requests, event streams and WebSockets that another worker answers: ASGI's messages over a unix socket, a connection
-for each.
+"""Passes requests, event streams and WebSockets to another worker: ASGI messages over one unix connection each.
 
-Nothing is gathered: each message goes on as it comes, and who reads slowly slows down whoever writes. A client that
-leaves closes the connection, and with it ends the handler.
+Nothing is buffered, so a slow reader slows the writer down. When the client leaves, the connection closes and the
+handler is cancelled.
 """
 
 from collections.abc import Awaitable, Callable
@@ -15,6 +14,7 @@ import trio
 from host.crashes import crash_in, first_line
 from host.descriptors import ASGIApp, Message, Receive, Scope, Send
 from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.http.dispatcher import RELAYED
 from host.http.engine import AnswerAborted
 from host.http.security import SAFE_METHODS
 from host.workers.frames import ChannelClosed, Frames
@@ -24,11 +24,12 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
 LEAVE_S: Final = 2.0
 """How long a WebSocket's handler may go on once it could read that its peer is gone."""
 _KEPT: Final = (
-    *("type", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "headers"),
+    *("type", "asgi", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "headers"),
     *("client", "server", "subprotocols"),
 )
 _ANSWERED: Final = "quartet.answered"
 _QUESTION: Final = "quartet.question"
+_GONE: Final = "the worker that runs this part of the site is being replaced"
 # The dispatcher in front adds these to what it passes on.
 _OWN_HEADERS: Final = (b"x-request-id", b"strict-transport-security", b"access-control-")
 
@@ -36,14 +37,22 @@ Answerer = Callable[[str, Any], Awaitable[Any]]
 """Answers a question of another worker, with its argument."""
 
 
-async def pass_on(path: str, scope: Scope, receive: Receive, send: Send) -> None:
+class WorkerUnreachable(ServiceUnavailable):
+    """The worker has ended. Nothing of the request was read or sent, so another worker can answer it."""
+
+
+async def pass_on(path: str, scope: Scope, receive: Receive, send: Send, *, is_rate_limited: bool = False) -> None:
     """Have the worker whose socket is at `path` answer a request or WebSocket.
 
+    `is_rate_limited`: this worker's dispatcher adds the headers of the rate limit itself.
+
     Raises:
-        ServiceUnavailable: that worker is gone; nothing was done.
+        WorkerUnreachable: that worker had ended before.
+        ServiceUnavailable: it ended before it answered a request that changes nothing.
         OutcomeUnknown: it ended before it answered a request that may have changed something.
         AnswerAborted: it ended in the middle of the answer.
     """
+    own_headers = (*_OWN_HEADERS, b"ratelimit") if is_rate_limited else _OWN_HEADERS
     has_begun = False
     failure: BaseException | None = None
 
@@ -65,7 +74,9 @@ async def pass_on(path: str, scope: Scope, receive: Receive, send: Send) -> None
         try:
             while (message := await frames.receive())["type"] != _ANSWERED:
                 if message["type"].endswith("response.start"):
-                    message["headers"] = [pair for pair in message["headers"] if not pair[0].startswith(_OWN_HEADERS)]
+                    message["headers"] = [
+                        pair for pair in message.get("headers", ()) if not pair[0].startswith(own_headers)
+                    ]
                 has_begun = True
                 await send(message)
         except ChannelClosed:
@@ -78,7 +89,7 @@ async def pass_on(path: str, scope: Scope, receive: Receive, send: Send) -> None
         try:
             await frames.send(_plain(scope))
         except ChannelClosed:
-            raise _gone() from None
+            raise WorkerUnreachable(_GONE) from None
         async with trio.open_nursery() as nursery:
             nursery.start_soon(pass_up, frames)
             await pass_down(frames)
@@ -99,7 +110,7 @@ async def ask(path: str, question: str, argument: Any = None) -> Any:
             await frames.send({"type": _QUESTION, "question": question, "argument": argument})
             return (await frames.receive())["answer"]
         except ChannelClosed:
-            raise _gone() from None
+            raise ServiceUnavailable(_GONE) from None
 
 
 async def serve_relayed(app: ASGIApp, answer: Answerer, listener: trio.SocketListener) -> None:
@@ -148,7 +159,7 @@ async def _connect(path: str) -> trio.SocketStream:
     try:
         return await trio.open_unix_socket(path)
     except OSError:
-        raise _gone() from None
+        raise WorkerUnreachable(_GONE) from None
 
 
 def _plain(scope: Scope) -> Scope:
@@ -160,16 +171,12 @@ def _plain(scope: Scope) -> Scope:
     extensions: dict[str, Any] = {
         name: {} for name, details in (scope.get("extensions") or {}).items() if details == {}
     }
-    return {**plain, "headers": headers, "extensions": extensions}
-
-
-def _gone() -> ServiceUnavailable:
-    return ServiceUnavailable("the worker that runs this part of the site is being replaced")
+    return {**plain, "headers": headers, "extensions": extensions, RELAYED: True}
 
 
 def _lost(scope: Scope) -> Exception:
     if scope.get("method", "GET") in SAFE_METHODS:
-        return _gone()
+        return ServiceUnavailable(_GONE)
     return OutcomeUnknown("the worker that runs this part of the site ended before it answered")
 
 

@@ -1,7 +1,6 @@
-"""What the host says of itself to whoever asks, however many workers it has.
+"""Readiness, metrics and the overview of the whole host.
 
-With one process that is `Site`'s own word. Of several workers, the one that is asked gathers the others' and makes one
-document of them.
+A host of one process reads them from its `Site`. A worker collects them from all workers and merges them.
 """
 
 from collections.abc import Awaitable, Callable
@@ -15,9 +14,19 @@ from host.descriptors import Receive, Scope, Send
 from host.services.metrics import MetricsPage
 from host.siblings import Answer, Siblings
 from host.site import Site
+from host.supervisor import UP
 from host.workers.link import WorkerLink
 from host.workers.merging import merged_host, merged_metrics, merged_overview, merged_readiness
 from host.workers.relay import pass_on
+
+_WORKER_METRICS = b"""\
+# HELP quartet_workers Workers that answered this scrape.
+# TYPE quartet_workers gauge
+quartet_workers %d
+# HELP quartet_worker_restarts_total Workers that died or hung, and were replaced.
+# TYPE quartet_worker_restarts_total counter
+quartet_worker_restarts_total %d
+"""
 
 
 class WholeHost:
@@ -33,15 +42,17 @@ class WholeHost:
         """Whether the host, or one plugin, takes traffic, and a line for each thing that was looked at."""
         if self._link is None:
             return self.site.is_ready(plugin)
+        reports = await self._gather("readiness")
         # A balancer must not give up the host because one plugin moves to another worker.
-        counted = self.site.required - self.site.moving if plugin is None else {plugin}
-        return merged_readiness(await self._gather("readiness"), counted)
+        moving = {name for report in reports.values() for name in report["moving"]}
+        return merged_readiness(reports, self.site.required - moving if plugin is None else {plugin})
 
     async def metrics(self) -> bytes:
         """All metrics in Prometheus' text format."""
         if self._link is None:
-            return self._metrics.render()
-        return merged_metrics(await self._link.ask_all("metrics", None, self.answer))
+            return self._metrics.render() + _WORKER_METRICS % (1, 0)
+        texts = await self._link.ask_all("metrics", None, self.answer)
+        return merged_metrics(texts) + _WORKER_METRICS % (len(texts), self._link.state.restarts)
 
     async def host(self) -> dict[str, Any]:
         """The state of the host and its plugins."""
@@ -70,7 +81,9 @@ class WholeHost:
         if question == "metrics":
             return self._metrics.render()
         if question == "plugin":
-            answer = self._plugins[argument["plugin"]]
+            answer, unit = self._plugins.get(argument["plugin"]), self.site.supervisor.units.get(argument["plugin"])
+            if answer is None or unit is None or unit.state not in UP:
+                return None
             return to_json(await answer(from_json(argument["question"])), inf_nan_mode="null")
         documents: dict[str, Callable[[], Awaitable[Any]]] = {
             "readiness": self._readiness,
@@ -80,7 +93,7 @@ class WholeHost:
         return to_json(await documents[question](), inf_nan_mode="null")
 
     async def _readiness(self) -> Any:
-        return self.site.readiness()
+        return {**self.site.readiness(), "moving": sorted(self.site.moving)}
 
     async def _host(self) -> Any:
         return self.site.host()
@@ -97,6 +110,10 @@ class _WorkerSiblings(Siblings):
         self._link = link
         self._answers = answers
 
+    @property
+    def is_leader(self) -> bool:
+        return self._link.leads
+
     def answer(self, answer: Answer) -> None:
         self._answers[self._plugin] = answer
 
@@ -107,4 +124,4 @@ class _WorkerSiblings(Siblings):
             await trio.lowlevel.checkpoint()
 
         answers = await self._link.ask_all("plugin", argument, nothing, plugin=self._plugin)
-        return [from_json(answer) for number, answer in answers.items() if number != self._link.number]
+        return [from_json(answer) for answer in answers.values() if answer is not None]

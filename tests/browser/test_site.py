@@ -93,7 +93,7 @@ def test_host_page_lists_its_plugins(open_page: Open) -> None:
     page = open_page("/-/plugins").page
     article = page.locator('article[data-plugin="frontrow"]')
     expect(article.locator("[data-state-word]")).to_have_text("ready")
-    expect(article.locator("[data-checks]")).to_contain_text("postgres: well")
+    expect(article.locator("[data-checks]")).to_contain_text("postgres: healthy")
 
 
 def test_api_page_lets_an_operation_be_tried(open_page: Open) -> None:

@@ -31,12 +31,13 @@ function update(plugin) {
   if (dot !== null) dot.dataset.state = plugin.state;
   write(article, "[data-state-word]", plugin.enabled === false ? "not enabled" : plugin.state);
   write(article, "[data-restarts]", String(plugin.restarts ?? 0));
+  if ("workers" in plugin && Array.isArray(plugin.workers)) write(article, "[data-workers]", plugin.workers.join(", "));
   const reason = /** @type {HTMLElement | null} */ (article.querySelector("[data-reason]"));
   if (reason !== null && plugin.enabled !== false) {
     reason.textContent = plugin.reason ?? "";
     reason.hidden = (plugin.reason ?? "") === "";
   }
-  const checks = (plugin.checks ?? []).map(({ name, error }) => `${name}: ${error || "well"}`).join(", ");
+  const checks = (plugin.checks ?? []).map(({ name, error }) => `${name}: ${error || "healthy"}`).join(", ");
   if (checks !== "") write(article, "[data-checks]", checks);
 }
 

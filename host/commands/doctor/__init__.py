@@ -69,7 +69,7 @@ def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--url",
         default="",
-        help="where others reach the site that runs, such as https://quartet.example: look there, too",
+        help="also check the running site at its public address, such as https://quartet.example",
     )
     add_json_option(parser)
     add_config_options(parser)
@@ -318,7 +318,7 @@ def pool_connections(inventory: Inventory, settings: Settings) -> int:
         own, config = inventory.configured[plugin.name]
         if "postgres" in plugin.services(config):
             total += own.postgres_connections_max or settings.postgres.connections_max
-    return total
+    return total * settings.server.worker_count
 
 
 def check_postgres_server(url: ServiceUrl, needed: int) -> Iterator[Finding]:

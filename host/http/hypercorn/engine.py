@@ -18,6 +18,7 @@ import trio
 from hypercorn.config import Config
 
 from host.descriptors import ASGIApp
+from host.http.accept_balance import AcceptBalance
 from host.http.certificates import TLS, Certificates
 from host.http.engine import FULL_ANSWER, EngineStatistics
 from host.http.hypercorn.connection import AnyStream, Connection, ServerState
@@ -42,6 +43,7 @@ class HypercornEngine:
         limits: Limits,
         *,
         drain: trio.Event,
+        balance: AcceptBalance | None = None,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
         """See `Engine.serve`."""

@@ -9,6 +9,7 @@ import structlog
 import trio
 
 from host.descriptors import ASGIApp
+from host.http.accept_balance import AcceptBalance
 from host.http.certificates import TLS, Certificates
 from host.http.engine import FULL_ANSWER, EngineStatistics
 from host.http.lane.connection import Address
@@ -27,6 +28,8 @@ _ACCEPTS_PER_TURN = 64
 # The process has no room for another socket: accepting again at once would only spin (as in `trio.serve_listeners`).
 _FULL_ERRNOS = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS})
 _FULL_PAUSE_S = 0.1
+# While other workers go on serving, an idle connection gets so long for a request that may be on its way.
+_LAST_REQUEST_S = 1.0
 
 
 class NativeEngine:
@@ -38,6 +41,7 @@ class NativeEngine:
         self._server_state: ServerState | None = None
         self._connections: OpenConnections = {}
         self._watch = SocketWatch()
+        self._balance: AcceptBalance | None = None
 
     async def serve(
         self,
@@ -46,10 +50,12 @@ class NativeEngine:
         limits: Limits,
         *,
         drain: trio.Event,
+        balance: AcceptBalance | None = None,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
         """See `Engine.serve`."""
         self._gate = ConnectionGate(limits)
+        self._balance = balance
         certificates = None if self._tls is None else Certificates(self._tls, PROTOCOLS)
         async with trio.open_nursery() as nursery:
             server_state = self._server_state = ServerState(app, limits, nursery)
@@ -64,15 +70,20 @@ class NativeEngine:
             nursery.start_soon(server_state.run_flusher)
             async with trio.open_nursery() as serving:
                 async with trio.open_nursery() as acceptors:
+                    if balance is not None:
+                        balance.join()
                     for sock in sockets:
                         acceptors.start_soon(self._accept, sock, server_state, serving)
                     task_status.started()
                     await drain.wait()
                     acceptors.cancel_scope.cancel(reason="draining")
-                server_state.is_draining = True
+                server_state.keeps_alive = False
                 nursery.start_soon(_abort_after_grace, server_state, self._connections)
-                for connection in list(self._connections.values()):
-                    connection.begin_drain()
+                if balance is None:
+                    self._begin_drain(server_state)
+                else:
+                    balance.leave()
+                    nursery.start_soon(self._drain_after_last_requests, server_state)
             nursery.cancel_scope.cancel(reason="drained")
 
     def statistics(self) -> EngineStatistics:
@@ -84,6 +95,15 @@ class NativeEngine:
             gate.open_connections, refused_connections_total=gate.refused_connections, **self._server_state.counts
         )
 
+    def _begin_drain(self, server_state: ServerState) -> None:
+        server_state.is_draining = True
+        for connection in list(self._connections.values()):
+            connection.begin_drain()
+
+    async def _drain_after_last_requests(self, server_state: ServerState) -> None:
+        await trio.sleep(min(_LAST_REQUEST_S, server_state.limits.grace_s / 2))
+        self._begin_drain(server_state)
+
     async def _accept(self, listener: socket.socket, server_state: ServerState, serving: trio.Nursery) -> None:
         """Take connections in until cancelled; closes the listener."""
         server = _address(listener.getsockname())
@@ -91,7 +111,12 @@ class NativeEngine:
         with listener:
             while True:
                 await trio.lowlevel.wait_readable(listener)
-                for _ in range(_ACCEPTS_PER_TURN):
+                balance = self._balance
+                for accepted in range(_ACCEPTS_PER_TURN):
+                    if balance is not None and balance.is_ahead:
+                        if accepted or await balance.let_others_accept():
+                            break
+                        balance = None
                     try:
                         sock, name = listener.accept()
                     except BlockingIOError:
@@ -108,12 +133,18 @@ class NativeEngine:
                             await trio.sleep(_FULL_PAUSE_S)
                         # Else the client has left again before it was its turn.
                         break
-                    sock.setblocking(False)
-                    client = _address(name)
-                    if self._gate.enter(client[0] if client is not None else ""):
-                        serving.start_soon(self._guard, HttpConnection(server_state, sock, client, server))
-                    else:
-                        _refuse(sock, is_plain=server_state.tls_context is None)
+                    self._admit(sock, _address(name), server, server_state, serving)
+
+    def _admit(
+        self, sock: socket.socket, client: Address, server: Address, server_state: ServerState, serving: trio.Nursery
+    ) -> None:
+        sock.setblocking(False)
+        if not self._gate.enter(client[0] if client is not None else ""):
+            _refuse(sock, is_plain=server_state.tls_context is None)
+            return
+        if self._balance is not None:
+            self._balance.opened()
+        serving.start_soon(self._guard, HttpConnection(server_state, sock, client, server))
 
     async def _guard(self, connection: HttpConnection) -> None:
         number = connection.wire.sock.fileno()
@@ -125,6 +156,8 @@ class NativeEngine:
         finally:
             self._watch.discard(connection.wire)
             del self._connections[number]
+            if self._balance is not None:
+                self._balance.closed()
             self._gate.leave(connection.client[0] if connection.client is not None else "")
 
 

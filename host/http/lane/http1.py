@@ -176,7 +176,7 @@ class HttpConnection(Connection):
             return False
         if cycle.keep_alive and (request.is_complete or await self._discard(request)):
             return True
-        if not request.is_complete or self.server_state.is_draining:
+        if not request.is_complete or not self.server_state.keeps_alive:
             await self.linger()
         return False
 

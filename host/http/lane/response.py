@@ -109,7 +109,7 @@ class Http1Cycle(RequestResponseCycle):
         else:
             self._framing = _BY_END
             self.keep_alive = False
-        if self._connection.server_state.is_draining or (
+        if not self._connection.server_state.keeps_alive or (
             not self.request.is_complete and self._will_leave_body_unread()
         ):
             self.keep_alive = False

@@ -36,6 +36,8 @@ class ServerState:
     tls_context: ssl.SSLContext | None = None
     counts: Counter[str] = field(default_factory=Counter)
     header_lines: HeaderLines = field(default_factory=HeaderLines)
+    # A drain first makes every answer the last of its connection, then closes the idle connections.
+    keeps_alive: bool = True
     is_draining: bool = False
     # Trio's time at the last look at the clocks.
     now_s: float = 0.0
