@@ -166,7 +166,7 @@ class Application:
                     # Before anybody can ask whether the host is ready.
                     self._plugins.admit(inventory, self.settings)
                     if self._membership is not None:
-                        self._membership.start(services, self.dispatcher)
+                        self._membership.start(services, self._proofs)
                         if self._membership.serves_late:
                             await self._settle()
                             # A worker that failed its trial must not take connections from the others.
