@@ -31,8 +31,8 @@ def test_the_page_names_the_command_that_writes_it(built_in: str) -> None:
 
 def test_keys_of_the_host_and_of_built_in_plugins_have_the_words_of_config_toml(built_in: str) -> None:
     for row in (
-        "| `port` | whole number | `8000` | ≥ 0, ≤ 65,535 | The port to listen on; 0 takes any that is free. |",
-        '| `header_bytes_max` | size | `"32KiB"` | > 0B | The request line and the headers together; a larger one is',
+        "| `port` | whole number | `8000` | ≥ 0, ≤ 65,535 | The port to listen on; 0 picks a free port. |",
+        '| `header_bytes_max` | size | `"32KiB"` | > 0B | The size of the request line and headers together',
         '| `restart_window` | duration | `"1m"` |  | how long a failure counts |',
         "| `nodes` | whole number | `5` | ≥ 1, ≤ 7 | Nodes of the lab when it is fresh. |",
         "## `[plugins.gateway.cache.semantic]`",
