@@ -34,6 +34,7 @@ KEYS: Final = 4
 REQUEST_TIMEOUT_S: Final = 4.0
 START_TIMEOUT_S: Final = 90.0
 NODES: Final = (1, 2, 3, 4, 5)
+FAULTS: Final = ("kill", "stop", "pause", "lose_disk", "replace_member", "kill_all")
 
 
 @dataclass
@@ -45,6 +46,8 @@ class Group:
     urls: dict[int, str] = field(default_factory=dict)
     processes: dict[int, "subprocess.Popen[str]"] = field(default_factory=dict)
     members: set[int] = field(default_factory=lambda: {1, 2, 3})
+    errors: list[str] = field(default_factory=list)
+    """Nodes that crashed, and answers that no client expects."""
 
     def start(self, number: int, *more: str) -> None:
         """Start a node and wait until it listens."""
@@ -65,6 +68,8 @@ class Group:
     def end(self, number: int, how: signal.Signals = signal.SIGKILL) -> None:
         """End a node."""
         process = self.processes.pop(number)
+        if process.poll() is not None:
+            self.errors.append(f"node {number} crashed: {(self.folder / f'n{number}.log').read_text()[-1000:]}")
         process.send_signal(how)
         process.communicate(timeout=START_TIMEOUT_S)
 
@@ -126,12 +131,12 @@ def ask(url: str, method: str, path: str, body: Any = None) -> tuple[int, Any]:
 class Clients:
     """Threads that use the store, and what they saw."""
 
-    def __init__(self, group: Group, lot: random.Random) -> None:
+    def __init__(self, group: Group, rng: random.Random) -> None:
         self.history: dict[str, list[Done]] = defaultdict(list)
         self.counts: Counter[str] = Counter()
         self.is_over = False
         self._group = group
-        self._seed = lot.random()
+        self._seed = rng.random()
         self._lock = threading.Lock()
         self._number = 0
         self._threads = [threading.Thread(target=self._run, args=(client,), daemon=True) for client in range(CLIENTS)]
@@ -148,22 +153,22 @@ class Clients:
             thread.join(60)
 
     def _run(self, client: int) -> None:
-        lot = random.Random(f"{self._seed} {client}")
+        rng = random.Random(f"{self._seed} {client}")
         seen: dict[str, str] = {}
         while not self.is_over:
             with self._lock:
                 self._number += 1
                 number = self._number
-            key = f"k{number // (OPERATIONS_OF_A_KEY * KEYS)}-{lot.randrange(KEYS)}"
-            kind = lot.choice(("get", "get", "put", "cas"))
+            key = f"k{number // (OPERATIONS_OF_A_KEY * KEYS)}-{rng.randrange(KEYS)}"
+            kind = rng.choice(("get", "get", "put", "cas"))
             done = Done(kind, None if kind == "get" else f"v{number}", seen.get(key, "") if kind == "cas" else None)
             urls = list(self._group.urls.values())
-            self._do(done, lot.choice(urls), key)
+            self._do(done, rng.choice(urls), key)
             if done.returned is not None or (kind != "get" and done.result != "refused"):
                 self.history[key].append(done)
             if kind == "get" and isinstance(done.result, str) and done.returned is not None:
                 seen[key] = done.result
-            time.sleep(lot.random() * 0.02)
+            time.sleep(rng.random() * 0.02)
 
     def _do(self, done: Done, url: str, key: str) -> None:
         body = None if done.kind == "get" else {"value": done.value}
@@ -190,31 +195,33 @@ class Clients:
         elif status == 200 or answer.get("type") == "mismatch":
             done.result, done.returned = status == 200, now
         else:
-            raise RuntimeError(f"an answer that no client expects: {status} {answer}")
+            self._group.errors.append(f"unexpected answer: {status} {answer}")
         self.counts[done.kind] += 1
 
 
 class Breaker:
     """Does one thing after the other to the group. It never takes away more than a minority."""
 
-    def __init__(self, group: Group, lot: random.Random) -> None:
+    def __init__(self, group: Group, rng: random.Random) -> None:
         self.counts: Counter[str] = Counter()
         self._group = group
-        self._lot = lot
+        self._rng = rng
 
     def run(self, until: float) -> None:
-        """Go on until a moment."""
-        while time.monotonic() < until:
-            time.sleep(self._lot.random())
-            name = self._lot.choice(("kill", "stop", "pause", "lose_disk", "replace_member", "kill_all"))
-            if name in ("lose_disk", "replace_member") and not self._group.is_whole():
-                continue
-            getattr(self, f"_{name}")(self._lot.choice(sorted(self._group.processes)))
+        """Inject the faults in shuffled rounds, until the time is over and each kind has happened."""
+        faults: list[str] = []
+        while time.monotonic() < until or len(self.counts) < len(FAULTS):
+            time.sleep(self._rng.random())
+            faults = faults or self._rng.sample(FAULTS, len(FAULTS))
+            name = faults.pop()
+            if name in ("lose_disk", "replace_member"):
+                self._wait_until_whole()
+            getattr(self, f"_{name}")(self._rng.choice(sorted(self._group.processes)))
             self.counts[name] += 1
 
     def _kill(self, number: int, how: signal.Signals = signal.SIGKILL) -> None:
         self._group.end(number, how)
-        time.sleep(self._lot.random())
+        time.sleep(self._rng.random())
         self._group.start(number)
 
     def _stop(self, number: int) -> None:
@@ -223,7 +230,7 @@ class Breaker:
     def _pause(self, number: int) -> None:
         pid = self._group.processes[number].pid
         os.kill(pid, signal.SIGSTOP)
-        time.sleep(self._lot.random() * 2)
+        time.sleep(self._rng.random() * 2)
         os.kill(pid, signal.SIGCONT)
 
     def _kill_all(self, number: int) -> None:
@@ -241,7 +248,7 @@ class Breaker:
 
     def _replace_member(self, number: int) -> None:
         group = self._group
-        new = self._lot.choice([node for node in NODES if node not in group.members])
+        new = self._rng.choice([node for node in NODES if node not in group.members])
         group.start(new, "--join")
         self._insist("POST", "/members", {"id": new, "address": f"127.0.0.1:{group.peers[new]}"})
         group.members.add(new)
@@ -261,7 +268,7 @@ class Breaker:
         until = time.monotonic() + START_TIMEOUT_S
         while time.monotonic() < until:
             try:
-                status, _ = ask(self._group.urls[self._lot.choice(sorted(self._group.processes))], method, path, body)
+                status, _ = ask(self._group.urls[self._rng.choice(sorted(self._group.processes))], method, path, body)
             except (OSError, NotSent):
                 status = 0
             if status in (200, 202) or (method == "DELETE" and status == 404):
@@ -278,13 +285,13 @@ class Breaker:
             time.sleep(0.1)
 
 
-def _free_ports(lot: random.Random) -> dict[int, int]:
+def _free_ports(rng: random.Random) -> dict[int, int]:
     """A port for each node's peers; five above it is the one for HTTP.
 
     Below those that the system gives to outgoing connections, which would take them while a node is down.
     """
     while True:
-        first = lot.randrange(20_000, 32_000, 10)
+        first = rng.randrange(20_000, 32_000, 10)
         try:
             for port in range(first, first + 10):
                 socket.create_server(("127.0.0.1", port)).close()
@@ -299,9 +306,9 @@ def _ports(first: int) -> dict[int, int]:
 
 def run(folder: Path, seconds: float, seed: int, first_port: int = 0) -> dict[str, Any]:
     """Break a group for so long, and judge it."""
-    lot = random.Random(seed)
+    rng = random.Random(seed)
     group = Group(folder, _ports(first_port) if first_port else _free_ports(random.Random()))
-    clients, breaker = Clients(group, lot), Breaker(group, lot)
+    clients, breaker = Clients(group, rng), Breaker(group, rng)
     try:
         for number in sorted(group.members):
             group.start(number)
@@ -315,7 +322,8 @@ def run(folder: Path, seconds: float, seed: int, first_port: int = 0) -> dict[st
     verdicts = {key: judge(history) for key, history in clients.history.items()}
     wrong = sorted(key for key, verdict in verdicts.items() if verdict == "wrong")
     return {
-        "verdict": "broke" if wrong else "holds",
+        "verdict": "broke" if wrong or group.errors else "holds",
+        "errors": group.errors[:10],
         "wrong": wrong,
         "undecided": sum(verdict == "undecided" for verdict in verdicts.values()),
         "keys": len(verdicts),

@@ -97,7 +97,7 @@ class Load:
         self.reads_ms: list[float] = []
         self.refused = 0
         self._looked = trio.Event()
-        self._lot = random.Random(2)
+        self._rng = random.Random(2)
         self._bytes = value_bytes
 
     async def _lane(self) -> Lane:
@@ -123,7 +123,7 @@ class Load:
 
     async def _write(self, lane: Lane, per_s: float) -> None:
         while True:
-            operation = Operation("put", key_of(self._lot.randrange(self.keys)), value_of(self._lot, self._bytes))
+            operation = Operation("put", key_of(self._rng.randrange(self.keys)), value_of(self._rng, self._bytes))
             await lane.send([(1, command_of(operation, None))])
             await trio.sleep(1 / per_s)
 
@@ -133,7 +133,7 @@ class Load:
         while True:
             started = time.perf_counter()
             while True:
-                await lane.send_read(1, key_of(self._lot.randrange(self.keys)))
+                await lane.send_read(1, key_of(self._rng.randrange(self.keys)))
                 if (await lane.receive())[0].outcome == Outcome.READY:
                     break
                 self.refused += 1

@@ -15,15 +15,16 @@
     async with open_replica(1, peers, "data", Counter()) as replica:
         print(await replica.propose(b"1"), await replica.read(b""))
 
-docs/raft-library.md has the whole of it. `core` is the algorithm without I/O, `runner` runs it, `storage` keeps its
+docs/raft-library.md is the manual. `core` is the algorithm without I/O, `runner` runs it, `storage` keeps its
 log, `network` connects the nodes, `replica` puts them together.
 """
 
 from host.api import OutcomeUnknown as OutcomeUnknown
 from quartet_raft.core.sessions import Machine as Machine
 from quartet_raft.core.settings import Settings as Settings
+from quartet_raft.network.members import MembershipError as MembershipError
 from quartet_raft.replica import Replica as Replica
 from quartet_raft.replica import open_replica as open_replica
 from quartet_raft.requests import NotTaken as NotTaken
 
-__all__ = ["Machine", "NotTaken", "OutcomeUnknown", "Replica", "Settings", "open_replica"]
+__all__ = ["Machine", "MembershipError", "NotTaken", "OutcomeUnknown", "Replica", "Settings", "open_replica"]

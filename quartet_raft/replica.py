@@ -4,6 +4,7 @@ import logging
 import secrets
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
+from copy import deepcopy
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,7 +16,7 @@ from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, decode_configuration, number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.messages import CONFIGURATION
-from quartet_raft.core.sessions import Machine, Sessions, session_command
+from quartet_raft.core.sessions import Machine, Sessions
 from quartet_raft.network.directory import (
     Address,
     Directory,
@@ -27,24 +28,20 @@ from quartet_raft.network.directory import (
 )
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.handshake import Greeting, Known, Welcome, new_nonce
-from quartet_raft.network.joining import begin, check_not_apart
-from quartet_raft.network.members import TO_COME_BACK, Members
+from quartet_raft.network.joining import begin, find_group_conflict
+from quartet_raft.network.members import REJOIN_HINT, Members
 from quartet_raft.network.options import PROCESS_SETTINGS as PROCESS_SETTINGS
 from quartet_raft.network.options import NodeOptions as NodeOptions
 from quartet_raft.network.server import Server
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.wire import Hello
+from quartet_raft.proposer import FIRST_ATTEMPT_S, RETRY_S, Proposer
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner
 from quartet_raft.storage import Storage
 
 HAND_OVER_S: Final = 1.0
 """How long a leader that is stopped tries to hand over."""
-RETRY_S: Final = 0.05
-NOBODY: Final = -1
-"""The client of a command that belongs to no session."""
-FINAL: Final = frozenset({"too-large", "invalid-change", "invalid-target"})
-"""Reasons that another attempt does not change."""
 
 _log = logging.getLogger("quartet_raft")
 
@@ -65,6 +62,8 @@ class Replica:
     """A node with a state machine of your own. `run` first, or use `open_replica`."""
 
     def __init__(self, options: NodeOptions, machine: Machine, log: Callable[[str], None] = _log.warning) -> None:
+        if missing := [name for name in ("apply", "read", "snapshot", "restore") if not hasattr(machine, name)]:
+            raise TypeError(f"the state machine {type(machine).__name__} lacks these methods: {', '.join(missing)}")
         self.options = options
         self.machine = Sessions(machine)
         self._log = log
@@ -73,7 +72,8 @@ class Replica:
         self.transport: TcpTransport | None = None
         self.directory: Directory | None = None
         self.http_url = options.http_url
-        self._forwarder: Forwarder | None = None
+        self._proposer: Proposer | None = None
+        self._running = trio.Event()
         self._saving = trio.Lock()
         self._end: HostError | None = None
         self._ended = trio.Event()
@@ -81,45 +81,46 @@ class Replica:
     # --- Using it
 
     async def propose(self, command: bytes, timeout_s: float = 10.0) -> bytes:
-        """Have a command applied on all nodes, whoever leads; the machine's result.
+        """Apply a command once on all nodes and return the state machine's result. Retries across elections.
 
         Raises:
-            NotTaken: nobody leads a majority, or the command is too large. Nothing happened.
-            OutcomeUnknown: it may have happened, or may yet.
+            NotTaken: there was no leader in time, or the command is too large. Nothing happened.
+            OutcomeUnknown: the time ran out after the command was sent. It may have been applied, or may still be.
         """
-        wrapped = session_command(NOBODY, 0, command)
-        until = trio.current_time() + timeout_s
-        while True:
-            left_s = until - trio.current_time()
-            try:
-                if self.runner is None:
-                    raise NotTaken("no-leader", 0)
-                return (await self.runner.propose(wrapped, left_s)).result
-            except NotTaken as error:
-                if error.reason in FINAL or left_s <= RETRY_S:
-                    raise
-                if error.leader and self._forwarder is not None and self.directory is not None:
-                    result = await self._forwarder.ask(error.leader, self.directory, wrapped, left_s)
-                    if result is not None:
-                        return result
-            await trio.sleep(RETRY_S)
+        deadline = trio.current_time() + timeout_s
+        _, proposer, _ = await self._wait_running(timeout_s)
+        return await proposer.propose(command, deadline)
 
     async def read(self, query: bytes, timeout_s: float = 10.0) -> bytes:
-        """What the machine here answers to a query, with everything that was done before the call.
+        """Query the local state machine, linearizably. Raises NotTaken when no majority answers in time."""
+        with trio.move_on_after(timeout_s):
+            runner, _, _ = await self._wait_running(timeout_s)
+            attempt_s = FIRST_ATTEMPT_S
+            while True:
+                try:
+                    return (await runner.read(query, attempt_s)).result
+                except NotTaken:
+                    await trio.sleep(RETRY_S)
+                except OutcomeUnknown:
+                    attempt_s *= 2
+        raise NotTaken("no-leader", 0)
 
-        Raises NotTaken when nobody leads a majority; OutcomeUnknown means only: no answer in time.
-        """
-        until = trio.current_time() + timeout_s
-        while True:
-            left_s = until - trio.current_time()
-            try:
-                if self.runner is None:
-                    raise NotTaken("no-leader", 0)
-                return (await self.runner.read(query, left_s)).result
-            except NotTaken as error:
-                if error.reason in FINAL or left_s <= RETRY_S:
-                    raise
-            await trio.sleep(RETRY_S)
+    async def add_member(self, number: int, address: str) -> None:
+        """On the leader, add a node that runs with `joins=True`. Raises MembershipError, NotTaken, OutcomeUnknown."""
+        _, _, members = await self._wait_running(self.options.timeout_s)
+        await members.add(number, parse_address(address))
+
+    async def remove_member(self, number: int) -> None:
+        """On the leader, remove a member. Raises MembershipError, NotTaken, OutcomeUnknown."""
+        _, _, members = await self._wait_running(self.options.timeout_s)
+        await members.remove(number)
+
+    async def _wait_running(self, timeout_s: float) -> tuple[NodeRunner, Proposer, Members]:
+        with trio.move_on_after(timeout_s):
+            await self._running.wait()
+        if self.runner is None or self._proposer is None or self.members is None:
+            raise NotTaken("no-leader", 0)
+        return self.runner, self._proposer, self.members
 
     @property
     def is_leader(self) -> bool:
@@ -200,7 +201,7 @@ class Replica:
         options, directory = self.options, self.directory
         assert directory is not None
         members = numbers_in(configuration_of(durable))
-        if members and (reason := await check_not_apart(options, directory, members)):
+        if members and (reason := await find_group_conflict(options, directory, members)):
             raise NotThisGroup(reason)
         directory.learn(options.id, str(options.peers[options.id]), self.http_url, directory.member)
         transport = self.transport = TcpTransport(
@@ -226,17 +227,18 @@ class Replica:
         )
         await nursery.start(transport.run)
         await nursery.start(runner.run)
-        self._forwarder = Forwarder(nursery, options.secret, options.tls_client)
+        self._proposer = Proposer(runner, Forwarder(nursery, directory, options.secret, options.tls_client))
         self.members = Members(runner, transport, directory, self._log, self._removed)
         self.runner = runner
+        self._running.set()
         nursery.start_soon(self.members.run)
-        self._runs(nursery, runner, self.members)
+        self._on_started(nursery, runner, self.members)
         await self._ended.wait()
         assert self._end is not None
         raise self._end
 
-    def _runs(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
-        """The node runs: for those who add to it."""
+    def _on_started(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
+        """Called once the node runs; subclasses start their tasks here."""
 
     # --- What other nodes hear of this one
 
@@ -296,7 +298,7 @@ class Replica:
         if is_newer and greeting.member not in node.configuration.members:
             text = f"node {number} is no longer a member: it was removed, or another took its place"
             return {
-                "refused": f"{text}. {TO_COME_BACK}",
+                "refused": f"{text}. {REJOIN_HINT}",
                 "is_removed": True,
             }
         here = self.transport.member_at(number) if self.transport is not None else 0
@@ -336,10 +338,10 @@ class Replica:
         is_new = directory.learn(number, known.address, known.url, member)
         for other, there in others.items():
             if other not in directory.peers and other != self.options.id:
-                is_new = directory.learn(other, there.address, there.url)
+                is_new |= directory.learn(other, there.address, there.url)
         if is_new:
             async with self._saving:
-                await trio.to_thread.run_sync(directory.save, self.options.data_dir)
+                await trio.to_thread.run_sync(deepcopy(directory).save, self.options.data_dir)
 
     def _removed(self, reason: str) -> None:
         """The others no longer count this node: it ends, and says why."""

@@ -101,6 +101,7 @@ RAFT: Final = (
                 "a second",
                 beside=(Beside("PySyncObj, in memory", "pysyncobj_commits_per_s"),),
                 least=22_000,
+                times=2,
             ),
             Measure("one commit, one client in turn", "commit_p50_ms", "ms", is_less_better=True, most=3),
             Measure("fail-over, median", "failover_p50_ms", "ms", is_less_better=True, most=250),

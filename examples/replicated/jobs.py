@@ -20,8 +20,8 @@ class Jobs:
         """By id: the job, who works on it, and until when."""
 
     def apply(self, command: bytes) -> bytes:
-        wish = json.loads(command)
-        return json.dumps(getattr(self, f"do_{wish.pop('do')}")(**wish)).encode()
+        fields = json.loads(command)
+        return json.dumps(getattr(self, f"do_{fields.pop('do')}")(**fields)).encode()
 
     def do_add(self, job: Any) -> int:
         self.last += 1
@@ -62,8 +62,8 @@ class JobQueue:
     def __init__(self, replica: Replica) -> None:
         self._replica = replica
 
-    async def _do(self, **wish: Any) -> Any:
-        return json.loads(await self._replica.propose(json.dumps(wish).encode()))
+    async def _do(self, **fields: Any) -> Any:
+        return json.loads(await self._replica.propose(json.dumps(fields).encode()))
 
     async def add(self, job: Any) -> int:
         """Add a job; its number."""

@@ -129,7 +129,7 @@ class KvRoutes:
     @staticmethod
     def path_of(key: bytes) -> str:
         """Where a key is served. Every reserved character is encoded, or a client would be sent to another key."""
-        return "/kv/" + quote(key, safe="")
+        return "/kv/" + ("%2E" * len(key) if key in (b".", b"..") else quote(key, safe=""))
 
     def _may(self, request: Request) -> None:
         if self._admit is not None:

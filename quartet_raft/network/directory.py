@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from quartet_raft.core.configuration import Configuration, number_of
-from quartet_raft.storage.errors import StorageDamaged
+from quartet_raft.storage.errors import StorageDamaged, StorageFailed
 
 FILE: Final = "node.json"
 
@@ -89,7 +89,13 @@ class Directory:
         return True
 
     def save(self, folder: Path) -> None:
-        """Write it, whole or not at all. Blocks. Raises OSError."""
+        """Write the file atomically. Blocks. Raises StorageFailed."""
+        try:
+            self._write(folder)
+        except OSError as error:
+            raise StorageFailed(f"cannot write to {folder}: {error.strerror or error}") from error
+
+    def _write(self, folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
         temporary = folder / f"{FILE}.new"
         with temporary.open("w") as file:

@@ -10,7 +10,7 @@ from quartet_raft.network.directory import Directory, parse_address
 from quartet_raft.network.lane import Lane
 from quartet_raft.network.transport import BROKEN
 from quartet_raft.network.wire import Told, WireError
-from quartet_raft.requests import Outcome
+from quartet_raft.requests import Applied, NotTaken, Outcome
 
 LOST: Final = Told(0, Outcome.UNKNOWN, 0, 0, b"")
 
@@ -21,49 +21,61 @@ class _Link:
         self.lane = lane
         self.waiting: dict[int, tuple[trio.Event, list[Told]]] = {}
         self.sending = trio.Lock()
+        self.scope = trio.CancelScope()
 
 
 class Forwarder:
-    """Asks the leader for one node."""
+    """Keeps one node's connection to the current leader."""
 
-    def __init__(self, nursery: trio.Nursery, secret: bytes, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, nursery: trio.Nursery, directory: Directory, secret: bytes, tls: ssl.SSLContext | None) -> None:
         self._nursery = nursery
+        self._directory = directory
         self._secret = secret
         self._tls = tls
         self._link: _Link | None = None
         self._opening = trio.Lock()
         self._tag = 0
 
-    async def ask(self, leader: int, directory: Directory, command: bytes, timeout_s: float) -> bytes | None:
-        """Have the leader apply a command; None when it cannot be reached, or leads no more, and nothing happened.
-
-        Raises OutcomeUnknown when it may have happened.
-        """
-        with trio.move_on_after(timeout_s):
-            link = await self._link_to(leader, directory)
-            if link is None:
-                return None
+    async def propose(self, leader: int, command: bytes, timeout_s: float) -> Applied:
+        """Send a command to the leader and wait for its result. Raises NotTaken, OutcomeUnknown."""
+        link, deadline = None, trio.current_time() + timeout_s
+        with trio.move_on_at(deadline):
+            link = await self._link_to(leader)
+        if link is None:
+            raise NotTaken("no-leader", 0)
+        with trio.move_on_at(deadline):
             self._tag += 1
             tag, answered, answers = self._tag, trio.Event(), list[Told]()
             link.waiting[tag] = answered, answers
             try:
-                async with link.sending:
-                    await link.lane.send([(tag, command)])
+                await self._send(link, tag, command)
                 await answered.wait()
             except BROKEN:
                 answers.append(LOST)
             finally:
                 link.waiting.pop(tag, None)
             if answers[0].outcome == Outcome.REFUSED:
-                return None
+                raise NotTaken("overloaded" if answers[0].value == b"overloaded" else "no-leader", 0)
             if answers[0].outcome == Outcome.APPLIED:
-                return answers[0].value
-        raise OutcomeUnknown("the leader gave no answer: the command may have been carried out, or may yet be")
+                return Applied(answers[0].index, answers[0].value)
+        raise OutcomeUnknown("the leader did not answer: the command may have been applied, or may still be")
 
-    async def _link_to(self, leader: int, directory: Directory) -> _Link | None:
+    async def _send(self, link: _Link, tag: int, command: bytes) -> None:
+        async with link.sending:
+            try:
+                await link.lane.send([(tag, command)])
+            except BaseException:
+                # Part of the frame may have left. The leader would read the next command as the rest of this one.
+                await link.lane.aclose()
+                raise
+
+    async def _link_to(self, leader: int) -> _Link | None:
         async with self._opening:
-            if self._link is None or self._link.leader != leader:
-                peer = directory.peers.get(leader)
+            if self._link is not None and self._link.leader != leader:
+                self._link.scope.cancel(reason="another node leads")
+                self._link = None
+            if self._link is None:
+                peer = self._directory.peers.get(leader)
                 if peer is None or not peer.address:
                     return None
                 try:
@@ -76,11 +88,12 @@ class Forwarder:
 
     async def _receive(self, link: _Link) -> None:
         try:
-            while True:
-                for told in await link.lane.receive():
-                    if (waiting := link.waiting.get(told.tag)) is not None:
-                        waiting[1].append(told)
-                        waiting[0].set()
+            with link.scope:
+                while True:
+                    for told in await link.lane.receive():
+                        if (waiting := link.waiting.get(told.tag)) is not None:
+                            waiting[1].append(told)
+                            waiting[0].set()
         except (*BROKEN, WireError):
             pass
         finally:

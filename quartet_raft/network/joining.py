@@ -15,7 +15,7 @@ from quartet_raft.network.directory import Directory, Peer, group_of, new_member
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call, new_nonce
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.transport import BROKEN, connect
-from quartet_raft.network.wire import WireError
+from quartet_raft.network.wire import CLIENT, Hello, WireError, encode_hello, encode_read, framed
 
 PATIENCE_S: Final = 3.0
 """How long a node waits for all others to say that they never met it. Then it begins as a new member: always safe."""
@@ -35,11 +35,24 @@ async def probe(options: NodeOptions, number: int) -> Welcome | None:
             finally:
                 await trio.aclose_forcefully(stream)
     except OldPeer:
-        return OLD if not options.secret and options.tls_client is None else None
+        return OLD if await _is_first_release(options, number) else None
     except Refused as error:
         raise WireError(f"node {number} at {options.peers[number]}: {error}") from None
     except BROKEN:
         return None
+
+
+async def _is_first_release(options: NodeOptions, number: int) -> bool:
+    """Whether a peer answers in the old protocol. A dying node, or a proxy without its node, also hangs up on us."""
+    if options.secret or options.tls_client is not None:
+        return False
+    try:
+        with trio.fail_after(PATIENCE_S):
+            async with await connect(str(options.peers[number]), None) as stream:
+                await stream.send_all(framed(encode_hello(Hello(CLIENT, 0, number, ""))) + framed(encode_read(1, b"")))
+                return bool(await stream.receive_some())
+    except BROKEN:
+        return False
 
 
 async def probe_all(options: NodeOptions, numbers: tuple[int, ...]) -> dict[int, Welcome]:
@@ -97,15 +110,16 @@ def _why_it_waits(options: NodeOptions, answers: Mapping[int, Welcome]) -> str:
     ]
     reason = f"waits for a majority of the nodes {_list(tuple(options.peers))}"
     if options.joins:
-        reason = "waits for a node of the group that it is to join"
-    return f"node {options.id} {reason}" + (f"; in another group: {', '.join(apart)}" if apart else "")
+        reason = "waits for a member of the group to answer"
+    hint = f"in another group: {', '.join(apart)}" if apart else "if they are running, check --peers and --tls-*"
+    return f"node {options.id} {reason}; {hint}"
 
 
 def _list(numbers: tuple[int, ...]) -> str:
     return ", ".join(map(str, sorted(numbers)))
 
 
-async def check_not_apart(options: NodeOptions, directory: Directory, members: tuple[int, ...]) -> str:
+async def find_group_conflict(options: NodeOptions, directory: Directory, members: tuple[int, ...]) -> str:
     """Why a node with a log must not go on: it was started as a group of its own, apart from others that it now names.
 
     Returns "" when nothing speaks against it.

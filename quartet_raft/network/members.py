@@ -19,16 +19,16 @@ from quartet_raft.network.transport import TcpTransport
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner
 
-LOOK_S: Final = 0.1
+POLL_S: Final = 0.1
 """How often a node looks whom it must be connected to, and a leader whether a member can be promoted."""
 CHANGE_TIMEOUT_S: Final = 10.0
 ANSWER_TIMEOUT_S: Final = 5.0
-TO_COME_BACK: Final = "To add it again, delete its folder and start it with --join"
+REJOIN_HINT: Final = "To add it again, delete its folder and start it with --join"
 CAUGHT_UP: Final = 256
 """A learner that lacks no more entries is up to date: the rest arrives while the change is made."""
 
 
-class MembersStay(HostError):
+class MembershipError(HostError):
     """The members stay as they are, for the reason that is said. `type` names it."""
 
     def __init__(self, text: str, type: str) -> None:
@@ -58,12 +58,12 @@ class Members:
         """Keep the right connections and, while this node leads, complete what is begun."""
         while True:
             if self._is_removed():
-                self._removed(f"node {self._directory.number} was removed from the group. {TO_COME_BACK}")
+                self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
             self._connect()
             change = self._next_change()
             if change is not None:
                 await self._make(change)
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_S)
 
     def _is_removed(self) -> bool:
         """Whether this node was a member and is none any more. One that is being refilled reads old members, too."""
@@ -85,7 +85,7 @@ class Members:
             if number != directory.number and number in directory.peers:
                 transport.keep(number, directory.peers[number].address)
 
-    def are_new(self) -> bool:
+    def all_upgraded(self) -> bool:
         """Whether all members know the commands that the first release did not have."""
         peers = self._directory.peers
         return all(number in peers and peers[number].member for number in numbers_in(self._runner.node.configuration))
@@ -143,7 +143,7 @@ class Members:
     async def add(self, number: int, address: Address) -> None:
         """Make the node at `address` a learner; it becomes a voter by itself. For a known number it replaces that node.
 
-        Raises MembersStay, NotTaken, OutcomeUnknown.
+        Raises MembershipError, NotTaken, OutcomeUnknown.
         """
         self._must_lead()
         node, transport = self._runner.node, self._transport
@@ -152,17 +152,17 @@ class Members:
         if number == self._directory.number or (here in node.configuration.members and here):
             if known is not None and known.address == str(address):
                 return
-            raise MembersStay(f"node {number} is a member and running; remove it first", "is-running")
+            raise MembershipError(f"node {number} is a member and running; remove it first", "is-running")
         self._directory.learn(number, str(address))
         self._invited.add(number)
         try:
             self._connect()
             with trio.move_on_after(ANSWER_TIMEOUT_S):
                 while not transport.member_at(number):  # noqa: ASYNC110
-                    await trio.sleep(LOOK_S / 2)
+                    await trio.sleep(POLL_S / 2)
             member = transport.member_at(number)
             if not member:
-                raise MembersStay(
+                raise MembershipError(
                     f"no node {number} answers at {address}: start it with --id {number} --join", "no-answer"
                 )
             now = node.configuration
@@ -173,20 +173,20 @@ class Members:
             self._invited.discard(number)
 
     async def remove(self, number: int) -> None:
-        """Remove a member. Raises MembersStay, NotTaken, OutcomeUnknown."""
+        """Remove a member. Raises MembershipError, NotTaken, OutcomeUnknown."""
         self._must_lead()
         now = self._runner.node.configuration
         voters, learners = _without(now.voters, number), _without(now.learners, number)
         if (voters, learners) == (now.voters, now.learners):
-            raise MembersStay(f"node {number} is not a member", "no-member")
+            raise MembershipError(f"node {number} is not a member", "no-member")
         if not voters:
-            raise MembersStay(f"node {number} is the only voter", "last-voter")
+            raise MembershipError(f"node {number} is the only voter", "last-voter")
         there = [
             member for member in voters if member in (self._runner.id, self._transport.member_at(number_of(member)))
         ]
         if len(there) <= len(voters) // 2:
             text = f"only {len(there)} of the {len(voters)} voters that would be left can be reached"
-            raise MembersStay(f"{text}: the group would stop", "no-majority")
+            raise MembershipError(f"{text}: the group would stop", "no-majority")
         await self._runner.change_members(voters, learners, CHANGE_TIMEOUT_S)
 
     def _must_lead(self) -> None:

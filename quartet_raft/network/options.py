@@ -36,3 +36,14 @@ class NodeOptions:
     secret: bytes = b""
     tls_server: ssl.SSLContext | None = None
     tls_client: ssl.SSLContext | None = None
+
+    def __post_init__(self) -> None:
+        problems = self.settings.problems()
+        if self.id not in self.peers:
+            problems.append(f"node {self.id!r} is not among the peers {list(self.peers)}")
+        if not all(0 < number < 1 << 31 for number in self.peers):
+            problems.append("node numbers must be from 1 to 2**31 - 1")
+        if self.snapshot_every < 1:
+            problems.append("snapshot_every must be at least 1")
+        if problems:
+            raise ValueError("; ".join(problems))

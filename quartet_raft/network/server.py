@@ -88,17 +88,19 @@ class Server:
                 await self._serve_peer(runner, stream, frames, sender, greeting, payloads)
             elif kind == "client" and runner is not None:
                 await _ClientConnection(runner, stream).serve(frames, payloads)
-        except (WireError, Malformed) as error:
-            self._complain(str(error))
-        except (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError):
-            pass
+        except* (WireError, Malformed) as errors:
+            self._complain(str(errors.exceptions[0]))
+        except* (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError) as errors:
+            cause = errors.exceptions[0].__cause__
+            if isinstance(cause, ssl.SSLError) and not isinstance(cause, ssl.SSLEOFError | ssl.SSLSyscallError):
+                self._complain(f"TLS failed ({cause}): every node needs a certificate signed by the same --tls-ca")
 
     async def _greeted(
         self, stream: trio.abc.Stream, frames: Frames, payload: bytes
     ) -> tuple[Kind, int, Greeting | None]:
         """Find out who calls: what for, and as which member. Raises WireError for those who are not welcome."""
         if not payload.startswith(MAGIC):
-            return *self._greeted_as_of_old(payload), None
+            return *self._accept_legacy_hello(payload), None
         greeting = decode_record(payload, Greeting)
         await challenge_caller(stream, frames, greeting, self._secret)
         welcome = self._host.answer_to(greeting)
@@ -111,7 +113,7 @@ class Server:
             raise WireError(f"node {number_of(greeting.member)} at {greeting.address}: {welcome.refused}")
         return greeting.kind, greeting.member, greeting
 
-    def _greeted_as_of_old(self, payload: bytes) -> tuple[Kind, int]:
+    def _accept_legacy_hello(self, payload: bytes) -> tuple[Kind, int]:
         hello = decode_hello(payload)
         if self._secret or self._tls is not None:
             raise WireError("a node or client of the first release cannot connect where a secret or TLS is asked for")
@@ -149,7 +151,7 @@ class Server:
             if len(self._complaints) > COMPLAINTS_MAX:
                 self._complaints.clear()
             self._complaints[text] = now + COMPLAINT_PAUSE_S
-            self._log(f"a connection was ended: {text}")
+            self._log(f"closed a connection: {text}")
 
 
 class _ClientConnection:

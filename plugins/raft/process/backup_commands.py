@@ -1,6 +1,7 @@
 """`quartet raft backup` and `quartet raft restore`."""
 
 import json
+import os
 import sys
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
@@ -11,7 +12,7 @@ import trio
 
 from host.api import Command, PluginContext, open_client
 from plugins.raft.process.command import peers_of
-from plugins.raft.process.member_commands import HOPS_MAX, add_node_options, number
+from plugins.raft.process.member_commands import HOPS_MAX, add_node_options, document_of, number
 
 
 def _backup_arguments(parser: ArgumentParser) -> None:
@@ -37,11 +38,13 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
                         continue
                     if answer.status_code != 200:
                         await answer.aread()
-                        sys.stderr.write(f"the node refuses: {answer.json().get('detail', answer.status_code)}\n")
+                        sys.stderr.write(f"the node refuses: {document_of(answer).get('detail', answer.status_code)}\n")
                         return 1
                     async with await trio.open_file(temporary, "wb") as file:
                         async for part in answer.aiter_bytes():
                             await file.write(part)
+                        await file.flush()
+                        await trio.to_thread.run_sync(os.fsync, file.fileno())
                     break
         snapshot, _ = await trio.to_thread.run_sync(read_file, temporary)
         await trio.Path(temporary).rename(given.file)

@@ -13,6 +13,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Sequence
+from contextlib import aclosing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
@@ -32,6 +33,9 @@ ANSWER_TIMEOUT_S: Final = 3.0
 KEYS: Final = 128
 """So many that few unanswered commands meet on one key: each of them doubles what a judge has to look through."""
 THINK_S: Final = 0.01
+WRITES_PER_KILL_MIN: Final = 20
+"""A kill waits for this many new acknowledged writes, so that a slow machine has data to lose, too."""
+STALL_TIMEOUT_S: Final = 90.0
 
 
 @dataclass(slots=True)
@@ -50,12 +54,12 @@ class Run:
 class _Client:
     """Does one operation after the other, at whoever leads."""
 
-    def __init__(self, group: LocalGroup, run: Run, lot: random.Random) -> None:
+    def __init__(self, group: LocalGroup, run: Run, rng: random.Random) -> None:
         self._group = group
         self._run = run
-        self._lot = lot
+        self._rng = rng
         self._lane: Lane | None = None
-        self._target = lot.choice(list(group.peers))
+        self._target = rng.choice(list(group.peers))
         self._tag = 0
         self._become_another()
 
@@ -67,13 +71,13 @@ class _Client:
         """Go on until cancelled."""
         try:
             while True:
-                key = b"key-%d" % self._lot.randrange(KEYS)
-                if self._lot.random() < 0.2:
+                key = b"key-%d" % self._rng.randrange(KEYS)
+                if self._rng.random() < 0.2:
                     await self._do(Operation("get", key))
                 else:
                     self._tag += 1
                     await self._do(Operation("append", key, b"<%d.%d>" % (self._name, self._tag)))
-                await trio.sleep(self._lot.random() * THINK_S)
+                await trio.sleep(self._rng.random() * THINK_S)
         finally:
             if self._lane is not None:
                 await self._lane.aclose()
@@ -131,7 +135,7 @@ class _Client:
         if self._lane is not None:
             await self._lane.aclose()
             self._lane = None
-        self._target = leader if leader in self._group.peers else self._lot.choice(list(self._group.peers))
+        self._target = leader if leader in self._group.peers else self._rng.choice(list(self._group.peers))
         await trio.sleep(0.02)
 
 
@@ -139,53 +143,57 @@ def _now_us() -> int:
     return time.monotonic_ns() // 1000
 
 
-async def _kill_at_random(group: LocalGroup, run: Run, lot: random.Random) -> None:
+async def _kill_at_random(group: LocalGroup, run: Run, rng: random.Random, until: float) -> None:
     """Kill one, now and then all, and start them again after a while."""
-    while True:
-        await trio.sleep(0.2 + lot.random() * 0.5)
-        victims = group.running if lot.random() < 0.15 else [lot.choice(group.running)]
+    while trio.current_time() < until or not run.kills:
+        wanted = len(run.acknowledged) + WRITES_PER_KILL_MIN
+        with trio.fail_after(STALL_TIMEOUT_S):
+            while len(run.acknowledged) < wanted:  # noqa: ASYNC110 - the moment of the kill is random
+                await trio.sleep(0.2 + rng.random() * 0.5)
+        victims = group.running if rng.random() < 0.15 else [rng.choice(group.running)]
         run.kills += len(victims)
         run.kills_of_all += len(victims) == len(group.peers)
         async with trio.open_nursery() as nursery:
             for number in victims:
                 nursery.start_soon(trio.to_thread.run_sync, group.kill, number)
-        await trio.sleep(lot.random() * 0.5)
+        await trio.sleep(rng.random() * 0.5)
         async with trio.open_nursery() as nursery:
             for number in victims:
                 nursery.start_soon(trio.to_thread.run_sync, group.start, number)
 
 
-async def _load(group: LocalGroup, run: Run, seconds: float, clients: int, lot: random.Random) -> None:
-    with trio.move_on_after(seconds):
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(_kill_at_random, group, run, lot)
-            for _ in range(clients):
-                nursery.start_soon(_Client(group, run, random.Random(lot.random())).run)
+async def _load(group: LocalGroup, run: Run, seconds: float, clients: int, rng: random.Random) -> None:
+    async with trio.open_nursery() as nursery:
+        for _ in range(clients):
+            nursery.start_soon(_Client(group, run, random.Random(rng.random())).run)
+        await _kill_at_random(group, run, rng, trio.current_time() + seconds)
+        nursery.cancel_scope.cancel(reason="the time is over")
 
 
 async def _read_all(group: LocalGroup) -> dict[bytes, bytes]:
-    """The whole store, read linearizably."""
+    """Read the whole store linearizably. Repeats a read that an election interrupts."""
     number = await trio.to_thread.run_sync(group.leader)
-    lane = await Lane.open(group.peers[number], number)
-    found = {}
-    for place in range(KEYS):
-        key = b"key-%d" % place
-        await lane.send_read(place, key)
-        (told,) = await lane.receive()
-        if told.outcome != Outcome.READY:
-            raise RuntimeError(f"the store cannot be read: {told}")
-        found[key] = told.value[1:] if told.value[:1] == OK else b""
-    await lane.aclose()
+    found: dict[bytes, bytes] = {}
+    with trio.fail_after(STALL_TIMEOUT_S):
+        async with aclosing(await Lane.open(group.peers[number], number)) as lane:
+            while len(found) < KEYS:
+                key = b"key-%d" % len(found)
+                await lane.send_read(len(found), key)
+                (told,) = await lane.receive()
+                if told.outcome == Outcome.READY:
+                    found[key] = told.value[1:] if told.value[:1] == OK else b""
+                else:
+                    await trio.sleep(THINK_S)
     return found
 
 
 def run_chaos(folder: Path, seconds: float, *, clients: int = 6, seed: int = 0) -> dict[str, Any]:
     """Do it, and judge it. Blocks."""
-    lot = random.Random(seed)
+    rng = random.Random(seed)
     run = Run()
     with local_group(folder) as group:
         group.leader()
-        trio.run(_load, group, run, seconds, clients, lot)
+        trio.run(_load, group, run, seconds, clients, rng)
         for number in group.running:
             group.kill(number)
         for number in group.peers:

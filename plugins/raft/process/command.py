@@ -62,6 +62,9 @@ def secret_of(text: str) -> bytes:
         raise ArgumentTypeError(f"{text} cannot be read: {error.strerror}") from None
     if len(secret) < SECRET_BYTES_MIN:
         raise ArgumentTypeError(f"the secret in {text} has {len(secret)} bytes, at least {SECRET_BYTES_MIN} are needed")
+    if not secret.isascii() or not secret.decode().isprintable():
+        # The commands send it in an HTTP header.
+        raise ArgumentTypeError(f"the secret in {text} must be one line of ASCII; make one with `openssl rand -hex 32`")
     return secret
 
 

@@ -3,7 +3,7 @@
 import hmac
 import socket
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field
@@ -21,12 +21,15 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.store import Store
 from quartet_raft.network.directory import Address, Directory, parse_address
-from quartet_raft.network.members import Members, MembersStay
+from quartet_raft.network.members import Members, MembershipError
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner, NodeStopped
 from quartet_raft.snapshot_task import freeze
+
+READY_TIMEOUT_S: Final = 0.9
+"""Below the one second that Kubernetes gives a probe by default."""
 
 Result = TypeVar("Result")
 
@@ -41,7 +44,7 @@ class ProcessStore:
 
     async def register(self, node: int | None) -> int:
         """Open a session."""
-        return await self.told(node, "/kv/sessions", lambda: kv_client.register(self._runner, self._timeout_s))
+        return await self.call(node, "/kv/sessions", lambda: kv_client.register(self._runner, self._timeout_s))
 
     async def write(self, operation: Operation, session: Session | None, node: int | None) -> Answer:
         """Have an operation applied."""
@@ -49,7 +52,7 @@ class ProcessStore:
 
     async def change(self, command: bytes, path: str, session: Session | None, node: int | None) -> Answer:
         """Have any command of the store applied; `path` is where the leader takes it."""
-        answer = await self.told(
+        answer = await self.call(
             node, path, lambda: kv_client.write_command(self._runner, command, session, self._timeout_s)
         )
         return answer._replace(node=self._directory.number)
@@ -60,12 +63,12 @@ class ProcessStore:
             await trio.lowlevel.checkpoint()
             answer = kv_client.stale_read(self._runner, key)
         else:
-            answer = await self.told(
+            answer = await self.call(
                 node, KvRoutes.path_of(key), lambda: kv_client.read(self._runner, key, self._timeout_s)
             )
         return answer._replace(node=self._directory.number)
 
-    async def told(self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
+    async def call(self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
         """Do something, and turn what it raises into what an HTTP client must know."""
         if node is not None and node != self._directory.number:
             raise HttpProblem(422, f"this is node {self._directory.number}: ask node {node} itself")
@@ -77,7 +80,7 @@ class ProcessStore:
                 headers = {"Location": leader.url + path}
                 raise HttpProblem(307, f"node {error.leader} leads", headers=headers, leader=error.leader) from None
             raise kv_client.problem_of(error) from None
-        except MembersStay as error:
+        except MembershipError as error:
             raise HttpProblem(404 if error.type == "no-member" else 409, str(error), type=error.type) from None
         except OutcomeUnknown as error:
             raise kv_client.problem_of(error) from None
@@ -106,7 +109,7 @@ def make_app(
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
     router = Router()
     store = ProcessStore(runner, directory, options.timeout_s)
-    StoreRoutes(store, machine, feed, members.are_new).add_to(router)
+    StoreRoutes(store, machine, feed, members.all_upgraded).add_to(router)
     add_metrics(router, runner, machine, transport)
 
     def admit(request: Request) -> None:
@@ -122,12 +125,12 @@ def make_app(
     @router.post("/members")
     async def add_member(request: Request) -> Response:
         admit(request)
-        wish = await request.json(MemberRequest)
+        body = await request.json(MemberRequest)
         try:
-            address = parse_address(wish.address)
+            address = parse_address(body.address)
         except ValueError as error:
             raise HttpProblem(422, str(error)) from None
-        await store.told(None, "/members", lambda: members.add(wish.id, address))
+        await store.call(None, "/members", lambda: members.add(body.id, address))
         return json_response({"members": members.describe()}, 202)
 
     @router.delete("/members/{id}")
@@ -136,13 +139,13 @@ def make_app(
         text = request.params["id"]
         if not text.isascii() or not text.isdigit() or len(text) > 9:
             raise HttpProblem(422, f"{text[:40]!r} is not a number of a node")
-        await store.told(None, f"/members/{text}", lambda: members.remove(int(text)))
+        await store.call(None, f"/members/{text}", lambda: members.remove(int(text)))
         return json_response({"members": members.describe()})
 
     @router.get("/backup")
     async def backup(request: Request) -> None:
         admit(request)
-        await store.told(None, "/backup", lambda: runner.read(b"", options.timeout_s))
+        await store.call(None, "/backup", lambda: runner.read(b"", options.timeout_s))
         await send_backup(request, freeze(runner.node, runner.machine))
 
     @router.get("/status")
@@ -156,8 +159,14 @@ def make_app(
     @router.get("/readyz")
     async def readyz(request: Request) -> Response:
         node = runner.node
-        if not node.leader or node.id not in node.configuration.members:
-            raise HttpProblem(503, "no leader is known", type="not-ready", headers={"Retry-After": "1"})
+        try:
+            # A linearizable read shows that a majority answers and that this node has caught up.
+            await runner.read(b"", READY_TIMEOUT_S)
+            problem = "" if node.id in node.configuration.voters else "this node has no vote yet"
+        except (NotTaken, OutcomeUnknown, NodeStopped):
+            problem = "this node is behind, or no majority answers" if node.leader else "no leader is known"
+        if problem:
+            raise HttpProblem(503, problem, type="not-ready", headers={"Retry-After": "1"})
         return json_response({"id": directory.number, "leader": number_of(node.leader)})
 
     return router

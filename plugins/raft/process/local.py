@@ -19,7 +19,7 @@ from quartet_raft.network.directory import Address
 
 START_TIMEOUT_S: Final = 30.0
 ELECTION_TIMEOUT_S: Final = 20.0
-_PORTS: Final = (16_384, 32_768)
+_PORTS: Final = (12_000, 20_000)
 
 
 class LocalGroup:

@@ -14,8 +14,11 @@ from host.api import Command, PluginContext, open_client
 from plugins.raft.process.command import address, secret_of
 
 URL: Final = "http://127.0.0.1:8101"
-LOOK_S: Final = 0.3
+POLL_S: Final = 0.3
 HOPS_MAX: Final = 5
+REQUEST_TIMEOUT_S: Final = 20.0
+RETRIES_MAX: Final = 30
+"""Attempts while the group elects a leader or finishes another change, `POLL_S` apart."""
 
 
 def number(text: str) -> int:
@@ -33,22 +36,41 @@ def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> No
 
 
 async def ask(given: Namespace, method: str, path: str, body: Any = None) -> tuple[int, dict[str, Any]]:
-    """Ask a node, and the leader if it says so. Raises httpx.TransportError, httpx.InvalidURL."""
+    """Send a request, follow redirects and wait out an election. Raises httpx.TransportError, httpx.InvalidURL."""
     headers = {"authorization": f"Bearer {given.secret_file.decode()}"} if given.secret_file else {}
-    url = given.url.rstrip("/") + path
+    url = given.url.rstrip("/")
+    may_be_done = False
     async with open_client(headers=headers) as client:
-        for _ in range(HOPS_MAX):
-            answer = await client.request(method, url, json=body)
-            if answer.status_code != 307:
+        for _ in range(RETRIES_MAX):
+            status, document = await _ask_leader(client, method, url + path, body)
+            if may_be_done and document.get("type") == "no-member":
+                return await _ask_leader(client, "GET", f"{url}/members", None)
+            if status != 503:
                 break
-            url = answer.headers["location"]
-    document = answer.json() if "json" in answer.headers.get("content-type", "") else {"detail": answer.text[:200]}
-    return answer.status_code, document
+            may_be_done |= document.get("type") == "unknown"
+            await trio.sleep(POLL_S)
+    return status, document
+
+
+async def _ask_leader(client: httpx.AsyncClient, method: str, url: str, body: Any) -> tuple[int, dict[str, Any]]:
+    answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
+    if answer.status_code == 307:
+        url = answer.headers["location"]
+        try:
+            answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
+        except httpx.TransportError as error:
+            return 503, {"type": "unknown", "detail": f"the leader does not answer at {url}: {error}"}
+    return 503 if answer.status_code == 307 else answer.status_code, document_of(answer)
+
+
+def document_of(answer: httpx.Response) -> dict[str, Any]:
+    """The JSON of an answer. Other content, such as a proxy's error page, becomes its `detail`."""
+    return answer.json() if "json" in answer.headers.get("content-type", "") else {"detail": answer.text[:200]}
 
 
 def _arguments(parser: ArgumentParser) -> None:
     add_node_options(parser)
-    orders = parser.add_subparsers(dest="order", required=True, metavar="ORDER")
+    orders = parser.add_subparsers(dest="order", required=True, metavar="ACTION")
     orders.add_parser("list", help="who the members are")
     for name, text in (
         ("add", "add a node that runs with --join"),
@@ -95,7 +117,7 @@ async def _until_voter(given: Namespace) -> tuple[int, dict[str, Any]]:
             # A predecessor with the same number is a voter, too, until the new node takes its place.
             if [(member["role"], member["is_connected"]) for member in found] == [("voter", True)]:
                 return status, document
-            await trio.sleep(LOOK_S)
+            await trio.sleep(POLL_S)
     return 504, {"detail": f"node {given.id} is a learner and still catches up: see `quartet raft member list`"}
 
 

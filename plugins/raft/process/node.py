@@ -52,7 +52,7 @@ class NodeProcess(Replica):
     async def _serve_http(self, scope: Scope, receive: Receive, send: Send) -> None:
         await self._app(scope, receive, send)
 
-    def _runs(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
+    def _on_started(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
         assert self.directory is not None
         assert self.transport is not None
         self._app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, self.options)

@@ -97,14 +97,14 @@ class ProcessStore(Protocol):
 
 
 class StoreRoutes(KvRoutes):
-    """The handlers. `are_new` says whether all members know `Changes`."""
+    """The handlers. `all_upgraded` says whether all members know `Changes`."""
 
-    def __init__(self, store: ProcessStore, machine: Store, feed: Feed, are_new: Callable[[], bool]) -> None:
+    def __init__(self, store: ProcessStore, machine: Store, feed: Feed, all_upgraded: Callable[[], bool]) -> None:
         super().__init__(store, "/kv")
         self._process = store
         self._machine = machine
         self._feed = feed
-        self._are_new = are_new
+        self._all_upgraded = all_upgraded
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
@@ -119,28 +119,28 @@ class StoreRoutes(KvRoutes):
 
     async def put(self, request: Request) -> Response:
         key = self.key_of(request)
-        wish = await request.json(PutBody, BODY_BYTES_MAX)
-        value = _value(wish.value)
-        if wish.ttl_s is None:
-            expected = None if wish.expected is None else _value(wish.expected)
+        body = await request.json(PutBody, BODY_BYTES_MAX)
+        value = _value(body.value)
+        if body.ttl_s is None:
+            expected = None if body.expected is None else _value(body.expected)
             kind: kv.Kind = "put" if expected is None else "swap"
             command = kv.encode_operation(kv.Operation(kind, key, value, expected or b""))
         else:
-            conditions = () if wish.expected is None else ((key, wish.expected.encode() or None),)
-            command = self._changes(Changes(conditions, (Write(key, value, _ends_ms(wish.ttl_s)),)))
+            conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
+            command = self._changes(Changes(conditions, (Write(key, value, _ends_ms(body.ttl_s)),)))
         answer = await self._process.change(command, self.path_of(key), session_of(request), None)
         if kv_client.is_mismatch(answer):
             raise HttpProblem(409, "the key holds another value than expected", type="mismatch", index=answer.index)
-        return answer_of(key, answer, wish.value)
+        return answer_of(key, answer, body.value)
 
     async def change(self, request: Request) -> Response:
-        wish = await request.json(ChangesBody, BODY_BYTES_MAX)
+        body = await request.json(ChangesBody, BODY_BYTES_MAX)
         conditions = tuple(
-            (check_key(one.key), None if one.value is None else _value(one.value)) for one in wish.conditions
+            (check_key(one.key), None if one.value is None else _value(one.value)) for one in body.conditions
         )
         writes = tuple(
             Write(check_key(one.key), None if one.value is None else _value(one.value), _ends_ms(one.ttl_s))
-            for one in wish.writes
+            for one in body.writes
         )
         answer = await self._process.change(
             self._changes(Changes(conditions, writes)), "/changes", session_of(request), None
@@ -151,7 +151,7 @@ class StoreRoutes(KvRoutes):
         return json_response({"index": answer.index, "term": answer.term, "node": answer.node, "ms": answer.ms})
 
     def _changes(self, changes: Changes) -> bytes:
-        if not self._are_new():
+        if not self._all_upgraded():
             text = "some nodes run the first release, or never answered: lifetimes and changes of several keys need all"
             raise HttpProblem(503, text, type="upgrade")
         return encode_changes(changes)

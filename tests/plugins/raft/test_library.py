@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from plugins.raft.process.local import free_addresses
-from quartet_raft import Machine, Replica, open_replica
+from quartet_raft import Machine, MembershipError, NotTaken, Replica, open_replica
 from tests.plugins.raft.process.nodes import PATIENT
 
 ROOT = Path(__file__).parents[3]
@@ -59,6 +59,61 @@ async def test_job_is_given_to_one_worker_and_comes_back(tmp_path: Path) -> None
             assert await queues[2].finish(1, "a") is False
             assert await queues[2].finish(1, "b") is True
             assert await queues[0].take("a") == (2, {"n": 1})
+
+
+async def test_commands_are_applied_once_while_the_leader_freezes(tmp_path: Path) -> None:
+    results: list[int] = []
+
+    async def count(replica: Replica) -> None:
+        for _ in range(10):
+            results.append(int(await replica.propose(b"1", 60)))
+            if len(results) == 20:
+                leader.runner.pause()
+
+    async with AsyncExitStack() as stack:
+        replicas = await three(stack, tmp_path, example("counter").Counter)
+        for replica in replicas:
+            await replica.read(b"", 60)
+        *followers, leader = sorted(replicas, key=lambda replica: replica.is_leader)
+        async with trio.open_nursery() as nursery:
+            for replica in followers * 4:
+                nursery.start_soon(count, replica)
+        leader.runner.resume()
+        assert sorted(results) == list(range(1, 81))
+        assert await leader.read(b"", 60) == b"80"
+        with pytest.raises(NotTaken, match="too large"):
+            await followers[0].propose(b"1" * 2_000_000)
+
+
+async def test_any_result_comes_back_and_an_expired_session_is_replaced(tmp_path: Path) -> None:
+    class Echo(example("counter").Counter):
+        def apply(self, command: bytes) -> bytes:
+            return command
+
+    async with open_replica(1, {1: "127.0.0.1:0"}, tmp_path, Echo()) as replica:
+        for result in (b"x", b"<", b"=", b""):
+            assert await replica.propose(result, 60) == result
+            replica.machine.clients.clear()
+
+
+async def test_program_adds_a_member_and_cannot_remove_the_last_one(tmp_path: Path) -> None:
+    counter = example("counter").Counter
+    one, two = map(str, free_addresses(2))
+    async with open_replica(1, {1: one}, tmp_path / "1", counter(), settings=PATIENT) as first:
+        await first.propose(b"7", 60)
+        with pytest.raises(MembershipError, match="only voter"):
+            await first.remove_member(1)
+        async with open_replica(2, {1: one, 2: two}, tmp_path / "2", counter(), settings=PATIENT, joins=True) as second:
+            await first.add_member(2, two)
+            assert await second.propose(b"1", 60) == b"8"
+
+
+async def test_mistakes_are_reported_before_the_node_starts(tmp_path: Path) -> None:
+    async with AsyncExitStack() as stack:
+        with pytest.raises(ValueError, match="node 2 is not among the peers"):
+            await stack.enter_async_context(open_replica(2, {1: "127.0.0.1:0"}, tmp_path, example("jobs").Jobs()))
+        with pytest.raises(TypeError, match="apply, read, snapshot, restore"):
+            await stack.enter_async_context(open_replica(1, {1: "127.0.0.1:0"}, tmp_path, object()))
 
 
 def test_earlier_names_are_the_same_modules() -> None:

@@ -2,10 +2,12 @@
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from itertools import cycle
 from pathlib import Path
 
 import pytest
 import trio
+import trio.testing
 
 from host.api import OutcomeUnknown
 from plugins.raft.kv_client import command_of
@@ -21,9 +23,8 @@ from quartet_raft.requests import NotTaken, Outcome
 from quartet_raft.runner import PROPOSALS_MAX, NodeRunner, NodeStopped
 from quartet_raft.storage import Files, Storage, StorageFailed
 
-HASTY = Settings(election_timeout_us=40_000, heartbeat_us=10_000, snapshot_trailing_entries=5)
-PATIENT = Settings(election_timeout_us=1_000_000, heartbeat_us=50_000)
-"""No election because the machine that runs the tests is busy."""
+STEADY = Settings(election_timeout_us=600_000_000, heartbeat_us=10_000, snapshot_trailing_entries=5)
+"""No election timer runs out by itself, however busy the machine is. Tests move the clocks and start the elections."""
 PUT = command_of(Operation("put", b"k", b"v"), None)
 
 
@@ -32,6 +33,18 @@ async def until(holds: Callable[[], bool]) -> None:
     with trio.fail_after(20):
         while not holds():  # noqa: ASYNC110
             await trio.sleep(0.005)
+
+
+class JumpingClock(Clock):
+    """A clock that a test can move forward."""
+
+    ahead_us = 0
+
+    def read(self) -> int:
+        return super().read() + self.ahead_us
+
+    def true_us(self, clock_us: int) -> int:
+        return super().true_us(clock_us - self.ahead_us)
 
 
 class Wires:
@@ -66,27 +79,42 @@ class GatedFiles(Files):
 
 
 class Group:
-    """Shells in a nursery."""
+    """Runners in a nursery."""
 
-    def __init__(
-        self, folder: Path, size: int, snapshot_every: int, settings: Settings = HASTY, in_background: bool = False
-    ) -> None:
+    def __init__(self, folder: Path, size: int, snapshot_every: int, in_background: bool = False) -> None:
         self.wires = Wires()
         self.files = {number: GatedFiles() for number in range(1, size + 1)}
         group = Configuration(tuple(self.files))
         for number, files in self.files.items():
             storage, durable = Storage.open(folder / f"n{number}", number, first=Durable.first(group), files=files)
             self.wires.runners[number] = NodeRunner(
-                settings,
+                STEADY,
                 storage,
                 durable,
                 self.wires,
                 Sessions(KeyValue()),
                 seed=number,
-                clock=Clock(),
+                clock=JumpingClock(),
                 snapshot_every=snapshot_every,
                 in_background=in_background,
             )
+
+    def time_out(self, *numbers: int) -> None:
+        """Let the election timeout of these nodes pass."""
+        for number in numbers:
+            runner = self.wires.runners[number]
+            runner.clock.ahead_us += 2 * STEADY.election_timeout_us
+            runner.unreachable(0)  # any input wakes it
+
+    async def elect(self, *numbers: int) -> NodeRunner:
+        """Let these nodes time out in turn until one of them leads."""
+        for number in cycle(numbers):
+            self.time_out(number)
+            await trio.testing.wait_all_tasks_blocked()
+            nodes = [self.wires.runners[each].node for each in numbers]
+            if any(node.role in (Role.CANDIDATE, Role.LEADER) for node in nodes):
+                break
+        return await self.leader(*set(self.files) - set(numbers))
 
     async def leader(self, *others: int) -> NodeRunner:
         """Wait for a leader that is none of `others` and has committed in its term."""
@@ -108,14 +136,14 @@ async def group_of(
     folder: Path,
     size: int = 3,
     snapshot_every: int = 1000,
-    settings: Settings = HASTY,
     in_background: bool = False,
 ) -> AsyncIterator[Group]:
-    group = Group(folder, size, snapshot_every, settings, in_background)
+    group = Group(folder, size, snapshot_every, in_background)
     try:
         async with trio.open_nursery() as nursery:
             for runner in group.wires.runners.values():
                 await nursery.start(runner.run)
+            await group.elect(*group.files)
             yield group
             nursery.cancel_scope.cancel(reason="the test is over")
     finally:
@@ -126,31 +154,31 @@ async def group_of(
 async def test_command_is_applied_on_all_and_read_from_any(tmp_path: Path) -> None:
     async with group_of(tmp_path) as group:
         leader = await group.leader()
-        applied = await leader.propose(PUT, 5)
+        applied = await leader.propose(PUT, 30)
         assert applied.result == b"+"
         for runner in group.wires.runners.values():
-            read = await runner.read(b"k", 5)
+            read = await runner.read(b"k", 30)
             assert read.result == b"+v"
             assert read.index >= applied.index
 
 
 async def test_commands_of_many_clients_share_proposals_and_fsyncs(tmp_path: Path) -> None:
-    async with group_of(tmp_path, settings=PATIENT) as group:
+    async with group_of(tmp_path) as group:
         leader = await group.leader()
         before = leader.storage.syncs
-        fates: list[Outcome] = []
+        outcomes: list[Outcome] = []
         everybody = trio.Event()
 
         def finish(tag: int, outcome: Outcome, index: int, value: object, hint: int) -> None:
-            fates.append(outcome)
-            if len(fates) == 2000:
+            outcomes.append(outcome)
+            if len(outcomes) == 2000:
                 everybody.set()
 
         for tag in range(2000):
             leader.submit(PUT, finish, tag)
         with trio.fail_after(20):
             await everybody.wait()
-        assert set(fates) == {Outcome.APPLIED}
+        assert set(outcomes) == {Outcome.APPLIED}
         assert leader.storage.syncs - before < 50
 
 
@@ -160,7 +188,7 @@ async def test_follower_refuses_and_names_the_leader(tmp_path: Path) -> None:
         follower = next(runner for runner in group.wires.runners.values() if runner is not leader)
         await until(lambda: follower.node.leader == leader.id)
         with pytest.raises(NotTaken) as caught:
-            await follower.propose(PUT, 5)
+            await follower.propose(PUT, 30)
         assert (caught.value.reason, caught.value.leader) == ("not-leader", leader.id)
 
 
@@ -168,11 +196,15 @@ async def test_leader_that_is_cut_off_tells_its_clients_that_nobody_knows(tmp_pa
     async with group_of(tmp_path) as group:
         leader = await group.leader()
         group.wires.cut.add(leader.id)
-        with pytest.raises(OutcomeUnknown):
-            await leader.propose(PUT, 10)
+        outcomes: list[Outcome] = []
+        leader.submit(PUT, lambda tag, outcome, index, value, hint: outcomes.append(outcome), 0)
+        while not outcomes:
+            await trio.testing.wait_all_tasks_blocked()
+            group.time_out(leader.id)
+        assert outcomes == [Outcome.UNKNOWN]
         assert leader.node.role is not Role.LEADER
-        other = await group.leader(leader.id)
-        await other.propose(command_of(Operation("put", b"k", b"new"), None), 5)
+        other = await group.elect(*set(group.files) - {leader.id})
+        await other.propose(command_of(Operation("put", b"k", b"new"), None), 30)
         group.wires.cut.clear()
         await until(lambda: leader.machine.applied_index >= other.machine.applied_index)
         # What it could not commit was replaced, and is nowhere.
@@ -189,6 +221,7 @@ async def test_nothing_is_acknowledged_while_the_disk_works(tmp_path: Path) -> N
         group.wires.sent.clear()
         with pytest.raises(OutcomeUnknown):
             await leader.propose(PUT, 0.03)
+        await trio.testing.wait_all_tasks_blocked()
         index = leader.node.log.last_index
         acknowledged = [m for m in group.wires.sent if type(m) is AppendResponse and m.success and m.index >= index]
         granted = [m for m in group.wires.sent if type(m) is VoteResponse and m.granted and not m.pre]
@@ -198,7 +231,7 @@ async def test_nothing_is_acknowledged_while_the_disk_works(tmp_path: Path) -> N
             group.files[number].gate = None
             gate.set()
         again = await group.leader()
-        assert (await again.propose(PUT, 5)).result == b"+"
+        assert (await again.propose(PUT, 30)).result == b"+"
 
 
 async def test_failed_fsync_stops_the_node_and_nobody_hears_of_the_batch(tmp_path: Path) -> None:
@@ -208,7 +241,7 @@ async def test_failed_fsync_stops_the_node_and_nobody_hears_of_the_batch(tmp_pat
     with pytest.RaisesGroup(StorageFailed, flatten_subgroups=True):
         async with trio.open_nursery() as nursery:
             await nursery.start(runner.run)
-            await group.leader()
+            await group.elect(1)
             group.files[1].fails = True
             runner.submit(PUT, lambda tag, outcome, index, value, hint: outcomes.append(outcome), 0)
     assert outcomes == [Outcome.UNKNOWN]
@@ -225,9 +258,8 @@ async def test_snapshots_keep_the_log_short_and_a_late_node_gets_one(tmp_path: P
         leader = await group.leader()
         late = next(runner for runner in group.wires.runners.values() if runner is not leader)
         group.wires.cut.add(late.id)
-        for _ in range(100):
-            await leader.propose(PUT, 5)
-        await until(lambda: leader.node.log.start_index > 0 and len(leader.node.log) < 60)
+        while leader.node.log.last_index < 100 or len(leader.node.log) >= 60:
+            await leader.propose(PUT, 30)
         group.wires.cut.clear()
         await until(lambda: late.machine.applied_index >= leader.machine.applied_index)
         assert late.node.snapshot.index > 0
@@ -237,7 +269,7 @@ async def test_leadership_is_handed_over(tmp_path: Path) -> None:
     async with group_of(tmp_path) as group:
         leader = await group.leader()
         target = next(number for number in group.files if number != leader.id)
-        await leader.transfer(target, 5)
+        await leader.transfer(target, 30)
         assert (await group.leader(leader.id)).id == target
 
 
@@ -245,7 +277,7 @@ async def test_paused_node_does_nothing_until_it_goes_on(tmp_path: Path) -> None
     async with group_of(tmp_path) as group:
         leader = await group.leader()
         leader.pause()
-        other = await group.leader(leader.id)
+        other = await group.elect(*set(group.files) - {leader.id})
         term = leader.node.term
         await trio.sleep(0.1)
         assert leader.node.term == term < other.node.term
@@ -256,7 +288,7 @@ async def test_paused_node_does_nothing_until_it_goes_on(tmp_path: Path) -> None
 async def test_commands_beyond_the_limit_are_refused(tmp_path: Path) -> None:
     async with group_of(tmp_path) as group:
         leader = await group.leader()
-        fates: list[tuple[Outcome, object]] = []
+        outcomes: list[tuple[Outcome, object]] = []
         for tag in range(PROPOSALS_MAX + 1):
-            leader.submit(PUT, lambda tag, outcome, index, value, hint: fates.append((outcome, value)), tag)
-        assert fates == [(Outcome.REFUSED, "overloaded")]
+            leader.submit(PUT, lambda tag, outcome, index, value, hint: outcomes.append((outcome, value)), tag)
+        assert outcomes == [(Outcome.REFUSED, "overloaded")]

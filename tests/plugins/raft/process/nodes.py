@@ -17,7 +17,7 @@ from quartet_raft.network.directory import Address
 from quartet_raft.network.options import PROCESS_SETTINGS, NodeOptions
 
 PATIENT = PROCESS_SETTINGS._replace(election_timeout_us=500_000, heartbeat_us=100_000)
-"""No election because the machine that runs the tests is busy."""
+"""Makes elections on a busy machine rare. Tests must still pass when one happens."""
 
 
 class Nodes:
@@ -78,8 +78,13 @@ class Nodes:
         shutil.rmtree(self.data_dir(number))
 
     async def ask(self, number: int, method: str, path: str, body: Any = None, **more: Any) -> tuple[int, Any]:
-        """One request; follows redirects."""
+        """Send one request and follow redirects with its headers. A redirect to a dead leader counts as a 503."""
         answer = await self._client.request(method, self.processes[number].http_url + path, json=body, **more)
+        while answer.status_code == 307:
+            try:
+                answer = await self._client.request(method, answer.headers["location"], json=body, **more)
+            except httpx.TransportError:
+                return 503, {}
         return answer.status_code, answer.json()
 
     async def put(self, number: int, key: str, value: str) -> None:
@@ -90,17 +95,24 @@ class Nodes:
                 return
             await trio.sleep(0.02)
 
-    async def insist(self, number: int, method: str, path: str, body: Any = None) -> tuple[int, Any]:
+    async def insist(self, number: int, method: str, path: str, body: Any = None, **more: Any) -> tuple[int, Any]:
         """The same, again for as long as the answer is 503: a busy machine has elections in between."""
         while True:
-            status, answer = await self.ask(number, method, path, body)
+            status, answer = await self.ask(number, method, path, body, **more)
             if status != 503:
                 return status, answer
             await trio.sleep(0.02)
 
+    async def settled(self, *numbers: int) -> None:
+        """Wait until each of these nodes sees all of them as connected voters."""
+        for number in numbers:
+            await self.until(number, are_voters(*numbers))
+
     async def remove(self, number: int, member: int) -> None:
         """Take a member out; a 503 left open whether it was, and then it may be gone."""
-        status, _ = await self.insist(number, "DELETE", f"/members/{member}")
+        status = 409
+        while status == 409:  # until the leader is connected to enough of the others
+            status, _ = await self.insist(number, "DELETE", f"/members/{member}")
         assert status in (200, 404)
 
     async def get(self, number: int, key: str) -> str | None:
@@ -129,7 +141,7 @@ class Nodes:
 @asynccontextmanager
 async def nodes_in(folder: Path, size: int) -> AsyncIterator[Nodes]:
     """Room for `size` nodes; those that run are ended with the block."""
-    client = httpx.AsyncClient(follow_redirects=True, timeout=30, trust_env=False)
+    client = httpx.AsyncClient(timeout=30, trust_env=False)
     with trio.fail_after(110):
         async with client, trio.open_nursery() as nursery:
             yield Nodes(nursery, client, folder, size)

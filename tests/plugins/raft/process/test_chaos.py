@@ -17,7 +17,7 @@ from plugins.raft.sim.history import Seen
 from quartet_raft.core.kv import Operation
 from tests.closed_port import CLOSED
 
-pytestmark = pytest.mark.timeout(120)
+pytestmark = pytest.mark.timeout(300)
 
 
 def ask(group: LocalGroup, number: int, method: str, path: str, body: Any = None) -> tuple[int, Any]:
@@ -41,11 +41,13 @@ def ask(group: LocalGroup, number: int, method: str, path: str, body: Any = None
     raise AssertionError("redirected for ever")
 
 
-def put_until_done(group: LocalGroup, number: int, value: str) -> None:
-    """As a client does: a 503 says to try again, and a put may come twice."""
-    until = time.monotonic() + 30
-    while ask(group, number, "PUT", "/kv/colour", {"value": value})[0] != 200:
-        assert time.monotonic() < until
+def insist(group: LocalGroup, number: int, method: str, body: Any = None) -> Any:
+    """Repeat a request for the key "colour" while the answer is 503, as a client does."""
+    while True:
+        status, answer = ask(group, number, method, "/kv/colour", body)
+        if status != 503:
+            assert status == 200
+            return answer
         time.sleep(0.05)
 
 
@@ -62,18 +64,19 @@ def test_store_survives_the_death_of_a_minority_and_of_all(tmp_path: Path) -> No
     with local_group(tmp_path) as group:
         leader = group.leader()
         follower = leader % 3 + 1
-        put_until_done(group, follower, "red")
+        insist(group, follower, "PUT", {"value": "red"})
+        for number in group.peers:
+            insist(group, number, "GET")
         group.kill(leader)
         new = group.leader()
-        assert ask(group, new, "GET", "/kv/colour")[1]["value"] == "red"
+        assert insist(group, new, "GET")["value"] == "red"
         group.kill(new)
         (last,) = group.running
         assert ask(group, last, "PUT", "/kv/colour", {"value": "lost"})[0] == 503
         group.kill(last)
         for number in group.peers:
             group.start(number)
-        status, answer = ask(group, group.leader(), "GET", "/kv/colour")
-        assert status == 200
+        answer = insist(group, group.leader(), "GET")
         # What was not acknowledged may have happened or not; what was, has.
         assert answer["value"] in ("red", "lost")
         assert {group.stop(number) for number in list(group.running)} == {0}

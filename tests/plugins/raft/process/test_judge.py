@@ -44,3 +44,5 @@ def test_a_minute_of_broken_nodes_leaves_every_history_linearizable(tmp_path: Pa
     found = run(tmp_path, 60, seed=1)
     assert found["verdict"] == "holds", found
     assert found["operations"]["put"] > 20
+    assert set(found["broken"]) == set(raft_judge.FAULTS)
+    assert found["undecided"] < found["keys"]

@@ -10,6 +10,7 @@ from plugins.raft.kv_routes import KvRoutes
     [
         ("page?id=7", "/kv/page%3Fid%3D7"),
         ("page#top", "/kv/page%23top"),
+        ("..", "/kv/%2E%2E"),
         ("a/b", "/kv/a%2Fb"),
         ("50%25", "/kv/50%2525"),
         ("grün", "/kv/gr%C3%BCn"),

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 import trio
-import trio.testing
 
 from plugins.raft.process.node import NotThisGroup
 from plugins.raft.process.recovery import recover_alone
@@ -25,12 +24,13 @@ async def test_node_that_lost_its_disk_is_refilled_and_votes_again(tmp_path: Pat
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "colour", "red")
+        await nodes.settled(1, 2, 3)
         leader = await nodes.leader(1)
         wiped, other = (number for number in (1, 2, 3) if number != leader)
         before = nodes.processes[wiped].directory.member
         await nodes.lose_disk(wiped)
         await nodes.start(wiped, among=(1, 2, 3))
-        await nodes.until(wiped, are_voters(1, 2, 3))
+        await nodes.settled(1, 2, 3)
         assert nodes.processes[wiped].directory.member != before
         # With another one gone it is needed, for its vote and for its log.
         await nodes.stop(other)
@@ -42,6 +42,7 @@ async def test_members_are_added_and_removed_while_the_group_runs(tmp_path: Path
     async with nodes_in(tmp_path, 4) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "colour", "red")
+        await nodes.settled(1, 2, 3)
         where = {"id": 4, "address": str(nodes.peers[4])}
         status, answer = await nodes.insist(1, "POST", "/members", where)
         assert (status, answer["type"]) == (409, "no-answer")
@@ -49,20 +50,22 @@ async def test_members_are_added_and_removed_while_the_group_runs(tmp_path: Path
         assert (await nodes.insist(2, "POST", "/members", where))[0] == 202
         await nodes.until(4, are_voters(1, 2, 3, 4))
         leader = await nodes.leader(4)
-        await nodes.remove(4, leader)
-        await nodes.until(4, are_voters(*{1, 2, 3, 4} - {leader}))
+        other = 4 if leader != 4 else 1
+        await nodes.remove(other, leader)
+        await nodes.until(other, are_voters(*{1, 2, 3, 4} - {leader}))
         assert "was removed" in str(await nodes.end_of(leader))
-        await nodes.put(4, "shape", "round")
-        assert await nodes.get(4, "colour") == "red"
+        await nodes.put(other, "shape", "round")
+        assert await nodes.get(other, "colour") == "red"
 
 
 async def test_removed_follower_hears_of_it_and_ends(tmp_path: Path) -> None:
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "colour", "red")
+        await nodes.settled(1, 2, 3)
         leader = await nodes.leader(1)
         follower = next(number for number in (1, 2, 3) if number != leader)
-        assert (await nodes.ask(leader, "DELETE", f"/members/{follower}"))[0] == 200
+        await nodes.remove(leader, follower)
         assert "was removed" in str(await nodes.end_of(follower))
 
 
@@ -70,13 +73,16 @@ async def test_member_is_not_removed_when_the_group_would_stop(tmp_path: Path) -
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "colour", "red")
+        await nodes.settled(1, 2, 3)
         leader = await nodes.leader(1)
         dead, alive = (number for number in (1, 2, 3) if number != leader)
         await nodes.stop(dead)
-        await nodes.until(alive, lambda members: not members[dead]["is_connected"])
+        for number in (leader, alive):
+            await nodes.until(number, lambda members: not members[dead]["is_connected"])
         status, answer = await nodes.insist(leader, "DELETE", f"/members/{alive}")
         assert (status, answer["type"]) == (409, "no-majority")
-        assert (await nodes.insist(leader, "DELETE", f"/members/{dead}"))[0] == 200
+        await nodes.remove(leader, dead)
+        await nodes.settled(leader, alive)
         assert (await nodes.insist(leader, "DELETE", f"/members/{dead}"))[0] == 404
 
 
@@ -99,7 +105,7 @@ async def test_one_node_goes_on_alone_after_the_majority_is_lost(tmp_path: Path)
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "colour", "red")
-        await nodes.until(1, lambda members: all(member["is_connected"] for member in members.values()))
+        await nodes.settled(1, 2, 3)
         assert await nodes.get(1, "colour") == "red"
         await nodes.stop(1, 2, 3)
         recover_alone(nodes.data_dir(1), 1, "another")
@@ -109,7 +115,7 @@ async def test_one_node_goes_on_alone_after_the_majority_is_lost(tmp_path: Path)
         # A lost node that comes back has the old group's log: it joins only without it.
         await nodes.start(2, among=(1, 2))
         while not any(line.startswith("node 1 at") and "belongs to group" in line for line in nodes.log):
-            await trio.testing.wait_all_tasks_blocked(0.01)
+            await nodes.get(1, "colour")
         await nodes.lose_disk(2)
         await nodes.start(2, among=(1, 2), joins=True)
         assert (await nodes.insist(1, "POST", "/members", {"id": 2, "address": str(nodes.peers[2])}))[0] == 202

@@ -46,23 +46,23 @@ async def test_key_with_a_lifetime_goes_on_all_nodes_and_watchers_hear_of_it(tmp
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "stays", "here")
-        await nodes.until(1, lambda members: all(member["is_connected"] for member in members.values()))
-        index = (await nodes.ask(1, "GET", "/kv?prefix=x"))[1]["index"]
+        await nodes.settled(1, 2, 3)
+        index = (await nodes.insist(1, "GET", "/kv?prefix=x"))[1]["index"]
         query = f"/watch?prefix=lease&after={index}"
         async with await trio.open_tcp_stream(
             "127.0.0.1", int(nodes.processes[2].http_url.rpartition(":")[2])
         ) as stream:
             await stream.send_all(f"GET {query} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n".encode())
-            status = 0
-            while status != 200:  # 503 until all nodes have met
-                status, _ = await put(nodes, "lease/1", value="mine", ttl_s=0.2)
+            session = (await nodes.insist(1, "POST", "/kv/sessions"))[1]["session"]
+            once = {"Raft-Session": str(session), "Raft-Sequence": "1"}
+            await nodes.insist(1, "PUT", "/kv/lease/1", {"value": "mine", "ttl_s": 0.2}, headers=once)
             await nodes.put(1, "other", "value")
             text = b""
             while b'"value":null' not in text:
                 text += await stream.receive_some()
         events = [json.loads(line[5:]) for line in text.decode().splitlines() if line.startswith("data:")]
         seen = [change for event in events for change in event["changes"]]
-        assert [change["value"] for change in seen] == ["mine"] * (len(seen) - 1) + [None]
+        assert [change["value"] for change in seen] == ["mine", None]
         assert {change["key"] for change in seen} == {"lease/1"}
         for number in (1, 2, 3):
             assert await nodes.get(number, "lease%2F1") is None
@@ -91,12 +91,15 @@ async def test_node_tells_prometheus_and_load_balancers_how_it_is(tmp_path: Path
         assert (await nodes.ask(1, "GET", "/livez"))[0] == 200
         await nodes.start(2, 3, among=(1, 2, 3))
         await nodes.put(1, "colour", "red")
-        assert (await nodes.ask(1, "GET", "/readyz"))[0] == 200
-        async with httpx.AsyncClient(trust_env=False) as client:
-            text = (await client.get(f"{nodes.processes[1].http_url}/metrics")).text
-        assert "quartet_raft_has_leader 1.0" in text
+        assert (await nodes.insist(1, "GET", "/readyz"))[0] == 200
+        async with httpx.AsyncClient(trust_env=False, timeout=30) as client:
+            text = ""
+            while "quartet_raft_has_leader 1.0" not in text:
+                text = (await client.get(f"{nodes.processes[1].http_url}/metrics")).text
         assert "quartet_raft_keys 1.0" in text
         assert 'quartet_raft_peer_connected{peer="2"}' in text
+        await nodes.stop(2, 3)
+        assert (await nodes.ask(1, "GET", "/readyz"))[0] == 503
 
 
 def contexts(authority: trustme.CA) -> dict[str, ssl.SSLContext]:
@@ -113,7 +116,7 @@ def contexts(authority: trustme.CA) -> dict[str, ssl.SSLContext]:
 
 async def test_nodes_with_a_secret_and_tls_let_nobody_else_in(tmp_path: Path) -> None:
     tls = contexts(trustme.CA())
-    async with nodes_in(tmp_path, 4) as nodes:
+    async with nodes_in(tmp_path, 5) as nodes:
         await nodes.start(1, 2, 3, secret=b"a secret of the group", **tls)
         await nodes.put(1, "colour", "red")
         assert (await nodes.ask(1, "DELETE", "/members/2"))[0] == 401
@@ -123,8 +126,11 @@ async def test_nodes_with_a_secret_and_tls_let_nobody_else_in(tmp_path: Path) ->
         headers = {"authorization": "Bearer a secret of the group"}
         where = {"id": 4, "address": str(nodes.peers[4])}
         leader = await nodes.leader(1)
-        assert (await nodes.ask(leader, "POST", "/members", where, headers=headers))[0] == 202
+        assert (await nodes.insist(leader, "POST", "/members", where, headers=headers))[0] == 202
         await nodes.until(4, are_voters(1, 2, 3, 4))
+        await nodes.start(5, among=(1, 5), joins=True, secret=b"a secret of the group")
+        while not any("TLS failed" in line for line in nodes.log):
+            await nodes.get(1, "colour")
 
 
 @pytest.mark.parametrize("tail", [b"", b"x"])

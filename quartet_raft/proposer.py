@@ -1,0 +1,97 @@
+"""Sends commands to the leader and retries them across elections. A client session makes each retry safe (paper §8)."""
+
+from dataclasses import dataclass
+from typing import Final
+
+import trio
+
+from host.api import OutcomeUnknown
+from quartet_raft.core.sessions import EXPIRED, register_command, session_command
+from quartet_raft.network.forward import Forwarder
+from quartet_raft.requests import Applied, NotTaken
+from quartet_raft.runner import NodeRunner
+
+RETRY_S: Final = 0.05
+FIRST_ATTEMPT_S: Final = 1.0
+"""How long the first attempt waits, so that a frozen leader cannot use up the timeout. Later attempts wait longer."""
+SESSIONS_MAX: Final = 128
+"""Commands of one node in flight; more wait for their turn. Seven nodes stay below the group's 1,024 sessions."""
+
+
+@dataclass(slots=True)
+class _Session:
+    id: int
+    sequence: int = 0
+
+
+class Proposer:
+    """Proposes commands for any number of tasks on one node."""
+
+    def __init__(self, runner: NodeRunner, forwarder: Forwarder) -> None:
+        self._runner = runner
+        self._forwarder = forwarder
+        self._idle: list[_Session] = []
+        self._slots = trio.Semaphore(SESSIONS_MAX)
+
+    async def propose(self, command: bytes, deadline: float) -> bytes:
+        """Apply a command at most once and return its result. Raises NotTaken, OutcomeUnknown."""
+        if len(session_command(0, 0, command)) > self._runner.node.settings.entry_bytes_max:
+            raise NotTaken("too-large", 0)
+        with trio.move_on_at(deadline) as waiting:
+            await self._slots.acquire()
+        if waiting.cancelled_caught:
+            raise NotTaken("overloaded", 0)
+        try:
+            session = await self._take_session(deadline)
+            try:
+                session.sequence += 1
+                applied = await self._send(session_command(session.id, session.sequence, command), deadline)
+                if applied.result == EXPIRED:
+                    await self._confirm_session(session, applied.index, deadline)
+                return applied.result
+            finally:
+                self._idle.append(session)
+        finally:
+            self._slots.release()
+
+    async def _take_session(self, deadline: float) -> _Session:
+        machine = self._runner.machine
+        while self._idle:
+            session = self._idle.pop()
+            if session.id in machine.clients or session.id > machine.applied_index:
+                return session
+        try:
+            return _Session((await self._send(register_command(), deadline)).index)
+        except OutcomeUnknown:
+            raise NotTaken("no-leader", 0) from None
+
+    async def _confirm_session(self, session: _Session, index: int, deadline: float) -> None:
+        """A state machine may return the same byte as an expired session. It did so if the session still exists."""
+        machine = self._runner.machine
+        with trio.move_on_at(deadline):
+            while machine.applied_index < index:  # noqa: ASYNC110 - rare; an event would cost every entry
+                await trio.sleep(RETRY_S)
+            if session.id in machine.clients:
+                return
+        raise OutcomeUnknown("the session expired: an earlier attempt may have applied the command")
+
+    async def _send(self, entry: bytes, deadline: float) -> Applied:
+        unknown: OutcomeUnknown | None = None
+        attempt_s = FIRST_ATTEMPT_S
+        while True:
+            try:
+                return await self._attempt(entry, max(0.0, min(attempt_s, deadline - trio.current_time())))
+            except (NotTaken, OutcomeUnknown) as error:
+                if isinstance(error, OutcomeUnknown):
+                    unknown, attempt_s = error, attempt_s * 2
+                if deadline - trio.current_time() <= 2 * RETRY_S:
+                    raise unknown or error from None
+            await trio.sleep(RETRY_S)
+
+    async def _attempt(self, entry: bytes, timeout_s: float) -> Applied:
+        try:
+            return await self._runner.propose(entry, timeout_s)
+        except NotTaken as error:
+            if error.reason != "not-leader":
+                raise
+            return await self._forwarder.propose(error.leader, entry, timeout_s)

@@ -1,0 +1,45 @@
+"""The operator's commands: they wait out an election, and explain a mistake in one line."""
+
+from argparse import ArgumentParser, ArgumentTypeError
+from pathlib import Path
+
+import pytest
+
+from host.api import Command
+from plugins.raft.process.backup_commands import BACKUP, RESTORE
+from plugins.raft.process.command import secret_of
+from plugins.raft.process.member_commands import MEMBER
+from tests.plugins.raft.process.nodes import nodes_in
+
+
+async def run(command: Command, *words: object) -> int:
+    parser = ArgumentParser()
+    command.arguments(parser)
+    return await command.run(None, parser.parse_args([str(word) for word in words]))
+
+
+async def test_leader_that_just_died_is_removed(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 3) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.settled(1, 2, 3)
+        leader = await nodes.leader(1)
+        await nodes.stop(leader)
+        assert await run(MEMBER, "remove", leader, "--url", nodes.processes[leader % 3 + 1].http_url) == 0
+        await nodes.settled(*nodes.processes)
+
+
+async def test_folder_that_cannot_be_written_is_named(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "backup"
+    async with nodes_in(tmp_path, 1) as nodes:
+        await nodes.start(1)
+        await nodes.put(1, "colour", "red")
+        assert await run(BACKUP, file, "--url", nodes.processes[1].http_url) == 0
+    assert await run(RESTORE, file, "--id", 1, "--peers", f"1={nodes.peers[1]}", "--data-dir", file / "n1") == 1
+    assert f"cannot write to {file}/n1: Not a directory" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("secret", [b"\xbe" * 32, b"the first line\nthe second line"])
+def test_secret_that_no_command_could_send_is_refused(tmp_path: Path, secret: bytes) -> None:
+    (tmp_path / "secret").write_bytes(secret)
+    with pytest.raises(ArgumentTypeError, match="one line of ASCII"):
+        secret_of(str(tmp_path / "secret"))
