@@ -1,4 +1,4 @@
-"""What a client waits for: a command to be applied, a read to be served, a change to be made.
+"""Pending requests (commands, reads, membership changes) and their outcomes.
 
 The runner tells a sink, once, what became of a request. `Call` is the sink for a task that waits; the lane of pipelined
 commands has its own, because an object and a wake-up for each of 20,000 commands a second would be most of the cost.
@@ -41,12 +41,12 @@ class NotTaken(HostError):
 _WORDS: dict[Reason, str] = {
     "not-leader": "this node does not lead",
     "no-leader": "no leader is known: a majority may be gone, or an election is under way",
-    "overloaded": "too much waits for a majority already",
+    "overloaded": "too many requests are waiting for a majority; try again",
     "too-large": "the command is too large",
     "transferring": "the leader is handing over",
     "change-pending": "another change of members is under way",
     "no-commit-in-term": "the leader is new and has not committed anything in its term yet",
-    "invalid-change": "that change of members leads nowhere",
+    "invalid-change": "that change of members is invalid",
     "invalid-target": "that node cannot become leader",
     "stepped-down": "the leader stepped down",
 }

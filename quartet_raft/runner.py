@@ -1,4 +1,4 @@
-"""What surrounds a node of `core`: the task that owns it, its timer, its disk, its state machine and its clients.
+"""Runs a `core` node on Trio, with its timer, disk, state machine and clients.
 
 One task feeds the core, one input after the other, so that there is no other order of events than that in which they
 were fed (hashicorp/raft #695 is what comes of two). It has one deadline, the core's own, asked anew at each pass.

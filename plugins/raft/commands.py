@@ -38,7 +38,7 @@ def _print(document: dict[str, Any]) -> None:
 def _count(text: str) -> int:
     """A whole number of at least 0."""
     if not text.isdecimal():
-        raise ArgumentTypeError(f"{text!r} is no whole number")
+        raise ArgumentTypeError(f"{text!r} is not a whole number")
     return int(text)
 
 
@@ -59,7 +59,7 @@ def _plan(text: str) -> Plan:
 
 
 def _add_rule(parser: ArgumentParser) -> None:
-    parser.add_argument("--rule", type=_rule, default="", metavar="NAME", help="nodes that lack this rule")
+    parser.add_argument("--rule", type=_rule, default="", metavar="NAME", help="run nodes without this rule")
 
 
 async def _each(steps: Iterator[T]) -> T:
@@ -132,7 +132,7 @@ def _soak_arguments(parser: ArgumentParser) -> None:
         "--seeds",
         type=_count,
         default=100,
-        help="how many; a quarter as many runs of later kinds of days follow; default 100",
+        help="number of seeds; a quarter as many runs with newer kinds of faults follow; default 100",
     )
     parser.add_argument("--first", type=_count, default=0, help="the first seed; default 0")
     parser.add_argument("--no-spec", action="store_true", help="leave the TLA+ specification out, which is quicker")
@@ -161,14 +161,14 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     return 1 if total.failures else 0
 
 
-SOAK: Final = Command("soak", "Run many seeds; each must keep every promise.", _soak, _soak_arguments)
+SOAK: Final = Command("soak", "Simulate many seeds and report violations.", _soak, _soak_arguments)
 
 
 # --- shrink
 
 
 def _shrink_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--seed", type=_count, default=0, help="the run that breaks a promise; default 0")
+    parser.add_argument("--seed", type=_count, default=0, help="the failing run; default 0")
     parser.add_argument("--link", type=_plan, default=None, metavar="LINK", help="the run of a link instead")
     parser.add_argument("--runs", type=_count, default=RUNS_MAX, help=f"runs to try at most; default {RUNS_MAX}")
     _add_rule(parser)
@@ -176,7 +176,7 @@ def _shrink_arguments(parser: ArgumentParser) -> None:
 
 
 async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
-    """Make a run that breaks a promise short; prints it with its link. Exit code 2 when it breaks none."""
+    """Shorten a failing run; prints it with its link. Exit code 2 when it breaks none."""
     plan = arguments.link or plan_of(arguments.seed, arguments.rule)
     try:
         small = shrink(plan, runs_max=arguments.runs)
@@ -190,7 +190,7 @@ async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
     return 0
 
 
-SHRINK: Final = Command("shrink", "Make a run that breaks a promise short.", _shrink, _shrink_arguments)
+SHRINK: Final = Command("shrink", "Shorten a failing run.", _shrink, _shrink_arguments)
 
 
 # --- rules

@@ -1,4 +1,4 @@
-"""One key-value operation against a running node: the command, the wait, and what the answer means.
+"""Runs one key-value operation on a node and interprets the result.
 
 Shared by the lab and by `quartet raft node`. Sessions make a retry safe: a command that comes twice with the same
 session and sequence is applied once, and answers the same (paper §8).

@@ -55,7 +55,7 @@ class SessionAnswer(BaseModel):
 
 _UNAVAILABLE: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
 _NODE: Final = {"name": "node", "in": "query", "schema": {"type": "integer"}, "description": "Ask this node"}
-_STALE: Final = {"name": "stale", "in": "query", "schema": {"type": "integer"}, "description": "1: whatever is there"}
+_STALE: Final = {"name": "stale", "in": "query", "schema": {"type": "integer"}, "description": "1: allow a stale value"}
 _SESSION: Final = (
     {"name": "Raft-Session", "in": "header", "schema": {"type": "integer"}, "description": "The session"},
     {"name": "Raft-Sequence", "in": "header", "schema": {"type": "integer"}, "description": "The command's number"},
@@ -112,7 +112,7 @@ class KvRoutes:
             operation = kv.Operation("swap", key, wish.value.encode(), wish.expected.encode())
         answer = await self._store.write(operation, session_of(request), _node_of(request))
         if kv_client.is_mismatch(answer):
-            raise HttpProblem(409, "the key holds another value than expected", type="mismatch", index=answer.index)
+            raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
         return answer_of(key, answer, wish.value)
 
     async def delete(self, request: Request) -> Response:
@@ -151,7 +151,7 @@ def check_key(text: str) -> bytes:
     if len(key) > KEY_BYTES_MAX:
         raise HttpProblem(422, f"a key has at most {KEY_BYTES_MAX} bytes, not {len(key)}")
     if key[:1] == b"\0":
-        raise HttpProblem(422, "a key does not begin with a zero byte")
+        raise HttpProblem(422, "a key must not begin with a zero byte")
     return key
 
 
@@ -160,7 +160,7 @@ def _node_of(request: Request) -> int | None:
     if not text:
         return None
     if not text.isascii() or not text.isdigit() or len(text) > 9:
-        raise HttpProblem(422, f"{text[:40]!r} is no node")
+        raise HttpProblem(422, f"{text[:40]!r} is not a node number")
     return int(text)
 
 

@@ -1,4 +1,4 @@
-"""`quartet raft lab …`: all that one may do to the lab of a running host, from the command line, over its HTTP API."""
+"""`quartet raft lab …`: controls the lab of a running host over its HTTP API."""
 
 import json
 import os
@@ -17,7 +17,7 @@ ON_NODE: Final = {
     "kill": "stop a node at once, as kill -9 does",
     "restart": "start a node from its disk",
     "pause": "pause a node",
-    "resume": "let it go on",
+    "resume": "resume a paused node",
     "isolate": "cut a node off from all others",
     "remove": "take a node out of the group and throw its disk away",
     "transfer": "hand the leadership over to a node",
@@ -27,7 +27,7 @@ ON_NODE: Final = {
 SCENARIO_TIMEOUT_S: Final = 60.0
 
 
-class _Wish(NamedTuple):
+class _Request(NamedTuple):
     """A request."""
 
     method: str
@@ -39,7 +39,7 @@ def _node(text: str) -> int | str:
     """A node's number, or "leader"."""
     if text == "leader" or text.isdecimal():
         return text if text == "leader" else int(text)
-    raise ArgumentTypeError(f"{text!r} is no node: write its number, or leader")
+    raise ArgumentTypeError(f"{text!r} is not a node: write its number, or leader")
 
 
 def _group(text: str) -> list[int]:
@@ -47,7 +47,7 @@ def _group(text: str) -> list[int]:
     try:
         return [int(part) for part in text.split(",")]
     except ValueError:
-        raise ArgumentTypeError(f"{text!r} is no group: write 1,2") from None
+        raise ArgumentTypeError(f"{text!r} is not a group: write 1,2") from None
 
 
 def _order(text: str) -> dict[str, Any]:
@@ -75,7 +75,7 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet raft lab partition 1,2 3,4,5"
     orders = parser.add_subparsers(dest="order", required=True, metavar="ORDER")
 
-    def order(name: str, text: str, build: Callable[[Namespace], _Wish]) -> ArgumentParser:
+    def order(name: str, text: str, build: Callable[[Namespace], _Request]) -> ArgumentParser:
         one = orders.add_parser(name, help=text, description=text)
         # These may stand after the order, too.
         _host_options(one, SUPPRESS, SUPPRESS)
@@ -89,21 +89,21 @@ def _arguments(parser: ArgumentParser) -> None:
     _recordings(order)
 
 
-_Order = Callable[[str, str, Callable[[Namespace], _Wish]], ArgumentParser]
+_Order = Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]
 
 
-def _act(given: Namespace, *names: str, **more: Any) -> _Wish:
+def _act(given: Namespace, *names: str, **more: Any) -> _Request:
     """An action with these of the arguments, as far as they were given."""
     fields = {name.rstrip("_"): getattr(given, name) for name in names if getattr(given, name) is not None}
-    return _Wish("POST", f"{API}/actions", {"action": given.order, **fields, **more})
+    return _Request("POST", f"{API}/actions", {"action": given.order, **fields, **more})
 
 
 def _nodes(order: _Order) -> None:
     for name, text in ON_NODE.items():
         order(name, text, lambda given: _act(given, "node")).add_argument("node", type=_node)
-    add = order("add", "one more node; or make a learner a voter", lambda given: _act(given, "node", "learner"))
+    add = order("add", "add a node, or make a learner a voter", lambda given: _act(given, "node", "learner"))
     add.add_argument("node", type=int, nargs="?")
-    add.add_argument("--learner", action="store_true", help="it is sent the log, and has no vote")
+    add.add_argument("--learner", action="store_true", help="add it without a vote")
     skew = order("skew", "let a node's clock run faster or slower", lambda given: _act(given, "node", "permille"))
     skew.add_argument("node", type=_node)
     skew.add_argument("permille", type=int, help="clock speed in permille; 1000 is normal")
@@ -115,14 +115,14 @@ def _nodes(order: _Order) -> None:
 
 def _network(order: _Order) -> None:
     split = order("partition", "split the network", lambda given: _act(given, "groups"))
-    split.add_argument("groups", type=_group, nargs="+", help="1,2 3,4,5: who is in no group is alone")
-    for name, text in (("cut", "cut a link in one direction"), ("mend", "let it pass again")):
+    split.add_argument("groups", type=_group, nargs="+", help="1,2 3,4,5: unlisted nodes are isolated")
+    for name, text in (("cut", "cut a link in one direction"), ("mend", "restore a link")):
         link = order(name, text, lambda given: _act(given, "from_", "to", "both"))
         link.add_argument("from_", type=_node, metavar="from")
         link.add_argument("to", type=_node)
         link.add_argument("--both", action="store_true", help="in both directions")
     names = ("delay_ms", "jitter_ms", "loss", "duplicate")
-    links = order("link", "slow links, or let them lose or double", lambda given: _act(given, "from_", "to", *names))
+    links = order("link", "delay, drop or duplicate messages", lambda given: _act(given, "from_", "to", *names))
     links.add_argument("--from", type=_node, dest="from_", help="all nodes when it is left out")
     links.add_argument("--to", type=_node, help="likewise")
     for name in names:
@@ -137,39 +137,39 @@ def _store(order: _Order) -> None:
     read.add_argument("key")
     read.add_argument("--lease", action="store_const", const="lease", default="index", dest="mode")
     for parser in (propose, read):
-        parser.add_argument("--node", type=_node, help="whom to ask; the leader when it is left out")
+        parser.add_argument("--node", type=_node, help="the node to ask; default: the leader")
 
 
 def _whole(order: _Order) -> None:
-    order("heal", "links, clocks and disks as usual; who is down starts", _act)
-    order("reset", "a fresh cluster", _act)
+    order("heal", "undo all faults and restart dead nodes", _act)
+    order("reset", "start a fresh cluster", _act)
     rules = order(
         "rules", "restart all with other rules", lambda given: _act(given, "pre_vote", "check_quorum", "lease_reads")
     )
     rules.add_argument("--no-pre-vote", action="store_false", dest="pre_vote")
     rules.add_argument("--no-check-quorum", action="store_false", dest="check_quorum")
     rules.add_argument("--lease-reads", action="store_true")
-    topology = order("topology", "a fault with a name", lambda given: _act(given, "name"))
+    topology = order("topology", "run a scenario", lambda given: _act(given, "name"))
     topology.add_argument("name")
-    topology.add_argument("--wait", action="store_true", help="until the time without a leader is measured")
-    order("topologies", "the faults with a name", lambda given: _Wish("GET", f"{API}/topologies"))
-    order("failover", "kill the leader, wait for the next, read", lambda given: _Wish("POST", f"{API}/failover", {}))
-    order("state", "the lab as it is now", lambda given: _Wish("GET", f"{API}/state"))
+    topology.add_argument("--wait", action="store_true", help="wait until the time without a leader is measured")
+    order("topologies", "list the scenarios", lambda given: _Request("GET", f"{API}/topologies"))
+    order("failover", "kill the leader, wait for the next, read", lambda given: _Request("POST", f"{API}/failover", {}))
+    order("state", "print the lab's state", lambda given: _Request("GET", f"{API}/state"))
 
 
 def _recordings(order: _Order) -> None:
     base = f"{API}/recordings"
-    record = order("record", "keep the last seconds", lambda given: _Wish("POST", base, {"seconds": given.seconds}))
+    record = order("record", "save the last seconds", lambda given: _Request("POST", base, {"seconds": given.seconds}))
     record.add_argument("--seconds", type=float, default=30.0)
-    order("recordings", "those that are kept", lambda given: _Wish("GET", base))
-    steps = order("steps", "steps of a recording, in words", lambda given: _Wish("GET", _steps_path(given)))
+    order("recordings", "list the recordings", lambda given: _Request("GET", base))
+    steps = order("steps", "steps of a recording, in words", lambda given: _Request("GET", _steps_path(given)))
     steps.add_argument("id")
     steps.add_argument("--from", type=int, dest="first", default=0)
     steps.add_argument("--limit", type=int, default=100)
     branch = order(
         "branch",
         "replay a recording with different faults",
-        lambda given: _Wish("POST", f"{base}/{given.id}/branch", _branch(given)),
+        lambda given: _Request("POST", f"{base}/{given.id}/branch", _branch(given)),
     )
     branch.add_argument("id")
     branch.add_argument("step", type=int)
@@ -192,7 +192,7 @@ async def _lab(ctx: PluginContext, given: Namespace) -> int:
     client = open_client(base_url=given.url, **options) if given.url else ctx.open_host_client(**options)
     try:
         async with client:
-            wish: _Wish = given.build(given)
+            wish: _Request = given.build(given)
             answer = await client.request(wish.method, wish.path, json=wish.body)
             if answer.is_success and getattr(given, "wait", False):
                 answer = await _scenario(client)

@@ -1,4 +1,4 @@
-"""The plugin put together: what its routes, tasks, health check and card share during one run."""
+"""The state that the plugin's routes, tasks, health check and card share during one run."""
 
 import time
 from collections.abc import Sequence
@@ -11,7 +11,7 @@ from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.lab.archive import Archive
 from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.cluster import Cluster
-from plugins.raft.lab.narrate import Told
+from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.operate import Operator
 from plugins.raft.lab.rate_limit import Bucket
 from plugins.raft.lab.routes import API, LabRoutes
@@ -95,7 +95,7 @@ class RaftLab:
         if heals_in_s <= 0:
             await operator.restore()
             cluster.heals_at_us = None
-            cluster.say(Told("heal", 0, 0, "nobody touched the lab for a while: it healed"))
+            cluster.say(LabEvent("heal", 0, 0, "nobody touched the lab for a while: it healed"))
 
     def _export(self, exported: dict[str, int]) -> None:
         cluster, metrics = self.cluster, self.ctx.metrics

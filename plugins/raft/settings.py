@@ -1,4 +1,4 @@
-"""The plugin's section of the configuration, `[plugins.raft]`. Every default is one to run with."""
+"""The plugin's section of the configuration, `[plugins.raft]`."""
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -11,22 +11,22 @@ class Settings(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
-    nodes: int = Field(5, ge=1, le=7, description="Nodes of the lab when it is fresh.")
+    nodes: int = Field(5, ge=1, le=7, description="Number of nodes in a fresh lab.")
     election_timeout: Duration = Field(
-        0.15, ge=0.01, le=60, description="The least election time-out; each is drawn from here to twice as much."
+        0.15, ge=0.01, le=60, description="Minimum election timeout; each one is random, up to twice this."
     )
-    heartbeat: Duration = Field(0.05, ge=0.001, le=30, description="How often a leader is heard.")
-    pre_vote: bool = Field(True, description="Ask before standing, so that nodes cut off do not unseat a leader.")
-    check_quorum: bool = Field(True, description="A leader that no majority answers steps down.")
-    link_delay: Duration = Field(0.001, ge=0, le=10, description="How long a message takes at least.")
-    link_jitter: Duration = Field(0.001, ge=0, le=10, description="How much longer it may take.")
+    heartbeat: Duration = Field(0.05, ge=0.001, le=30, description="Time between a leader's heartbeats.")
+    pre_vote: bool = Field(True, description="Use pre-vote, so that a returning node does not depose the leader.")
+    check_quorum: bool = Field(True, description="A leader steps down when it cannot reach a majority.")
+    link_delay: Duration = Field(0.001, ge=0, le=10, description="Minimum delay of a message.")
+    link_jitter: Duration = Field(0.001, ge=0, le=10, description="Maximum random delay on top of link_delay.")
     snapshot_every: int = Field(200, ge=1, le=1_000_000, description="Entries after which a node takes a snapshot.")
     probe_interval: Duration = Field(
-        0.5, ge=0.01, le=60, description="How often the lab's own client writes or reads while somebody looks on."
+        0.5, ge=0.01, le=60, description="How often the lab's own client writes or reads while a page is open."
     )
-    idle_heal: Duration = Field(120.0, gt=0, description="A broken lab that nobody touches heals after so long.")
-    actions_per_s: float = Field(10.0, gt=0, le=1000, description="What all visitors together may do in a second.")
-    actions_burst: int = Field(40, ge=1, le=1000, description="And at once, after a pause.")
+    idle_heal: Duration = Field(120.0, gt=0, description="Idle time until the lab heals; ten times that if watched.")
+    actions_per_s: float = Field(10.0, gt=0, le=1000, description="Actions per second, for all visitors together.")
+    actions_burst: int = Field(40, ge=1, le=1000, description="Actions allowed in one burst.")
     record: Duration = Field(30.0, gt=0, le=300, description="How much of the lab's past can be exported.")
     recordings_kept: int = Field(
         50, ge=1, le=10_000, description="Exported recordings that are always kept; older ones go once all take 1 GB."

@@ -1,4 +1,4 @@
-"""The state of a node that all roles share, and how effects are gathered: what leaves at once, what only when durable.
+"""The state that all roles share. Collects effects, and holds messages back until their writes are durable.
 
 The rule about durability stands here alone. `_send` is for messages that promise nothing about this node's disk: those
 of a leader to its followers (its term was made durable by the votes for it; thesis §10.2.1 lets it write its log

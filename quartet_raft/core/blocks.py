@@ -1,4 +1,4 @@
-"""A sorted map of bytes that can be looked at while it changes.
+"""A sorted map of bytes that a snapshot can read while it changes.
 
 Keys stand in blocks of at most `BLOCK_MAX`, so that no operation touches more than one of them: neither a new key among
 millions, nor a copy of the whole. `freeze` hands out the blocks as they are; whoever writes to one afterwards copies it

@@ -1,4 +1,4 @@
-"""What a node wants done. See the package's docstring for the order in which a shell does it."""
+"""The effects that a node returns. The package's docstring gives the order in which to carry them out."""
 
 from enum import IntEnum
 from typing import Literal, NamedTuple

@@ -1,4 +1,4 @@
-"""A leader: what it counts, what it commits, and when it goes (paper §5.3, §5.4.2)."""
+"""The leader: counts acknowledgements, commits entries and steps down (paper §5.3, §5.4.2)."""
 
 from typing import Final
 

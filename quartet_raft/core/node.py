@@ -1,4 +1,4 @@
-"""The node: every input to the part that knows it. See the package's docstring for how to drive it."""
+"""The node: dispatches each input to its handler. See the package's docstring for how to drive it."""
 
 from collections.abc import Callable
 from typing import Any, ClassVar

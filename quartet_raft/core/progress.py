@@ -1,4 +1,4 @@
-"""What a leader knows of one peer, and how much it may send to it.
+"""A leader's replication progress and flow control for one peer.
 
 States, as in etcd-io/raft's `tracker`: PROBE sends one message and waits, because `next` is a guess; REPLICATE sends
 ahead without waiting, up to a window; SNAPSHOT sends chunks, because the log no longer reaches back far enough.

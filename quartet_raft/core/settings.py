@@ -56,7 +56,7 @@ class Settings(NamedTuple):
         if not 0 <= self.clock_drift_permille < 1000:
             found.append("clock_drift_permille must be from 0 to 999")
         if self.heartbeat_us >= self.election_timeout_us:
-            found.append("heartbeat_us must be less than election_timeout_us, or followers stand although they are led")
+            found.append("heartbeat_us must be less than election_timeout_us, or followers start needless elections")
         if self.lease_reads and not self.check_quorum:
             found.append("lease_reads need check_quorum: without its promise a lease means nothing")
         return found

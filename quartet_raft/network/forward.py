@@ -1,4 +1,4 @@
-"""Commands for the leader that are given to another node: over one connection, many at a time."""
+"""Forwards commands from a follower to the leader, pipelined over one connection."""
 
 import ssl
 from typing import Final

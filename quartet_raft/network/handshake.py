@@ -1,4 +1,4 @@
-"""How a connection begins: both sides say who they are, prove that they know the group's secret, and agree or part.
+"""The handshake: both sides identify themselves and prove that they know the group's secret.
 
     caller    QRAFT2 and a `Greeting`          who calls, whom it looks for, of which group
     answerer  QRAFT2 and a `Challenge`         with its proof

@@ -1,4 +1,4 @@
-"""How a node begins whose folder holds no log: as a first member, as a new one, or in place of one that lost its disk.
+"""Decides how a node without a log starts: as an initial member, as a new one, or after losing its disk.
 
 A node that lost its disk may have voted, and acknowledged entries, that it does not remember. If it went on as if it
 were new, two leaders could be elected in one term, or an entry that was committed could be lost. So it asks the others

@@ -1,4 +1,4 @@
-"""A client that sends commands ahead of their answers, many in one frame: for load, for tests, and for bulk work."""
+"""A client connection that pipelines and batches commands."""
 
 import ssl
 from collections.abc import Sequence

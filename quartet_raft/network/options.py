@@ -1,4 +1,4 @@
-"""What a process needs to know before it starts."""
+"""The options of a node."""
 
 import ssl
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""What comes in over TCP: peers' messages, and clients that send many commands ahead."""
+"""Accepts TCP connections from peers and from pipelining clients."""
 
 import ssl
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""Messages to peers over TCP: one connection and one writer for each, made again for ever when it breaks.
+"""Sends messages to peers over TCP, with one connection and one writer per peer. Reconnects without limit.
 
 A peer that takes nothing fills its buffer; what comes then is lost, which Raft mends, and the core is told.
 """

@@ -1,4 +1,4 @@
-"""Where a node keeps what must survive: a segmented write-ahead log, and snapshots beside it.
+"""A node's durable storage: a segmented write-ahead log and snapshot files.
 
     storage, durable = Storage.open(folder, node_id, first=Durable.first(group))
     batch = storage.prepare(persists)      # on the loop: bytes only, no I/O

@@ -1,4 +1,4 @@
-"""What can be wrong with a disk, in one line each."""
+"""Storage errors."""
 
 from host.api import HostError
 

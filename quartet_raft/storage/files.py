@@ -1,4 +1,4 @@
-"""The calls to the system that can fail for want of space or of a working disk; a laboratory overrides them."""
+"""The system calls that fail on a full or broken disk. The lab overrides them to inject faults."""
 
 import os
 

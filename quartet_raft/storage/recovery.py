@@ -1,4 +1,4 @@
-"""Reading the log back after a crash: all that was durable, nothing that was torn, no silence about damage."""
+"""Reads the log after a crash: keeps durable records, drops a torn tail and reports damage."""
 
 import struct
 from dataclasses import dataclass, field

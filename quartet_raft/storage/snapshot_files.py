@@ -1,4 +1,4 @@
-"""Snapshots as files of their own: whole and checked, or not there.
+"""Snapshot files, written atomically and with a checksum.
 
     file   MAGIC(8) index i64, term i64, configuration length u32, configuration, data, crc u32 of all that
 

@@ -1,4 +1,4 @@
-"""The store of one node: batches go in, each with one fsync; segments come and go."""
+"""Writes a node's log in batches, with one fsync per batch, and rotates its segments."""
 
 import fcntl
 import os

@@ -9,8 +9,15 @@ from playwright.sync_api import expect
 
 from host.testing import host_process
 from tests.browser.conftest import Open
+from tests.browser.test_raft_page import REFUSED
 
 RELEASED = Path(__file__).parents[1] / "plugins" / "raft" / "lab" / "released" / "lab.raft"
+PAUSE_WHEN_ELECTED = """() => new MutationObserver((_, observer) => {
+  if (document.querySelectorAll("#rewind-phases [data-reached]").length < 3) return;
+  observer.disconnect();
+  document.querySelector("#rewind-pause").click();
+}).observe(document.querySelector("#rewind-phases"), { childList: true })"""
+"""The page presses Pause itself, because the replay would not wait for a slow test."""
 
 pytestmark = pytest.mark.browser
 
@@ -23,35 +30,52 @@ def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def test_a_failover_is_shown_again_slowly_and_the_ring_can_be_paused_and_stepped(open_page: Open) -> None:
-    page = open_page("/raft-lab").page
+    page = open_page("/raft-lab", allowed=REFUSED).page
     expect(page.locator("#phase")).to_have_text("Live.")
-    page.locator("[data-prove]").click()
+    page.evaluate(PAUSE_WHEN_ELECTED)
+    mark = page.locator("[data-outcome] verdict-mark")
+    while mark.get_attribute("verdict") not in ("holds", "broke"):  # an election may get in the way
+        page.locator("[data-prove]").click()
+        expect(mark).to_have_attribute("verdict", re.compile("holds|broke|unknown"))
     phases = page.locator("#rewind-phases li")
-    expect(phases.nth(0)).to_have_attribute("aria-current", "step")
-    expect(phases.nth(2)).to_have_attribute("aria-current", "step")
-    page.locator("#rewind-pause").click()
-    expect(page.locator("#rewind-pause")).to_have_text("Play")
+    expect(page.locator(".rewound")).to_be_visible()
+    expect(phases.nth(2)).to_have_attribute("data-reached", "")
     page.locator("#rewind-back").click()
+    expect(page.locator("#rewind-pause")).to_have_text("Play")
     page.locator("#rewind-live").click()
     expect(page.locator("#rewind-phases")).to_be_hidden()
     page.locator("#rewind-pause").click()
     expect(page.locator("#rewind-live")).to_be_enabled()
+    page.locator("#rewind-live").click()
+    page.locator("#rewind-speed").select_option("0.25")
+    expect(page.locator(".rewound")).to_be_visible()
 
 
 def test_figure_8_stops_after_each_chapter_and_shows_the_overwritten_entry(open_page: Open) -> None:
     page = open_page("/raft-lab").page
     expect(page.locator("#phase")).to_have_text("Live.")
-    page.get_by_role("tab", name="Faults with a name").or_(page.get_by_role("tab", name="Named")).first.click()
+    page.get_by_role("tab", name="Scenarios").click()
     page.get_by_role("button", name="(a) to (d) without the rule").click()
     expect(page.locator("#phase")).to_have_text("A recording.")
     following = page.locator("#replay-next")
     for begins in ("(a)", "(b)", "(c)", "x=a is on", "(d)", "n5 overwrites"):
         following.click()
         expect(page.locator("#replay-play")).to_have_text("Play")
-        expect(page.locator("#recorded")).to_contain_text(begins)
+        expect(page.locator("#chapter-caption")).to_contain_text(begins)
+        if begins == "(b)":
+            expect(page.locator("#logs")).to_contain_text("x=b")
+    for part in ("#chapter-caption", "#logs", "raft-ring"):
+        expect(page.locator(part)).to_be_in_viewport(ratio=0.9)
+    expect(following).to_be_disabled()
+    copies = page.locator("#logs td", has_text="x=a")
+    expect(copies).to_have_count(1)
+    page.get_by_role("button", name="Previous chapter").click(click_count=2)
+    expect(copies).to_have_count(3)
     expect(page.locator("#verdict")).to_have_attribute("verdict", "broke")
     page.locator("#replay-back").click()
     expect(page.locator("#step")).to_contain_text(re.compile(r"Step \d+ of \d+"))
+    page.get_by_role("button", name="(e) instead of (d)").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Figure 8: (e) instead of (d)")
 
 
 def test_a_run_that_breaks_a_promise_plays_on_the_page(open_page: Open) -> None:

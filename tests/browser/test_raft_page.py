@@ -171,7 +171,7 @@ def test_a_link_is_cut_one_way_and_slowed_the_other(open_page: Open) -> None:
     page.locator("#link-from").select_option("1")
     page.locator("#link-to").select_option("3")
     page.get_by_label("Delay, ms").fill("40")
-    page.get_by_label("Loses, %").fill("10")
+    page.get_by_label("Loss, %").fill("10")
     page.get_by_role("button", name="Set", exact=True).click()
     expect(page.locator("#links")).to_contain_text("n1→n3 40 ms, loses 10 %")
     expect(page.locator("raft-ring .link-words")).to_have_text("40 ms, loses 10 %")
@@ -191,7 +191,7 @@ def test_the_network_is_split_into_groups_of_ones_choice(open_page: Open) -> Non
 
 
 def test_a_fault_with_a_name_is_played_and_measured(open_page: Open) -> None:
-    page = live(open_page, "Faults with a name", allowed=REFUSED)
+    page = live(open_page, "Scenarios", allowed=REFUSED)
 
     insist(page.get_by_role("button", name="Three against two"), page.locator("#scenario"), "Three against two")
 
@@ -235,7 +235,7 @@ def test_a_key_is_changed_only_if_it_holds_what_is_expected_and_deleted(open_pag
 
     page.get_by_label("Value", exact=True).fill("two")
     page.get_by_label("Expected value").fill("three")
-    insist(page.get_by_role("button", name="Compare and set"), said, "[Tt]he key holds another value than expected")
+    insist(page.get_by_role("button", name="Compare and set"), said, "[Tt]he key does not have the expected value")
 
     page.get_by_label("Expected value").fill("one")
     insist(page.get_by_role("button", name="Compare and set"), said, "swapped = two")
@@ -247,9 +247,9 @@ def test_a_key_is_changed_only_if_it_holds_what_is_expected_and_deleted(open_pag
 
 
 def test_a_key_is_read_by_lease_once_the_nodes_run_with_it(open_page: Open) -> None:
-    page = live(open_page, "Faults with a name", allowed=REFUSED)
+    page = live(open_page, "Scenarios", allowed=REFUSED)
     page.get_by_label("reads by lease").check()
-    page.get_by_role("button", name="Restart all with these").click()
+    page.get_by_role("button", name="Apply and restart").click()
     expect(page.locator("#rules-said")).to_contain_text("reads by lease on")
     heal(page)
 
@@ -277,7 +277,7 @@ def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(ope
     expect(page.locator("#replay-hash verdict-mark")).to_have_attribute("verdict", "holds")
     expect(where).to_have_text(re.compile(r"^0\.00 of .* step 0 of"))
 
-    on, back = page.get_by_role("button", name="Step on"), page.get_by_role("button", name="Step back")
+    on, back = page.get_by_role("button", name="Step forward"), page.get_by_role("button", name="Step back")
     on.click()
     expect(where).to_have_text(re.compile("step 1 of"))
     expect(page.locator("#step")).to_contain_text("Step 1 of")
@@ -293,7 +293,7 @@ def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(ope
 
     before = page.url
     page.get_by_role("button", name="Branch").click()
-    expect(page.locator("#branch-said")).to_contain_text("it goes otherwise")
+    expect(page.locator("#branch-said")).to_contain_text("The branch starts at step")
     expect(page.locator("#replay-hash")).to_contain_text("A branch, which was never live.")
     expect(page.locator("#recorded")).to_contain_text("was killed")
     assert page.url != before
@@ -327,7 +327,7 @@ def test_what_is_not_in_sight_is_loaded_when_a_hand_is_at_the_page(open_page: Op
     visit = open_page("/raft-lab", height=300)
     expect(visit.page.locator("#phase")).to_have_text("Live.")
     loaded = [request.url for request in visit.requests]
-    assert not any(url.endswith("/raft-lab/hands.js") for url in loaded)
+    assert not any(url.endswith("/raft-lab/controls.js") for url in loaded)
 
     visit.page.keyboard.press("Tab")
 

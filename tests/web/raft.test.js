@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { Annals } from "../../web/raft-lab/annals.js";
+import { TimelineData } from "../../web/raft-lab/timeline-data.js";
 import { isApart, reference } from "../../web/raft-lab/divergence.js";
 import { guesses } from "../../web/raft-lab/guesses.js";
 import { Meter } from "../../web/raft-lab/meter.js";
@@ -65,37 +65,37 @@ test("the lab's time passes as fast as a recording is played", () => {
 });
 
 test("a band is a leader's term, and nobody has one too", () => {
-  const annals = new Annals(1000);
+  const timelineData = new TimelineData(1000);
   const shown = model();
-  annals.note(shown);
+  timelineData.note(shown);
   shown.change({ t: 600, c: { led: false }, n: { 1: { state: "down" } } }, 0);
-  annals.note(shown);
+  timelineData.note(shown);
   shown.change({ t: 700, c: { led: true, leader: 2, term: 8 }, n: { 2: { role: "leader", term: 8 } } }, 0);
-  annals.note(shown);
-  assert.deepEqual(annals.bands, [{ from: 500, to: 600, term: 7, leader: 1 }, { from: 600, to: 700, term: 7, leader: 0 }, { from: 700, to: null, term: 8, leader: 2 }]);
-  assert.deepEqual(annals.lanes.get(1), [{ from: 500, to: 600, is: "leader" }, { from: 600, to: null, is: "down" }]);
+  timelineData.note(shown);
+  assert.deepEqual(timelineData.bands, [{ from: 500, to: 600, term: 7, leader: 1 }, { from: 600, to: 700, term: 7, leader: 0 }, { from: 700, to: null, term: 8, leader: 2 }]);
+  assert.deepEqual(timelineData.lanes.get(1), [{ from: 500, to: 600, is: "leader" }, { from: 600, to: null, is: "down" }]);
 });
 
 test("what is old is forgotten, what still lasts is kept", () => {
-  const annals = new Annals(1000);
+  const timelineData = new TimelineData(1000);
   const shown = model();
-  annals.hear([{ id: 1, t: 500, kind: "fault", node: 1, term: 1, text: "n1 was killed" }, { id: 2, t: 501, kind: "role", node: 1, term: 1, text: "n1 follows" }]);
-  annals.note(shown);
-  assert.deepEqual(annals.marks.map(({ text }) => text), ["n1 was killed"]);
+  timelineData.hear([{ id: 1, t: 500, kind: "fault", node: 1, term: 1, text: "n1 was killed" }, { id: 2, t: 501, kind: "role", node: 1, term: 1, text: "n1 follows" }]);
+  timelineData.note(shown);
+  assert.deepEqual(timelineData.marks.map(({ text }) => text), ["n1 was killed"]);
   shown.change({ t: 5000, n: { 3: { state: "gone" } } }, 0);
-  annals.note(shown);
-  assert.deepEqual(annals.marks, []);
-  assert.deepEqual(annals.bands, [{ from: 500, to: null, term: 7, leader: 1 }]);
+  timelineData.note(shown);
+  assert.deepEqual(timelineData.marks, []);
+  assert.deepEqual(timelineData.bands, [{ from: 500, to: null, term: 7, leader: 1 }]);
   shown.change({ t: 7000 }, 0);
-  annals.note(shown);
-  assert.deepEqual([...annals.lanes.keys()], [1, 2]);
+  timelineData.note(shown);
+  assert.deepEqual([...timelineData.lanes.keys()], [1, 2]);
 });
 
 test("who led before the page looked is told by events", () => {
-  const annals = new Annals(90_000);
-  annals.begin([{ id: 1, t: 100, kind: "role", node: 3, term: 6, text: "n3 became leader of term 6" }, { id: 2, t: 300, kind: "role", node: 1, term: 7, text: "n1 became leader of term 7" }]);
-  annals.note(model());
-  assert.deepEqual(annals.bands, [{ from: 100, to: 300, term: 6, leader: 3 }, { from: 300, to: null, term: 7, leader: 1 }]);
+  const timelineData = new TimelineData(90_000);
+  timelineData.begin([{ id: 1, t: 100, kind: "role", node: 3, term: 6, text: "n3 became leader of term 6" }, { id: 2, t: 300, kind: "role", node: 1, term: 7, text: "n1 became leader of term 7" }]);
+  timelineData.note(model());
+  assert.deepEqual(timelineData.bands, [{ from: 100, to: 300, term: 6, leader: 3 }, { from: 300, to: null, term: 7, leader: 1 }]);
 });
 
 test("what ails nodes and links is said in words", () => {

@@ -21,17 +21,18 @@ export function offerBranch(replay, onChange) {
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     const { id, step } = replay.place;
-    void whileBusy(one("#branch button", HTMLButtonElement), one("#branch-said", HTMLElement), "The nodes go on from here …", async () => {
+    void whileBusy(one("#branch button", HTMLButtonElement), one("#branch-said", HTMLElement), "Simulating the branch …", async () => {
       const field = new FormData(form);
       const [action, node] = [String(field.get("action")), String(field.get("node"))];
-      const wish = { after_ms: 0, action, ...(WHOLE.has(action) ? {} : { node: node === "leader" ? node : Number(node) }) };
-      const { data } = await requestJson(`${API}/recordings/${encodeURIComponent(id)}/branch`, { method: "POST", body: { step, actions: [wish], ms: LASTS_MS }, timeout_ms: TIMEOUT_MS });
+      const fault = { after_ms: 0, action, ...(WHOLE.has(action) ? {} : { node: node === "leader" ? node : Number(node) }) };
+      const { data } = await requestJson(`${API}/recordings/${encodeURIComponent(id)}/branch`, { method: "POST", body: { step, actions: [fault], ms: LASTS_MS }, timeout_ms: TIMEOUT_MS });
+      one(".lab", HTMLElement).classList.remove("is-lesson");
       replay.show(data, data.id);
       history.replaceState(null, "", data.url);
       back.href = `/raft-lab?recording=${encodeURIComponent(id)}`;
       back.hidden = false;
       onChange();
-      return `Since step ${step} it goes otherwise, for ${LASTS_MS / 1000} s. Play it; this page’s address is its link`;
+      return `The branch starts at step ${step} and lasts ${LASTS_MS / 1000} s. Press Play, or share this page’s address`;
     });
   });
 }

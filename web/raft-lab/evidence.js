@@ -43,7 +43,7 @@ async function openFile(input, showProblem) {
 async function exportIt(button, showProblem) {
   const place = one("#exported", HTMLElement);
   button.disabled = true;
-  place.textContent = "Writing it down, and replaying it …";
+  place.textContent = "Saving and replaying the recording …";
   try {
     const { data } = await requestJson(`${API}/recordings`, { method: "POST", body: { seconds: SECONDS }, timeout_ms: 60_000 });
     const replayed = data.verified ? "The replay came to the same hash, live = replay:" : `The replay came to another hash, ${data.replayed_hash}, than`;

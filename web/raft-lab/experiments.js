@@ -95,7 +95,7 @@ export class RaftExperiments extends HTMLElement {
       say("Healing the cluster first …");
       await act({ action: "heal" });
       const model = this.model;
-      if (!(await until(() => model.leader !== 0 && model.links.size === 0 && [...model.nodes.values()].every(({ state }) => state === "up"), LED_WITHIN_MS))) throw new Problem({ kind: "timeout", detail: "The cluster does not get whole: begin with a fresh one." });
+      if (!(await until(() => model.leader !== 0 && model.links.size === 0 && [...model.nodes.values()].every(({ state }) => state === "up"), LED_WITHIN_MS))) throw new Problem({ kind: "timeout", detail: "The cluster did not recover. Press “Fresh cluster” under “Nodes”." });
       say("Watch the ring …");
       const found = await guess.run({ model, act, until, say, events: () => this.#events, write: (value, node) => committed(model, value, node), play: (name) => this.#play(name, model) });
       this.#tell(said, found, guessed, words);

@@ -47,7 +47,7 @@ const nextLeader = {
     if (next === 0) return { value: "0", text: `Nobody took over from n${old} in time.` };
     return {
       value: String(next),
-      text: `n${next} took over from n${old} on term ${term}, ${model.document.cluster.failover_ms} ms later. Whose timer runs out first stands first, and timers are random; only a log that lacks something would have kept it from winning.`,
+      text: `n${next} took over from n${old} on term ${term}, ${model.document.cluster.failover_ms} ms later. The node whose random timer runs out first starts the election. It wins unless its log is behind.`,
     };
   },
 };
@@ -56,7 +56,7 @@ const nextLeader = {
 const howMany = {
   name: "how-many",
   title: "One after the other",
-  question: (model) => `Of ${model.ids.length} nodes one after the other is killed. With how many dead is a write no longer committed?`,
+  question: (model) => `The lab kills its ${model.ids.length} nodes one by one. How many must be dead before a write fails?`,
   choices: (model) => model.ids.slice(1).map((_, place) => ({ value: String(place + 1), text: String(place + 1) })),
   async run({ model, act, write, say }) {
     const order = [...followers(model), model.leader];
@@ -66,7 +66,7 @@ const howMany = {
       if (!(await write(`with ${place + 1} dead`))) {
         return {
           value: String(place + 1),
-          text: `With ${place} dead it was committed, with ${place + 1} dead it was not: ${order.length - place - 1} of ${order.length} are no majority. They answer nobody rather than answer wrongly.`,
+          text: `With ${place} dead it was committed, with ${place + 1} dead it was not: ${order.length - place - 1} of ${order.length} are not a majority, so they refuse the write.`,
         };
       }
     }
@@ -96,7 +96,7 @@ const staleLog = {
     const refused = events().find(({ kind, text }) => kind === "refused" && text.includes(`n${back} its`));
     const why = refused === undefined ? "" : ` In their words: “${refused.text}.”`;
     if (model.leader === back) return { value: "yes", text: `n${back} leads: it had caught up before anybody else stood.` };
-    return { value: "no", text: `n${model.leader} leads. Nobody votes for a candidate whose log lacks what one’s own holds, so what was committed is in every leader’s log (paper §5.4.1).${why}` };
+    return { value: "no", text: `n${model.leader} leads. No node votes for a candidate whose log is behind its own, so every leader has all committed entries (paper §5.4.1).${why}` };
   },
 };
 

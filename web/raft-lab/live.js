@@ -26,8 +26,8 @@ export class Lab {
   #heard;
   #meter = new Meter();
   #proof = one("raft-proof", RaftProof);
-  /** @type {import("./hands.js").Hands | null} */
-  #hands = null;
+  /** @type {import("./controls.js").Controls | null} */
+  #controls = null;
   /** @type {Stream | null} */
   #stream = null;
   #isOn = false;
@@ -45,9 +45,9 @@ export class Lab {
   }
 
   /**
-   * Opens the stream; the hands come when they are wanted, and then the ring's nodes and links can be pressed.
+   * Opens the stream; the controls come when they are wanted, and then the ring's nodes and links can be pressed.
    * @param {import("./ring.js").RaftRing} ring
-   * @param {() => void} onFailover the leader was killed, and another leads
+   * @param {(term: number) => void} onFailover the leader was killed, and another leads
    */
   connect(ring, onFailover) {
     this.#proof.onFailover = onFailover;
@@ -56,10 +56,10 @@ export class Lab {
       if (this.#stream !== null) this.#link(this.#stream.state);
     }, METER_EVERY_MS);
     void wanted([one("tab-set", HTMLElement), one("#below", HTMLElement)])
-      .then(() => import("./hands.js"))
-      .then(({ Hands }) => {
-        const hands = new Hands(this.#model, ring, this.#heard.showProblem);
-        this.#hands = hands;
+      .then(() => import("./controls.js"))
+      .then(({ Controls }) => {
+        const hands = new Controls(this.#model, ring, this.#heard.showProblem);
+        this.#controls = hands;
         ring.onNode = (id) => hands.choose(id);
         ring.onLink = (a, b) => this.#isOn && hands.toggle(a, b);
         if (this.#model.document !== null) hands.show();
@@ -69,7 +69,7 @@ export class Lab {
 
   /** Draws what changed. */
   show() {
-    this.#hands?.show();
+    this.#controls?.show();
     const { heals_at, viewers } = this.#model.document.cluster;
     const rest_s = heals_at === null || heals_at === undefined ? null : Math.max(0, Math.round((heals_at - this.#model.document.t) / 1000));
     write(one("#viewers", HTMLElement), `${counted(viewers, "page")} ${viewers === 1 ? "watches" : "watch"}.`);
@@ -78,7 +78,7 @@ export class Lab {
 
   /** @param {readonly import("./model.js").RaftEvent[]} events */
   hear(events) {
-    this.#hands?.hear(events);
+    this.#controls?.hear(events);
   }
 
   /** @param {boolean} isOn whether anything can be done */
@@ -86,7 +86,7 @@ export class Lab {
     this.#isOn = isOn;
     this.#proof.enabled = isOn;
     one("#heal", HTMLButtonElement).disabled = !isOn;
-    for (const place of document.querySelectorAll("fieldset[data-needs-lab]")) if (place instanceof HTMLFieldSetElement) place.disabled = !isOn || this.#hands === null;
+    for (const place of document.querySelectorAll("fieldset[data-needs-lab]")) if (place instanceof HTMLFieldSetElement) place.disabled = !isOn || this.#controls === null;
   }
 
   /** Tries to connect now. */
@@ -100,7 +100,7 @@ export class Lab {
     if (event.type === "state") this.#heard.onState(JSON.parse(event.data));
     if (event.type !== "delta") return;
     const delta = JSON.parse(event.data);
-    this.#hands?.tick(delta.st ?? []);
+    this.#controls?.tick(delta.st ?? []);
     this.#heard.onDelta(delta);
   }
 
@@ -127,7 +127,7 @@ function linkWords({ name, heardAt, problem }) {
     case "waiting":
       return problem?.status === 503 ? "The lab is not running; this page tries again by itself." : `The connection was lost; this page tries again by itself.${silence}`;
     case "paused":
-      return "Paused while nobody looks.";
+      return "Paused while this tab is hidden.";
     default:
       return "";
   }

@@ -23,8 +23,10 @@ export class Logs {
     const key = JSON.stringify(columns);
     if (key === this.#shown) return;
     this.#shown = key;
-    const newest = Math.max(ROWS, ...columns.map(({ last }) => last));
     const truth = reference(columns);
+    // The first difference stays in view, below the last entry that all share.
+    const differing = columns.flatMap(({ log }) => log.filter((entry) => isApart(entry, truth)).map(([index]) => index));
+    const newest = Math.max(ROWS, Math.min(Math.max(...columns.map(({ last }) => last)), Math.min(...differing) + ROWS - 2));
     const head = html(
       "tr",
       {},
@@ -39,7 +41,7 @@ export class Logs {
       rows.push(html("tr", {}, html("th", { scope: "row", class: "number" }, String(index)), ...cells));
     }
     this.#table.replaceChildren(html("thead", {}, head), html("tbody", {}, ...rows));
-    const words = apart === 0 ? "All logs agree as far as they go." : `${apart} entr${apart === 1 ? "y is" : "ies are"} not what the leader has there.`;
+    const words = apart === 0 ? "The entries shown agree." : `${apart} entr${apart === 1 ? "y differs" : "ies differ"} from the leader’s log.`;
     if (this.#said.textContent !== words) this.#said.textContent = words;
   }
 }
@@ -60,6 +62,6 @@ function cell({ commit, snapshot, log }, index, truth) {
   const isCommitted = index <= commit;
   const apart = isApart(entry, truth);
   classes.push("entry", `term-${term % HUES}`, isCommitted ? "is-committed" : "is-open", apart ? "is-apart" : "");
-  const title = `entry ${index} of term ${term}: ${text}${isCommitted ? "" : " (not known to be committed)"}${apart ? " (not what the leader has)" : ""}`;
+  const title = `entry ${index} of term ${term}: ${text}${isCommitted ? "" : " (not known to be committed)"}${apart ? " (differs from the leader’s log)" : ""}`;
   return html("td", { class: classes.filter(Boolean).join(" "), title }, html("b", {}, apart ? `≠${term}` : String(term)), " ", html("span", {}, text));
 }

@@ -1,9 +1,9 @@
-// Faults with a name: one press each, and what was measured, with and without the rules that are to help.
+// Scenarios: one press each, and what was measured, with and without the rules that are to help.
 
 import { html, one, write } from "/assets/dom.js";
 import { count, counted } from "/assets/format.js";
 import { act, whileBusy } from "./lab.js";
-import { watchRun } from "./runs.js";
+import { offerLessons } from "./lessons.js";
 import { sentence } from "./words.js";
 
 /** @typedef {import("./model.js").Model} Model */
@@ -22,18 +22,14 @@ export class NamedFaults {
       const name = button.dataset.topology;
       button.addEventListener("click", () => void whileBusy(button, this.#said, `${button.textContent} …`, async () => (await act({ action: "topology", name })).text));
     }
-    for (const button of document.querySelectorAll("[data-lesson]")) {
-      if (!(button instanceof HTMLButtonElement)) continue;
-      const lesson = button.dataset.lesson ?? "";
-      button.addEventListener("click", () => void whileBusy(button, one("#lesson-said", HTMLElement), "Preparing the lesson …", () => watchRun({ lesson })));
-    }
+    offerLessons(one("#lessons", HTMLElement));
     const apply = one("#rules-apply", HTMLButtonElement);
     apply.addEventListener("click", () =>
-      void whileBusy(apply, one("#rules-said", HTMLElement), "The nodes are restarted …", async () => (await act(this.#wish())).text),
+      void whileBusy(apply, one("#rules-said", HTMLElement), "Restarting the nodes …", async () => (await act(this.#rulesAction())).text),
     );
   }
 
-  #wish() {
+  #rulesAction() {
     return { action: "rules", pre_vote: this.#preVote.checked, check_quorum: this.#checkQuorum.checked, lease_reads: this.#lease.checked };
   }
 

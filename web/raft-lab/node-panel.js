@@ -14,26 +14,26 @@ const HEALED = "until healed";
 const PROCESS = [
   ["Kill", "the process ends; its disk stays", "until restarted", { action: "kill" }],
   ["Restart", "starts again from its disk", AT_ONCE, { action: "restart" }],
-  ["Pause", "stands still, links stay open", "until resumed", { action: "pause" }],
-  ["Resume", "goes on where it stood", AT_ONCE, { action: "resume" }],
+  ["Pause", "freezes; links stay open", "until resumed", { action: "pause" }],
+  ["Resume", "continues after a pause", AT_ONCE, { action: "resume" }],
   ["Isolate", "cuts all its links", HEALED, { action: "isolate" }],
   ["Campaign", "stands for election now", AT_ONCE, { action: "campaign" }],
   ["Make leader", "the leader hands over to it", AT_ONCE, { action: "transfer" }],
-  ["Snapshot", "its log is cut short", AT_ONCE, { action: "snapshot" }],
+  ["Snapshot", "compacts its log", AT_ONCE, { action: "snapshot" }],
 ];
 /** @type {typeof PROCESS} */
 const DISK_AND_CLOCK = [
   ["Disk full", "its next write fails", HEALED, { action: "disk", state: "full" }],
-  ["Disk slow", "100 ms more a write", HEALED, { action: "disk", state: "slow", slow_ms: 100 }],
+  ["Disk slow", "100 ms more per write", HEALED, { action: "disk", state: "slow", slow_ms: 100 }],
   ["Torn tail", "half a record; kill it first", AT_ONCE, { action: "disk", state: "torn" }],
   ["Bit flip", "a durable bit; kill it first", HEALED, { action: "disk", state: "flipped" }],
-  ["Disk well", "takes writes again", AT_ONCE, { action: "disk", state: "ok" }],
+  ["Repair disk", "takes writes again", AT_ONCE, { action: "disk", state: "ok" }],
   ["Clock ×0.5", "its timers run late", HEALED, { action: "skew", permille: 500 }],
   ["Clock ×2", "its timers run early", HEALED, { action: "skew", permille: 2000 }],
-  ["Clock well", "as fast as the others", AT_ONCE, { action: "skew", permille: 1000 }],
+  ["Reset clock", "as fast as the others", AT_ONCE, { action: "skew", permille: 1000 }],
 ];
 /** @type {typeof PROCESS[number]} */
-const REMOVE = ["Remove", "leaves the members, disk and all", "for good", { action: "remove" }];
+const REMOVE = ["Remove", "leaves the group; its disk is deleted", "for good", { action: "remove" }];
 /** What makes no sense for whoever leads. */
 const NOT_FOR_LEADER = new Set(["restart", "resume", "transfer"]);
 
@@ -53,7 +53,7 @@ export class NodePanel {
       [
         { label: "Add a voter", effect: "learns first, then votes", lasts: "until removed", url: ACTIONS, body: { action: "add" } },
         { label: "Add a learner", effect: "gets the log, has no vote", lasts: "until removed", url: ACTIONS, body: { action: "add", learner: true } },
-        { label: "Fresh cluster", effect: "all nodes and disks anew", lasts: AT_ONCE, url: ACTIONS, body: { action: "reset" } },
+        { label: "Fresh cluster", effect: "resets all nodes and disks", lasts: AT_ONCE, url: ACTIONS, body: { action: "reset" } },
       ],
       null,
     );

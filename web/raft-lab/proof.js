@@ -7,7 +7,7 @@ import { OUTCOMES } from "/assets/outcomes.js";
 export class RaftProof extends HTMLElement {
   /** @type {(error: unknown) => void} */
   showProblem = () => {};
-  /** The leader was killed, and another leads. */
+  /** @type {(term: number) => void} called with the term of the new leader */
   onFailover = () => {};
   #isBusy = false;
 
@@ -34,7 +34,7 @@ export class RaftProof extends HTMLElement {
       const { data } = await requestJson("/api/raft/failover", { method: "POST", body: {}, timeout_ms: 30_000 });
       mark?.setAttribute("verdict", data.verdict);
       sentence.textContent = OUTCOMES.raft?.(data) ?? "";
-      if (data.new_leader !== 0) this.onFailover();
+      if (data.term !== null) this.onFailover(data.term);
     } catch (error) {
       mark?.setAttribute("verdict", "unknown");
       sentence.textContent = "There is no result.";

@@ -7,7 +7,7 @@ import { one, write } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { follow } from "/assets/overview.js";
 import { wanted } from "/assets/wanted.js";
-import { Annals } from "./annals.js";
+import { TimelineData } from "./timeline-data.js";
 import { Lab } from "./live.js";
 import { Model } from "./model.js";
 import { Rewind } from "./rewind.js";
@@ -26,7 +26,7 @@ const problems = one("main problem-note", ProblemNote);
 const log = one("event-log", EventLog);
 /** @type {import("./below.js").Below | null} null until it is wanted */
 let below = null;
-let annals = new Annals(KEPT_MS);
+let timelineData = new TimelineData(KEPT_MS);
 let isDirty = false;
 let pluginState = "ready";
 /** @type {unknown} */
@@ -60,12 +60,12 @@ function began(state) {
   rewind.begin(state);
   const { events, isAnother } = model.begin(state, performance.now());
   if (isAnother) {
-    annals.clear();
+    timelineData.clear();
     ring.clear();
-    log.add({ text: "The host was restarted: this is a fresh cluster, and what stood here before is gone." });
+    log.add({ text: "The host was restarted: this is a fresh cluster, and the earlier state is gone." });
     one("#restarted", HTMLElement).hidden = false;
   }
-  if (annals.bands.length === 0) annals.begin(events);
+  if (timelineData.bands.length === 0) timelineData.begin(events);
   tell(events);
 }
 
@@ -83,8 +83,8 @@ function tell(events) {
   const latest = events.at(-1);
   if (latest !== undefined && rewind.model === null) narrate(latest.text, latest.action ?? null);
   lab?.hear(events);
-  annals.hear(events);
-  annals.note(model);
+  timelineData.hear(events);
+  timelineData.note(model);
   isDirty = true;
 }
 
@@ -114,7 +114,7 @@ async function replay(id) {
       onJump: () => ring.clear(),
     });
     const begin = () => {
-      annals = player.annals;
+      timelineData = player.timelineData;
       timeline.fixed = player.span;
       phase.textContent = "A recording.";
       isDirty = true;
@@ -133,7 +133,7 @@ function frame(now_ms) {
   if (model.document !== null) {
     if (isDirty) show();
     ring.step(rewind.model ?? model, now_ms);
-    timeline.show(annals, lab === null ? model.document.t : model.labTime_ms(now_ms), model.ids);
+    timeline.show(timelineData, lab === null ? model.document.t : model.labTime_ms(now_ms), model.ids);
   }
   requestAnimationFrame(frame);
 }
@@ -191,4 +191,4 @@ function showProblem(error) {
   problems.show(error);
 }
 
-lab?.connect(ring, () => rewind.failover());
+lab?.connect(ring, (term) => rewind.failover(term));

@@ -3,8 +3,9 @@
 import { html, one, write } from "/assets/dom.js";
 import { count } from "/assets/format.js";
 import { requestJson } from "/assets/fetch.js";
-import { Annals } from "./annals.js";
+import { TimelineData } from "./timeline-data.js";
 import { API } from "./lab.js";
+import { showLesson } from "./lessons.js";
 import { Model } from "./model.js";
 import { sends } from "./sends.js";
 import { StepCard } from "./steps.js";
@@ -21,11 +22,13 @@ const LOAD_TIMEOUT_MS = 60_000;
  */
 
 export class Replay {
-  annals = new Annals(Infinity);
+  timelineData = new TimelineData(Infinity);
   #slider = one("#replay-at", HTMLInputElement);
   #button = one("#replay-play", HTMLButtonElement);
   #speed = one("#replay-speed", HTMLSelectElement);
   #next = one("#replay-next", HTMLButtonElement);
+  #previous = one("#replay-previous", HTMLButtonElement);
+  #caption = one("#chapter-caption", HTMLElement);
   #where = one("#replay-where", HTMLElement);
   /** Where playing stops, in lab milliseconds: at the next chapter of a lesson. */
   #stop = Infinity;
@@ -51,12 +54,16 @@ export class Replay {
     one(".stage", HTMLElement).dataset.recording = "";
     for (const part of document.querySelectorAll("[data-live-only]")) if (part instanceof HTMLElement) part.hidden = true;
     for (const part of document.querySelectorAll("[data-replay-only]")) if (part instanceof HTMLElement) part.hidden = false;
+    // A recording shows the logs beside the ring.
+    one(".lab .opening", HTMLElement).append(one("#logs-section", HTMLElement));
+    showLesson();
     this.#steps = new StepCard();
     this.#slider.addEventListener("input", () => this.#jump(Number(this.#slider.value)));
     this.#button.addEventListener("click", () => this.#play(!this.#isPlaying));
     this.#speed.addEventListener("change", () => this.#isPlaying && this.#play(true));
     one("#replay-back", HTMLButtonElement).addEventListener("click", () => void this.goTo(this.#step - 1));
     this.#next.addEventListener("click", () => this.#toNextChapter());
+    this.#previous.addEventListener("click", () => this.#toPreviousChapter());
     one("#replay-on", HTMLButtonElement).addEventListener("click", () => void this.goTo(this.#step + 1));
   }
 
@@ -89,43 +96,42 @@ export class Replay {
    */
   show(data, id) {
     this.#play(false);
-    write(this.#next, "Next chapter");
     this.#recording = data;
     this.#id = id;
     this.#steps.begin(id);
     this.#slider.max = String(data.frames.length);
-    this.#tellHash();
-    this.#takeDown();
+    this.#showHash();
+    this.#indexEvents();
     this.#jump(0);
   }
 
-  #tellHash() {
+  #showHash() {
     const { hash, replayed_hash, verified, of } = this.#recording;
     const place = one("#replay-hash", HTMLElement);
     const mark = document.createElement("verdict-mark");
     mark.setAttribute("verdict", verified ? "holds" : "broke");
     place.replaceChildren(
       mark,
-      verified ? `${of === undefined ? "" : " A branch, which was never live."} Recorded = replayed: both came to ` : " The replay came to another hash: ",
+      verified ? `${of === undefined ? "" : " A branch, which was never live."} Recorded = replayed: both have the hash ` : " The replay has a different hash: ",
       html("code", {}, `${(verified ? hash : replayed_hash).slice(0, 16)}…`),
       ` after ${count(this.#recording.steps)} steps.`,
     );
   }
 
   /** Goes through all of it once, for the timeline and the list of events. */
-  #takeDown() {
-    this.annals.clear();
+  #indexEvents() {
+    this.timelineData.clear();
     const model = new Model();
     model.begin(this.#start(), 0);
-    this.annals.note(model);
+    this.timelineData.note(model);
     const events = [];
     for (const frame of this.#recording.frames) {
       events.push(...model.change(structuredClone(frame), 0));
-      this.annals.note(model);
+      this.timelineData.note(model);
     }
-    this.annals.hear(events);
+    this.timelineData.hear(events);
     this.#events = events;
-    this.#next.hidden = this.#chapters.length === 0;
+    one("#chapters", HTMLElement).hidden = this.#chapters.length === 0;
     const { from_ms } = this.#recording;
     one("#recorded", HTMLOListElement).replaceChildren(
       ...events.map(({ t, text }) => {
@@ -150,7 +156,20 @@ export class Replay {
       this.#stop = ends ?? Infinity;
       this.#play(true);
     }
-    if (ends === undefined) write(this.#next, "The last chapter");
+  }
+
+  /** Shows the end of the previous chapter. */
+  #toPreviousChapter() {
+    const begins = this.#chapters.findLast((at) => at <= this.#shown.model.document.t);
+    if (begins !== undefined) this.#jump(this.#frameAt(begins) - 1);
+  }
+
+  /** @param {number} t lab milliseconds */
+  #showChapter(t) {
+    const chapter = this.#events.findLast((event) => event.kind === "scenario" && event.t <= t);
+    write(this.#caption, chapter === undefined ? "Press “Next chapter” to start. The player stops after each chapter." : `${chapter.text}.`);
+    this.#previous.disabled = chapter === undefined;
+    this.#next.disabled = this.#chapters.every((at) => at <= t);
   }
 
   #start() {
@@ -186,7 +205,7 @@ export class Replay {
     for (const { delta } of played) if (delta !== null) model.change(structuredClone(delta), performance.now());
     const found = played.at(-1) ?? null;
     this.#steps.show(found, wanted, this.#recording);
-    this.#tell(found === null ? [] : sends(found));
+    this.#render(found === null ? [] : sends(found));
   }
 
   /** @param {number} frame */
@@ -199,7 +218,7 @@ export class Replay {
     for (const delta of this.#recording.frames.slice(0, frame)) model.change(structuredClone(delta), performance.now());
     this.#at = frame;
     this.#step = frame === 0 ? 0 : this.#recording.frames[frame - 1].step;
-    this.#tell([]);
+    this.#render([]);
     this.#showStep();
   }
 
@@ -238,7 +257,7 @@ export class Replay {
         this.#at += 1;
         this.#step = delta.step;
       }
-      this.#tell(messages);
+      this.#render(messages);
       if (this.#at < frames.length && frames[this.#at].t < this.#stop) requestAnimationFrame(next);
       else {
         this.#play(false);
@@ -249,13 +268,14 @@ export class Replay {
   }
 
   /** @param {readonly Message[]} messages */
-  #tell(messages) {
+  #render(messages) {
     const { from_ms, to_ms, steps } = this.#recording;
     const t = this.#shown.model.document.t;
     const words = `${(Math.max(0, t - from_ms) / 1000).toFixed(2)} of ${((to_ms - from_ms) / 1000).toFixed(2)} s, step ${count(this.#step)} of ${count(steps)}`;
     this.#slider.value = String(this.#at);
     this.#slider.setAttribute("aria-valuetext", words);
     write(this.#where, words);
+    this.#showChapter(t);
     this.#shown.onFrame(messages);
   }
 }

@@ -6,6 +6,8 @@ import { Model } from "./model.js";
 /** @typedef {import("./model.js").Message} Message */
 
 const KEPT_MS = 30_000;
+/** A ring that was left paused returns to live at this many frames, at least half an hour. */
+const FRAMES_MAX = 54_000;
 /** Before the leader dies, and after the next one leads. */
 const [LEAD_MS, TAIL_MS] = [120, 700];
 const SLOW = 0.1;
@@ -21,6 +23,7 @@ export class Rewind {
   #at = 0;
   #isPlaying = false;
   #until = Infinity;
+  #awaitedTerm = 0;
   #onFrame;
   #pause = one("#rewind-pause", HTMLButtonElement);
   #back = one("#rewind-back", HTMLButtonElement);
@@ -32,7 +35,11 @@ export class Rewind {
   constructor(onFrame) {
     this.#onFrame = onFrame;
     this.#pause.addEventListener("click", () => (this.#isPlaying || this.model === null ? this.#stop() : this.#play()));
-    this.#speed.addEventListener("change", () => this.#isPlaying && this.#play());
+    this.#speed.addEventListener("change", () => {
+      if (this.model === null && this.#frames.length > 0) this.#jump(this.#frames.length);
+      else if (!this.#isPlaying) return;
+      this.#play();
+    });
     this.#back.addEventListener("click", () => this.#step(-1));
     this.#on.addEventListener("click", () => this.#step(1));
     one("#rewind-live", HTMLButtonElement).addEventListener("click", () => this.live());
@@ -50,13 +57,20 @@ export class Rewind {
   /** @param {any} delta */
   hear(delta) {
     this.#frames.push(structuredClone(delta));
+    if (this.#awaitedTerm > 0) this.failover(this.#awaitedTerm);
+    if (this.#frames.length > FRAMES_MAX) this.live();
     if (this.model !== null) return;
     while (this.#frames[0].t < delta.t - KEPT_MS) this.#base.change(this.#frames.shift(), 0);
   }
 
-  /** Shows the latest failover again, ten times slower. */
-  failover() {
-    const found = failoverIn(this.#frames);
+  /**
+   * Replays the latest failover ten times slower, as soon as the stream has delivered it.
+   * @param {number} term of the new leader
+   */
+  failover(term) {
+    const hasArrived = this.#frames.some(({ e }) => e?.some((/** @type {{term: number}} */ event) => event.term >= term));
+    const found = hasArrived ? failoverIn(this.#frames) : null;
+    this.#awaitedTerm = found === null ? term : 0;
     if (found === null) return;
     this.#speed.value = String(SLOW);
     this.#jump(this.#frames.findIndex(({ t }) => t >= found.killed - LEAD_MS));
@@ -73,6 +87,8 @@ export class Rewind {
     write(this.#pause, "Pause");
     one("#rewind-live", HTMLButtonElement).disabled = true;
     this.#phases.hidden = true;
+    this.#until = Infinity;
+    delete one(".stage", HTMLElement).dataset.rewound;
     if (wasShown) this.#onFrame([], true);
   }
 
@@ -94,6 +110,7 @@ export class Rewind {
     this.#at = Math.min(Math.max(frame, 0), this.#frames.length);
     this.model = this.#base.copy();
     this.model.pace = 0;
+    one(".stage", HTMLElement).dataset.rewound = "";
     for (const delta of this.#frames.slice(0, this.#at)) this.model.change(structuredClone(delta), performance.now());
     one("#rewind-live", HTMLButtonElement).disabled = false;
     this.#show(this.#frames[this.#at - 1]?.m ?? [], true);
@@ -120,8 +137,7 @@ export class Rewind {
         this.#at += 1;
         delta = this.#frames[this.#at];
       }
-      if (delta === undefined || delta.t > this.#until) {
-        this.#until = Infinity;
+      if (t > this.#until || (delta === undefined && speed >= 1)) {
         this.live();
         return;
       }

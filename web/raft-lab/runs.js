@@ -7,11 +7,11 @@ const TIMEOUT_MS = 60_000;
 
 /**
  * Shows a run or a lesson in place of the live lab.
- * @param {{link: string} | {lesson: string}} wish
+ * @param {{link: string} | {lesson: string}} run
  * @throws {import("/assets/fetch.js").Problem} when there is none
  */
-export async function watchRun(wish) {
-  const { data } = await requestJson(`${API}/runs`, { method: "POST", body: wish, timeout_ms: TIMEOUT_MS });
-  location.assign(data.url);
-  return "Loading it …";
+export async function watchRun(run) {
+  const { data } = await requestJson(`${API}/runs`, { method: "POST", body: run, timeout_ms: TIMEOUT_MS });
+  location.assign("lesson" in run ? `${data.url}&lesson=${run.lesson}` : data.url);
+  return "Loading …";
 }

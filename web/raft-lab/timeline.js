@@ -2,7 +2,7 @@
 
 import { svg, write } from "/assets/dom.js";
 
-/** @typedef {import("./annals.js").Annals} Annals */
+/** @typedef {import("./timeline-data.js").TimelineData} TimelineData */
 
 /** The page's type at its usual size. */
 const TYPE_PX = 16;
@@ -48,21 +48,21 @@ export class RaftTimeline extends HTMLElement {
   }
 
   /**
-   * @param {Annals} annals
+   * @param {TimelineData} timelineData
    * @param {number} t the lab's time, milliseconds
    * @param {readonly number[]} ids
    */
-  show(annals, t, ids) {
+  show(timelineData, t, ids) {
     if (this.#width <= GUTTER) return;
     const to = this.#fixed?.to ?? t;
     // Without motion it moves on once a second.
     const from = this.#fixed?.from ?? (this.#still.matches ? Math.floor(t / 1000) * 1000 : t) - SPAN_MS;
     const scale = (this.#width - GUTTER) / (this.#fixed === null ? SPAN_MS : to - from || 1);
-    const key = `${annals.version} ${this.#width} ${ids.join()} ${this.#fixed?.from ?? ""}`;
+    const key = `${timelineData.version} ${this.#width} ${ids.join()} ${this.#fixed?.from ?? ""}`;
     if (key !== this.#drawn) {
       this.#drawn = key;
       this.#origin = from;
-      this.#draw(annals, ids, (at) => (at - this.#origin) * scale);
+      this.#draw(timelineData, ids, (at) => (at - this.#origin) * scale);
     }
     this.#moving.setAttribute("transform", `translate(${(GUTTER - (from - this.#origin) * scale).toFixed(1)} 0)`);
     for (const open of this.#moving.querySelectorAll("rect[data-from]")) {
@@ -78,23 +78,23 @@ export class RaftTimeline extends HTMLElement {
   }
 
   /**
-   * @param {Annals} annals
+   * @param {TimelineData} timelineData
    * @param {readonly number[]} ids
    * @param {(t: number) => number} x
    */
-  #draw(annals, ids, x) {
+  #draw(timelineData, ids, x) {
     const height = MARKS + BAND + ids.length * LANE + AXIS;
     this.#drawing.setAttribute("viewBox", `0 0 ${this.#width} ${height}`);
     this.#drawing.setAttribute("height", String(height * this.#unit_px));
-    const parts = annals.bands.flatMap((band) => drawBand(band, x));
+    const parts = timelineData.bands.flatMap((band) => drawBand(band, x));
     for (const [place, id] of ids.entries()) {
       const y = MARKS + BAND + place * LANE;
-      for (const { from, to, is } of annals.lanes.get(id) ?? []) {
+      for (const { from, to, is } of timelineData.lanes.get(id) ?? []) {
         const thick = { leader: 7, candidate: 5, precandidate: 5, follower: 2 }[is] ?? 1;
         parts.push(stretch({ from, to, y: y + (LANE - thick) / 2, height: thick, class: `lane lane-${is}` }, x));
       }
     }
-    for (const { t, kind, text } of annals.marks) {
+    for (const { t, kind, text } of timelineData.marks) {
       const d = kind === "heal" ? "M-4 7a4 4 0 1 0 8 0a4 4 0 1 0-8 0" : "M-5 3h10L0 12z";
       parts.push(svg("path", { d, transform: `translate(${x(t).toFixed(1)} 0)`, class: `mark mark-${kind}` }, svg("title", {}, text)));
     }
@@ -119,7 +119,7 @@ export class RaftTimeline extends HTMLElement {
 }
 
 /**
- * @param {import("./annals.js").Band} band
+ * @param {import("./timeline-data.js").Band} band
  * @param {(t: number) => number} x
  */
 function drawBand({ from, to, term, leader }, x) {

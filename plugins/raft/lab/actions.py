@@ -1,4 +1,4 @@
-"""What one may do to the lab, as records: `{"action": "kill", "node": 3}`. Unknown fields are refused."""
+"""The lab's actions as models: `{"action": "kill", "node": 3}`. Unknown fields are refused."""
 
 from typing import Annotated, Literal
 
@@ -143,7 +143,7 @@ class Rules(_Strict):
 
 
 class PlayTopology(_Strict):
-    """Faults with a name."""
+    """Scenarios."""
 
     action: Literal["topology"]
     name: str = Field(max_length=40)

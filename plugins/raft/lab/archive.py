@@ -1,4 +1,4 @@
-"""Recordings that somebody exported, as files in the plugin's folder; the oldest go when all take too much."""
+"""Stores exported recordings as files, and deletes the least recently used ones when they exceed the limit."""
 
 import re
 import time

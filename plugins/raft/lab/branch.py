@@ -1,4 +1,4 @@
-"""What would have come if: a recording goes on from one of its steps, in a simulated network and with other faults.
+"""Continues a recording from one of its steps, in a simulated network and with different faults.
 
 A branch is a recording itself, which begins at that step and replays like any other. The same recording, step, actions,
 seed and length give the same branch, bit for bit. What the recording does not hold is settled like this:
@@ -120,7 +120,7 @@ class _Branch(SimulatedLab):
             if machine is None:
                 self._say("client", 0, f"nobody leads: {action.action} was not done")
             elif isinstance(action, actions.OnNode):
-                getattr(self, f"_{action.action}")(machine)
+                self._act_on_node(machine, action)
             elif isinstance(action, actions.Skew):
                 machine.skew(self.now, action.permille)
                 self._say("fault", machine.id, f"the clock of n{machine.id} runs at {action.permille / 10:g} %")
@@ -131,6 +131,25 @@ class _Branch(SimulatedLab):
                 self._change_disk(machine, action)
             else:
                 self._ask(machine, action)
+
+    def _act_on_node(self, machine: Machine, action: actions.OnNode) -> None:
+        match action.action:
+            case "kill":
+                self._kill(machine)
+            case "restart":
+                self._restart(machine)
+            case "pause":
+                self._pause(machine)
+            case "resume":
+                self._resume(machine)
+            case "isolate":
+                self._isolate(machine)
+            case "transfer":
+                self._transfer(machine)
+            case "campaign":
+                self._campaign(machine)
+            case "snapshot":
+                self._snapshot(machine)
 
     def _ask(self, machine: Machine, action: actions.Propose | actions.Read) -> None:
         self._request_id += 1

@@ -1,4 +1,4 @@
-"""What a branch of a recording is to begin with: the step, the luck, and what is done to the nodes, and when."""
+"""The request for a branch of a recording: its first step, its seed and its timed actions."""
 
 from typing import Annotated, Final, Literal
 

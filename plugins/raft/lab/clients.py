@@ -1,4 +1,4 @@
-"""Operations on the lab's store: each is judged by `history`; a client that never sleeps keeps the verdict fresh."""
+"""Runs operations on the lab's store and reports each to `history`. A probe client keeps the check current."""
 
 import contextlib
 from collections.abc import Awaitable, Callable
@@ -97,9 +97,19 @@ class LabStore:
             with contextlib.suppress(HttpProblem):
                 await self._probe(count)
 
+    def _logs_conflict(self) -> bool:
+        """Whether a node's last entry differs from the leader's. More writes would push that off the page."""
+        leading = self._cluster.leader_runner().node.log
+        logs = [node.core.log for node in self._cluster.nodes.values() if node.core is not None]
+        return any(
+            leading.start_index < log.last_index <= leading.last_index
+            and leading.term_at(log.last_index) != log.last_term
+            for log in logs
+        )
+
     async def _probe(self, count: int) -> None:
         runner = self._cluster.leader_runner()
-        if count % 2:
+        if count % 2 and not self._logs_conflict():
             operation = Operation("put", PROBE_KEY, b"%d" % count)
             await self._judged(operation, 0, lambda: kv_client.write(runner, operation, None, PROBE_TIMEOUT_S))
         else:

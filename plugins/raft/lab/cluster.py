@@ -1,4 +1,4 @@
-"""The lab's nodes, and all that is noted of them: recorded, watched, drawn and counted."""
+"""Runs the lab's nodes, and records, checks and counts their steps."""
 
 import secrets
 import shutil
@@ -17,7 +17,7 @@ from plugins.raft.lab.feed import Feed
 from plugins.raft.lab.history import History
 from plugins.raft.lab.lab_node import LabNode, open_disk
 from plugins.raft.lab.links import Link
-from plugins.raft.lab.narrate import Told, told
+from plugins.raft.lab.narrate import LabEvent, told
 from plugins.raft.lab.network import Network
 from plugins.raft.lab.picture import Look, Picture, deadline_ms
 from plugins.raft.lab.recording import BOOT, MARK, STOP, RecordedNode, Recorder, Step, encode_boot
@@ -161,7 +161,7 @@ class Cluster:
         if effects.apply:
             self.history.applied(effects.apply)
         for name, detail in self.watch.check(node, event, effects, results):
-            self.say(Told("check", node.id, node.term, f"{name} is broken: {detail}"))
+            self.say(LabEvent("check", node.id, node.term, f"{name} is broken: {detail}"))
         lines = told(node, lab_node.before.role, event, effects)
         for line in lines:
             self.picture.event(line, self.watch.explainer.text)
@@ -267,7 +267,7 @@ class Cluster:
 
     # --- Faults, noted
 
-    def say(self, line: Told) -> None:
+    def say(self, line: LabEvent) -> None:
         """A line for the page that no step of a node tells, and for replays."""
         self.picture.event(line)
         self._mark({"event": list(line)})

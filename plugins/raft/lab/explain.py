@@ -1,4 +1,4 @@
-"""Which actions of the published specification each step of a node amounts to, live and in a replay."""
+"""Maps each step of a node to actions of the TLA+ specification, live and in a replay."""
 
 from collections.abc import Iterable
 

@@ -1,4 +1,4 @@
-"""The proof of one press: write, kill the leader, wait for the next, read what was written."""
+"""The failover proof: write a value, kill the leader, wait for the next one, read the value."""
 
 import secrets
 import time

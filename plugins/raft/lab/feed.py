@@ -1,4 +1,4 @@
-"""Frames to all pages at once: made once, kept for a while, and never more than the line bears.
+"""Broadcasts frames to all pages. Encodes each once, keeps recent ones for resuming, and limits the rate.
 
 Every viewer has a cursor into one ring of frames. One who is late by more than the ring gets the whole state instead:
 nobody has a queue of his own, and a slow viewer costs nothing but his own time.

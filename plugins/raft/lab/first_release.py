@@ -1,4 +1,4 @@
-"""Nodes as the first release froze them, under today's names: its recordings are read for ever."""
+"""Maps the first release's field names to today's, so that its recordings still open."""
 
 from typing import Any, Final
 

@@ -1,4 +1,4 @@
-"""A node as a value: a copy that nothing touches any more, its bytes, and back.
+"""Copies, serializes and deserializes the state of a node.
 
 The copy shares what cannot change (entries, messages, snapshots) and copies what can, so that taking one of five nodes
 costs some hundred microseconds. The bytes hold only the types listed here; reading them runs no code.

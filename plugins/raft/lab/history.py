@@ -1,4 +1,4 @@
-"""Whether what clients see could come from one store that does one thing at a time, said while they see it.
+"""Checks the linearizability of the lab's operations as they complete.
 
 The committed order is the witness: a write stands at the index of its entry, a read right behind the index that it was
 served at. That order explains everything if (1) no operation stands before one that had returned when it was called,

@@ -1,4 +1,4 @@
-"""A place for a node in the lab: its disk, its clock, and the node while it runs."""
+"""One node of the lab, with the disk and clock that outlive its restarts."""
 
 import os
 import shutil

@@ -1,4 +1,4 @@
-"""Figure 8 of the paper, step by step: nodes on a stage where every message is let through or lost on purpose.
+"""Figure 8 of the paper as a scripted run that delivers or drops each message on purpose.
 
 An entry can be on a majority of the nodes and still be overwritten by a later leader (paper §5.4.2). The lesson ends in
 (d), where that happens, or in (e), where the leader first commits an entry of its own term. Nodes that lack the rule
@@ -43,11 +43,11 @@ class _Stage:
         self._cut: Links = set()
         first = Durable.first(Configuration(tuple(NODES)))
         self._disks = {number: Disk(first, Prng(number)) for number in NODES}
-        self._under_way: list[Message] = []
+        self._in_flight: list[Message] = []
         for number in NODES:
             self.start(number)
 
-    def tell(self, text: str) -> None:
+    def chapter(self, text: str) -> None:
         """A chapter begins."""
         self.now += PAUSE_US
         self.writer.say(self.now, "scenario", text)
@@ -76,7 +76,7 @@ class _Stage:
         self.writer.fed(self.now, number, self.now, event, effects)
         lost = [(number, message.to) in self._cut for message in effects.send]
         self.writer.sent([-1 if is_lost else FLIGHT_US for is_lost in lost])
-        self._under_way += [message for message, is_lost in zip(effects.send, lost, strict=True) if not is_lost]
+        self._in_flight += [message for message, is_lost in zip(effects.send, lost, strict=True) if not is_lost]
         if effects.persist is not None:
             disk = self._disks[number]
             disk.queue.append(effects.persist)
@@ -85,17 +85,17 @@ class _Stage:
 
     def settle(self, until: Callable[[], bool] = lambda: False) -> None:
         """Deliver what is under way, in its order, until nothing is, or until something holds."""
-        while self._under_way and not until():
-            arriving, self._under_way = self._under_way, []
+        while self._in_flight and not until():
+            arriving, self._in_flight = self._in_flight, []
             self.now += FLIGHT_US
             for place, message in enumerate(arriving):
                 if until():
-                    self._under_way += arriving[place:]
+                    self._in_flight += arriving[place:]
                     return
                 if message.to in self.nodes:
                     self._feed(message.to, message)
 
-    def stand(self, number: int) -> None:
+    def campaign(self, number: int) -> None:
         self._feed(number, Campaign())
 
     def write(self, number: int, value: str) -> None:
@@ -112,56 +112,58 @@ def figure_8(ending: str = "d", rule: str = "") -> Recording:
     """The lesson up to (c), then `ending`: "d" or "e"."""
     stage = _Stage(rule)
     nodes = stage.nodes
-    stage.stand(1)
+    stage.campaign(1)
     stage.settle()
-    stage.tell("(a) n1 leads. A client writes x=a, and the entry reaches only n2")
+    stage.chapter("(a) n1 leads. A client writes x=a, and the entry reaches only n2")
     stage.cut(*_to_all(1, 2))
     stage.write(1, "a")
     stage.settle()
 
-    stage.tell("(b) n1 dies. n3 and n4, which do not have the entry, elect n5, which takes x=b and reaches nobody")
+    stage.chapter("(b) n1 dies. n3 and n4 lack the entry and elect n5. n5 accepts x=b but reaches no other node")
     stage.kill(1)
     stage.cut()
-    stage.stand(5)
+    stage.campaign(5)
     stage.settle(lambda: nodes[3].vote == nodes[4].vote == 5)
     stage.cut(*_to_all(5))
     stage.settle()
     stage.write(5, "b")
 
-    stage.tell("(c) n5 dies. n1 is back, is elected for a new term, and gives its old entry to n3, too")
+    stage.chapter("(c) n5 dies. n1 restarts, wins term 3 and copies its old entry to n3")
     stage.kill(5)
     stage.start(1)
     stage.cut()
     for _ in range(2):  # n3 and n4 gave away their votes of the first term
-        stage.stand(1)
+        stage.campaign(1)
         stage.settle(lambda: nodes[1].role.name == "LEADER")
     stage.cut((1, 4), (1, 5))
     entry = 2
     stage.settle(lambda: nodes[3].log.last_index >= entry)
     if ending == "d":
         stage.cut(*_to_all(1))
+    else:
+        stage.chapter("(e) This time n1 also copies an entry of its own term to the same majority. That commits both")
     stage.settle()
     if nodes[1].commit_index >= entry and ending == "d":
-        stage.tell("x=a is on n1, n2 and n3, a majority. n1 commits it by counting, and says so to the client")
+        stage.chapter("x=a is on n1, n2 and n3, a majority. Without the rule, n1 commits it and tells the client")
     elif ending == "d":
-        stage.tell("x=a is on n1, n2 and n3, a majority. Still n1 does not commit it: it is of an earlier term")
-    else:
-        stage.tell("(e) An entry of n1’s own term follows on the same majority. That commits both")
+        stage.chapter("x=a is on n1, n2 and n3, a majority. n1 does not commit it, because it is from an earlier term")
 
+    if ending == "d":
+        stage.chapter("(d) n1 dies. n5 restarts. Its last entry has a later term than theirs, so n3 and n4 elect it")
+    else:
+        stage.chapter(
+            "n1 dies. n5 restarts and asks for votes. n2 and n3 are ahead and refuse, so x=a is safe"
+        )
     stage.kill(1)
     stage.start(5)
     stage.cut()
-    if ending == "d":
-        stage.tell("(d) n1 dies. n5 is back: its last entry is of a later term, so n3 and n4 elect it")
-    else:
-        stage.tell("n1 dies. n5 is back and stands, but n2 and n3 have a later entry and refuse: x=a is safe")
     for _ in range(3):
         if nodes[5].role.name != "LEADER":
-            stage.stand(5)
+            stage.campaign(5)
             stage.settle()
     if ending == "d":
-        promise = "The client was told that x=a is safe" if rule else "Nobody was promised x=a"
-        stage.tell(f"n5 overwrites x=a with its own entry on n2 and n3. {promise}")
+        promise = "An acknowledged write is lost" if rule else "No client was told that x=a is committed"
+        stage.chapter(f"n5 overwrites x=a with its own entry on n2 and n3. {promise}")
     stage.now += PAUSE_US
     return stage.writer.recording(stage.now)
 

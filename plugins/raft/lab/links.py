@@ -1,4 +1,4 @@
-"""What lies between the nodes: a link for each direction, each with its own faults; live and in branches of replays."""
+"""The directed links between nodes and their faults, for the live lab and for branches."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -47,7 +47,7 @@ class Links:
         return not link.is_cut and link.loss < 1000
 
     def split(self, numbers: Iterable[int], groups: Sequence[Iterable[int]]) -> None:
-        """Only nodes of one group hear each other; who is in no group is alone."""
+        """Only nodes of one group hear each other; unlisted nodes are isolated."""
         known = list(numbers)
         side = {number: place for place, group in enumerate(groups) for number in group}
         for a in known:

@@ -1,4 +1,4 @@
-"""What a step was, in a sentence: of the live cluster, and of a replay alike."""
+"""Describes the notable steps of a node for the event list, live and in a replay."""
 
 import struct
 from typing import Final, NamedTuple
@@ -24,7 +24,7 @@ LETTERS: Final[dict[type, str]] = {
 }
 
 
-class Told(NamedTuple):
+class LabEvent(NamedTuple):
     """Something that happened. `kind` says what it belongs to: role, refused, commit, member, …"""
 
     kind: str
@@ -90,22 +90,24 @@ def entry_row(entry: Entry) -> tuple[int, int, str, str]:
         return entry.index, entry.term, "m", "?"
 
 
-def told(node: Node, role_before: Role, event: Input, effects: Effects) -> list[Told]:
+def told(node: Node, role_before: Role, event: Input, effects: Effects) -> list[LabEvent]:
     """What is worth a line of what a step brought about."""
     lines = []
     me, term = f"n{node.id}", node.term
     if node.role is not role_before:
-        lines.append(Told("role", node.id, term, _role_text(node, role_before, event)))
+        lines.append(LabEvent("role", node.id, term, _role_text(node, role_before, event)))
     for message in effects.send:
         if is_refusal(message):
-            lines.append(Told("refused", node.id, term, _refusal_text(node, message, event)))
+            lines.append(LabEvent("refused", node.id, term, _refusal_text(node, message, event)))
     if effects.status is not None and effects.status.configuration and _brought_members(effects):
-        lines.append(Told("member", node.id, term, f"{me} goes by {members_text(node.configuration)}"))
+        lines.append(LabEvent("member", node.id, term, f"{me} goes by {members_text(node.configuration)}"))
     if effects.restore is not None and effects.restore.index:
-        lines.append(Told("commit", node.id, term, f"{me} took over a snapshot up to entry {effects.restore.index}"))
+        lines.append(
+            LabEvent("commit", node.id, term, f"{me} installed a snapshot up to entry {effects.restore.index}")
+        )
     for answer in effects.answers:
         if type(answer) is Refused and answer.reason != "not-leader":
-            lines.append(Told("client", node.id, term, f"{me} turned a client away: {answer.reason}"))
+            lines.append(LabEvent("client", node.id, term, f"{me} turned a client away: {answer.reason}"))
     return lines
 
 

@@ -1,4 +1,4 @@
-"""The network between the lab's nodes: messages under way, for as long as their links say."""
+"""Delivers messages between the lab's nodes after the delay of their link."""
 
 from collections.abc import Callable
 from heapq import heappop, heappush

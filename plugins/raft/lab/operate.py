@@ -1,4 +1,4 @@
-"""Does what `actions` say. Each returns a sentence; what cannot be done now is an `HttpProblem` that says why."""
+"""Carries out `actions`. Each returns a sentence, or raises an `HttpProblem` with the reason."""
 
 from collections.abc import Awaitable
 from typing import Any, Final
@@ -11,7 +11,7 @@ from plugins.raft.lab import actions
 from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.cluster import NODES_MAX, Cluster
 from plugins.raft.lab.lab_node import LabNode
-from plugins.raft.lab.narrate import Told
+from plugins.raft.lab.narrate import LabEvent
 from quartet_raft.core.inputs import AUTO
 from quartet_raft.core.kv import Operation
 from quartet_raft.requests import NotTaken
@@ -240,8 +240,8 @@ class Operator:
             "ok": f"the disk of n{number} is well",
             "full": f"the disk of n{number} is full: its next write fails",
             "slow": f"an fsync of n{number} takes {action.slow_ms} ms longer",
-            "torn": f"half a record stands at the end of the log of n{number}",
-            "flipped": f"a durable bit of n{number} is wrong",
+            "torn": f"the log of n{number} ends in half a record",
+            "flipped": f"a bit on the disk of n{number} is flipped",
         }[action.state]
         self.cluster.looked(number)
         return self._say("disk", number, text)
@@ -364,7 +364,7 @@ class Operator:
     def _say(self, kind: str, node: int, text: str) -> str:
         """Tell everybody who watches, and return what was told."""
         core = self.cluster.nodes[node].core if node in self.cluster.nodes else None
-        self.cluster.say(Told(kind, node, core.term if core is not None else 0, text))
+        self.cluster.say(LabEvent(kind, node, core.term if core is not None else 0, text))
         return text
 
     def _links_changed(self, kind: str, text: str) -> str:

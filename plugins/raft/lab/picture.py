@@ -1,4 +1,4 @@
-"""What a page shows: the whole as one document, and what changed since the last look.
+"""Builds the state document for the page, and the deltas that update it.
 
 The live lab and a replay are looked at in the same way, through `Scene`. See the API's documents for the fields.
 """
@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
-from plugins.raft.lab.narrate import Told, entry_row, is_refusal, letter
+from plugins.raft.lab.narrate import LabEvent, entry_row, is_refusal, letter
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.messages import AppendEntries, Message
 from quartet_raft.core.node import Node
@@ -114,7 +114,7 @@ class Picture:
             return
         self._steps.append((number, node, action, text))
 
-    def event(self, told: Told, action: str | None = None) -> None:
+    def event(self, told: LabEvent, action: str | None = None) -> None:
         """Something is worth a line; `action` as for `step`."""
         self._event_id += 1
         line = {"id": self._event_id, "t": self._scene.now_ms(), **told._asdict(), "action": action}

@@ -1,4 +1,4 @@
-"""How much visitors may ask of the lab, which they share."""
+"""The rate limit that all visitors of the lab share."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""The same again: feed a recording's steps to the nodes at its beginning, and come to the same hash."""
+"""Replays a recording's steps from its initial state and compares the hash."""
 
 import struct
 from collections.abc import Iterator

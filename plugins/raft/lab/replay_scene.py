@@ -6,7 +6,7 @@ from functools import wraps
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from plugins.raft.lab.frozen import NotFrozen
-from plugins.raft.lab.narrate import Told, effects_text, input_text, told
+from plugins.raft.lab.narrate import LabEvent, effects_text, input_text, told
 from plugins.raft.lab.picture import Look, Picture, deadline_ms
 from plugins.raft.lab.recording import BOOT, INPUT, MARK, STOP, Recording
 from plugins.raft.lab.replay import NONSENSE, Played, Replay
@@ -105,7 +105,7 @@ class ReplayScene:
             takes = step.takes_us[place] if place < len(step.takes_us) else 0
             self.picture.message(message, step.at_us, takes, is_double=False)
         for name, detail in self.watch.check(core, event, effects, self.replay.results):
-            self.picture.event(Told("check", core.id, core.term, f"{name} is broken: {detail}"))
+            self.picture.event(LabEvent("check", core.id, core.term, f"{name} is broken: {detail}"))
         before = self._before.get(step.node, Before())
         lines = told(core, before.role, event, effects)
         for line in lines:
@@ -124,7 +124,7 @@ class ReplayScene:
                 self.watch = Watch()
             if "event" in mark:
                 kind, node, term, text = mark["event"]
-                self.picture.event(Told(str(kind), int(node), int(term), str(text)))
+                self.picture.event(LabEvent(str(kind), int(node), int(term), str(text)))
                 self.text = str(text)
             if "node" in mark:
                 self.text = f"n{mark['node']} is " + (mark["look"]["state"] if mark["look"] is not None else "gone")
@@ -214,10 +214,12 @@ def replay_document(recording: Recording) -> dict[str, Any]:
     scene.picture.delta()
     frames: list[dict[str, Any]] = []
     frame_end_us = recording.segment.start_us + FRAME_US
-    while (played := scene.step()) is not None:
-        if played.step.at_us >= frame_end_us:
+    for step in recording.steps:
+        # A frame ends before the step that follows a pause, so the end of a chapter is a frame of its own.
+        if step.at_us >= frame_end_us:
             _take_frame(scene, frames)
-            frame_end_us = played.step.at_us + FRAME_US
+            frame_end_us = step.at_us + FRAME_US
+        scene.step()
     _take_frame(scene, frames)
     return {
         "hash": recording.hash.hex(),

@@ -91,7 +91,7 @@ class _StateQuery(BaseModel):
     step: int = Field(0, ge=0)
 
 
-_BUSY: Final = "The lab is shared, and too much is asked of it (Retry-After)"
+_BUSY: Final = "Too many requests to the shared lab (Retry-After)"
 _NO_RECORDING: Final = "No such recording, or it is older than those that are kept"
 _BAD_RECORDING: Final = "Not a recording of this version of the lab"
 _DOWN: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
@@ -118,7 +118,7 @@ OPERATIONS: Final = (
         },
         admin=True,
     ),
-    Operation("GET", f"{API}/topologies", "Faults with a name", responses={200: "Topologies"}),
+    Operation("GET", f"{API}/topologies", "Scenarios", responses={200: "Topologies"}),
     Operation(
         "POST",
         f"{API}/recordings",
@@ -126,7 +126,7 @@ OPERATIONS: Final = (
         request=RecordRequest,
         responses={
             201: "The recording",
-            422: "Not so long",
+            422: "Invalid duration",
             429: _BUSY,
         },
     ),
@@ -145,7 +145,7 @@ OPERATIONS: Final = (
             {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
             {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
         ),
-        responses={200: "Steps", 404: _NO_RECORDING, 422: "Not a place in it, or of another version", 429: _BUSY},
+        responses={200: "Steps", 404: _NO_RECORDING, 422: "No such step, or of another version", 429: _BUSY},
     ),
     Operation(
         "GET",
@@ -155,7 +155,7 @@ OPERATIONS: Final = (
         responses={
             200: "The state document",
             404: _NO_RECORDING,
-            422: "Not a place in it, or of another version",
+            422: "No such step, or of another version",
             429: _BUSY,
         },
     ),
@@ -167,7 +167,7 @@ OPERATIONS: Final = (
             {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
             {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
         ),
-        responses={200: "State and steps", 404: _NO_RECORDING, 422: "Not a place in it", 429: _BUSY},
+        responses={200: "State and steps", 404: _NO_RECORDING, 422: "No such step", 429: _BUSY},
     ),
     Operation(
         "POST",
@@ -185,7 +185,7 @@ OPERATIONS: Final = (
     Operation(
         "POST",
         f"{API}/recordings/{{id}}/branch",
-        "What would have come if: go on from a step with other faults, in a simulated network",
+        "Branch a recording: continue from a step with other faults, in a simulated network",
         request=BranchRequest,
         responses={
             201: "The branch, a recording of its own, replayed",

@@ -55,7 +55,7 @@ def operations(prefix: str) -> tuple[Operation, ...]:
                 200: SearchResult,
                 404: "No such rule",
                 422: "Not a seed",
-                429: "The lab is shared, and too much is asked of it (Retry-After)",
+                429: "Too many requests to the shared lab (Retry-After)",
             },
         ),
     )

@@ -1,4 +1,4 @@
-"""Live or replayed, it is the same: random sessions in the lab, each replayed to the hash that it came to live.
+"""Checks determinism: runs random lab sessions, replays each and compares the hashes.
 
 `python -m plugins.raft.lab.sameness --sessions 100` runs labs of three hasty nodes, lets random clients and random
 faults loose on them, and prints one JSON object. Exit code 0 when each replay came to the live hash and no promise

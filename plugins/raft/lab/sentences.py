@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
-from plugins.raft.lab.narrate import Told, command_text
+from plugins.raft.lab.narrate import LabEvent, command_text
 from quartet_raft.core import inputs, messages
 from quartet_raft.core.effects import Accepted, Effects, ReadReady, Refused, Role
 from quartet_raft.core.inputs import Input
@@ -17,7 +17,7 @@ class Before(NamedTuple):
     commit: int = 0
 
 
-def sentence(node: Node, before: Before, event: Input, effects: Effects, lines: list[Told]) -> str:
+def sentence(node: Node, before: Before, event: Input, effects: Effects, lines: list[LabEvent]) -> str:
     """What a step was. `lines` are `narrate.told` of the same step: the weightier words, if there are any."""
     text = "; ".join(line.text for line in lines) if lines else _PLAIN[type(event)](node, event, effects)
     if node.commit_index > before.commit and not any(line.kind == "commit" for line in lines):
@@ -51,7 +51,7 @@ def _tick(node: Node, event: Any, effects: Effects) -> str:
 def _append(node: Node, event: Any, effects: Effects) -> str:
     leader = f"n{event.sender}"
     if event.term < node.term or node.leader != event.sender:
-        return f"n{node.id} passed over entries of {leader} from term {event.term}"
+        return f"n{node.id} ignored entries of {leader} from term {event.term}"
     if not event.entries:
         return f"n{node.id} heard its leader, {leader}"
     first, last = event.entries[0].index, event.entries[-1].index
@@ -63,7 +63,7 @@ def _append(node: Node, event: Any, effects: Effects) -> str:
 
 def _append_answer(node: Node, event: Any, effects: Effects) -> str:
     if node.role is not Role.LEADER or event.term < node.term:
-        return f"n{node.id} passed over an answer of n{event.sender} from term {event.term}"
+        return f"n{node.id} ignored an answer of n{event.sender} from term {event.term}"
     if event.success:
         return f"n{node.id} knows that n{event.sender} has its log up to {event.index}"
     return f"n{node.id} goes back for n{event.sender}, which does not have its entry {event.index}"

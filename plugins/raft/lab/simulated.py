@@ -12,7 +12,7 @@ from pydantic_core import to_json
 
 from plugins.raft.lab import frozen
 from plugins.raft.lab.links import Link, Links
-from plugins.raft.lab.narrate import Told
+from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.network import LOST
 from plugins.raft.lab.picture import Look
 from plugins.raft.lab.recording import (
@@ -226,7 +226,7 @@ class SimulatedLab:
     def _say(self, kind: str, number: int, text: str) -> None:
         machine = self._machines.get(number)
         term = machine.node.term if machine is not None and machine.node is not None else 0
-        self._mark({"event": list(Told(kind, number, term, text))})
+        self._mark({"event": list(LabEvent(kind, number, term, text))})
 
     def _looked(self, machine: Machine, **changes: Any) -> None:
         look = self._looks[machine.id]

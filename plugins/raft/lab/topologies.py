@@ -1,4 +1,4 @@
-"""Faults with a name: one press each, and how long nobody led is measured.
+"""The lab's scenarios. Each sets up a fault and measures the time without a leader.
 
 Sources: the 3|2 split is the paper's §5; the partial network of five is H. Howard's ("Raft does not guarantee liveness
 in the face of network faults", 2020, after Cloudflare's outage); the bridge is openraft #2080; Figure 8 is the paper's.
@@ -14,7 +14,7 @@ from host.api import HttpProblem
 from plugins.raft import kv_client
 from plugins.raft.lab import actions
 from plugins.raft.lab.cluster import Cluster
-from plugins.raft.lab.narrate import Told
+from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.operate import Operator
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import Operation
@@ -46,7 +46,7 @@ TOPOLOGIES: Final = (
     Topology(
         "minority-leader",
         "A leader in the minority",
-        "The leader is alone. What it is asked to write is never committed; the others elect a new one.",
+        "The leader is alone. It cannot commit a write; the others elect a new one.",
         "What becomes of a write at the old leader?",
         ("it is committed", "it is refused or unknown", "it overwrites the others"),
     ),
@@ -76,7 +76,7 @@ TOPOLOGIES: Final = (
     Topology(
         "one-way",
         "One way only",
-        "The leader is heard by all and hears nobody.",
+        "The leader can send messages but receives none.",
         "How long does it go on leading?",
         ("for ever", "until it notices that no majority answers"),
     ),
@@ -106,6 +106,15 @@ class Player:
         self._cluster = cluster
         self._operator = operator
         self._scope: trio.CancelScope | None = None
+        self._setups: dict[str, Callable[[Callable[[str], None]], Awaitable[None]]] = {
+            "split-3-2": self._split_3_2,
+            "minority-leader": self._minority_leader,
+            "divergence": self._divergence,
+            "howard": self._howard,
+            "bridge": self._bridge,
+            "one-way": self._one_way,
+            "figure-8": self._figure_8,
+        }
 
     async def play(self, name: str, nursery: trio.Nursery) -> dict[str, Any]:
         """Set a topology up; its measurement goes on in `nursery`. Raises HttpProblem 422 or 409."""
@@ -153,13 +162,11 @@ class Player:
         def tell(text: str) -> None:
             story["step"] = text
             cluster.story = story | measured()
-            cluster.say(Told("scenario", 0, 0, text))
+            cluster.say(LabEvent("scenario", 0, 0, text))
 
         with trio.CancelScope() as scope:
             self._scope = scope
-            set_up: Callable[[Callable[[str], None]], Awaitable[None]] = getattr(
-                self, "_" + topology.name.replace("-", "_")
-            )
+            set_up = self._setups[topology.name]
             try:
                 if topology.name != "figure-8":
                     await set_up(tell)
@@ -173,7 +180,7 @@ class Player:
                     cluster.story = story | measured()
                 found = measured()
                 leads = f"n{cluster.leader} leads" if cluster.leader else "nobody leads"
-                text = f"{leads}; {found['elections']} elections, {found['leaderless_ms']} ms without a leader"
+                text = f"{leads}; elections: {found['elections']}; {found['leaderless_ms']} ms without a leader"
                 story["done"] = True
                 tell(text)
             except (HttpProblem, _Missed) as problem:

@@ -1,4 +1,4 @@
-"""The invariants of Raft, looked at after every step of the live cluster, in memory that does not grow.
+"""Checks Raft's invariants after every step of the live cluster, in bounded memory.
 
 The same promises as in `sim.invariants`, which keeps all of a run; a cluster that lives for weeks keeps a window: what
 is older than `WINDOW` entries can no longer be contradicted but by a node that was away as long, and such a node gets

@@ -1,11 +1,11 @@
-"""Recordings of nodes that never were in the lab: of a run of the simulation, and of the lessons."""
+"""Writes recordings of simulation runs and lessons."""
 
 from collections.abc import Sequence
 from typing import Any
 
 from pydantic_core import to_json
 
-from plugins.raft.lab.narrate import Told
+from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.picture import Look
 from plugins.raft.lab.recording import (
     BOOT,
@@ -76,7 +76,7 @@ class StepWriter:
 
     def say(self, at_us: int, kind: str, text: str, node: int = 0) -> None:
         """A line that no step of a node tells."""
-        self._mark(at_us, {"event": list(Told(kind, node, 0, text))})
+        self._mark(at_us, {"event": list(LabEvent(kind, node, 0, text))})
 
     def links(self, at_us: int, cut: Sequence[tuple[int, int]]) -> None:
         """These links are cut, in one direction each; all others pass."""

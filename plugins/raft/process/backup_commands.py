@@ -86,4 +86,4 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-RESTORE: Final = Command("restore", "Begin a new group with a backup.", _restore, _restore_arguments)
+RESTORE: Final = Command("restore", "Create a new group from a backup.", _restore, _restore_arguments)

@@ -1,4 +1,4 @@
-"""kill -9 of processes at random, under load: nothing acknowledged may be lost, and what clients saw must make sense.
+"""Kills processes at random under load, then checks for lost writes and for linearizability.
 
 `python -m plugins.raft.process.chaos --seconds 60` runs three processes on this machine, and prints one JSON object.
 Each client appends its own numbered tokens to shared keys, one at a time, and reads now and then; a client whose

@@ -28,7 +28,7 @@ _EXAMPLE: Final = """example, three nodes on one machine, each in a terminal of 
 then: curl -L -X PUT -H 'content-type: application/json' -d '{"value": "red"}' http://127.0.0.1:8101/kv/colour
 
 Give all first members the same --peers: they form one group. A node that was started apart from the others, with other
---peers, has a group of its own; to join them it must lose its folder. docs/raft-node.md has everything else."""
+--peers, has a group of its own; delete its folder to let it join. docs/raft-node.md has everything else."""
 
 
 def address(text: str) -> "Address":
@@ -47,7 +47,7 @@ def peers_of(text: str) -> "dict[int, Address]":
     for part in text.split(","):
         number, equals, where = part.strip().partition("=")
         if not equals or not number.isdigit() or not 0 < int(number) < 1 << 31:
-            raise ArgumentTypeError(f"{part!r} is no peer: write 1=host:port,2=host:port,…")
+            raise ArgumentTypeError(f"{part!r} is not a peer: write 1=host:port,2=host:port,…")
         if int(number) in found:
             raise ArgumentTypeError(f"peer {number} is there twice")
         found[int(number)] = address(where)
@@ -73,17 +73,17 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--peers", type=peers_of, required=True, help="all members: 1=host:port,2=host:port,…")
     parser.add_argument("--data-dir", type=Path, required=True, help="this node's own folder, kept over restarts")
     parser.add_argument("--http", type=address, default=None, help="serve the store here (host:port)")
-    parser.add_argument("--join", action="store_true", help="the group exists and will add this node")
+    parser.add_argument("--join", action="store_true", help="join an existing group; never form a new one")
     parser.add_argument("--listen", type=address, default=None, help="listen for peers here, not as in --peers")
     parser.add_argument("--http-url", default="", help="how clients reach --http from elsewhere, for redirects")
     parser.add_argument("--group", default="", help="a name for the group, the same on all nodes")
     parser.add_argument("--secret-file", type=secret_of, default=b"", help="a secret that all nodes share")
-    files = {"cert": "this node's certificate", "key": "its key", "ca": "who signs all nodes' certificates"}
+    files = {"cert": "this node's certificate", "key": "its key", "ca": "the certificate authority"}
     for name, text in files.items():
         parser.add_argument(f"--tls-{name}", type=Path, default=None, help=f"TLS between nodes: {text} (PEM)")
-    parser.add_argument("--election-timeout-ms", type=int, default=300, help="the least time-out, default 300")
-    parser.add_argument("--heartbeat-ms", type=int, default=50, help="default 50")
-    parser.add_argument("--snapshot-every", type=int, default=50_000, help="entries, default 50,000")
+    parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
+    parser.add_argument("--heartbeat-ms", type=int, default=50, help="time between heartbeats; default 50")
+    parser.add_argument("--snapshot-every", type=int, default=50_000, help="log entries; default 50,000")
     parser.epilog = _EXAMPLE
 
 

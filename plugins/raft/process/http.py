@@ -1,4 +1,4 @@
-"""The store of one process over HTTP, and where the node stands."""
+"""The HTTP API of a node: store, members, backup and health."""
 
 import hmac
 import socket
@@ -138,7 +138,7 @@ def make_app(
         admit(request)
         text = request.params["id"]
         if not text.isascii() or not text.isdigit() or len(text) > 9:
-            raise HttpProblem(422, f"{text[:40]!r} is not a number of a node")
+            raise HttpProblem(422, f"{text[:40]!r} is not a node number")
         await store.call(None, f"/members/{text}", lambda: members.remove(int(text)))
         return json_response({"members": members.describe()})
 

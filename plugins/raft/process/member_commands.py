@@ -1,4 +1,4 @@
-"""`quartet raft member` and `quartet raft recover`: who is in a group, while it runs and when it no longer can."""
+"""`quartet raft member` and `quartet raft recover`: change the members of a group."""
 
 import json
 import secrets
@@ -24,14 +24,14 @@ RETRIES_MAX: Final = 30
 def number(text: str) -> int:
     """The number of a node."""
     if not text.isascii() or not text.isdigit() or not 0 < int(text) < 1 << 31:
-        raise ArgumentTypeError(f"{text!r} is not a number of a node")
+        raise ArgumentTypeError(f"{text!r} is not a node number")
     return int(text)
 
 
 def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
     """Which group is meant. `is_repeated` offers once more what the parser above has: it may stand after the order."""
     url, secret = (SUPPRESS, SUPPRESS) if is_repeated else (URL, b"")
-    parser.add_argument("--url", default=url, help=f"HTTP of any of its nodes; default {URL}")
+    parser.add_argument("--url", default=url, help=f"HTTP address of any node; default {URL}")
     parser.add_argument("--secret-file", type=secret_of, default=secret, help="the group's secret, if it has one")
 
 
@@ -71,10 +71,10 @@ def document_of(answer: httpx.Response) -> dict[str, Any]:
 def _arguments(parser: ArgumentParser) -> None:
     add_node_options(parser)
     orders = parser.add_subparsers(dest="order", required=True, metavar="ACTION")
-    orders.add_parser("list", help="who the members are")
+    orders.add_parser("list", help="list the members")
     for name, text in (
         ("add", "add a node that runs with --join"),
-        ("replace", "put a new node, which runs with --join, in the place of a dead one"),
+        ("replace", "replace a dead node with one that runs with --join"),
     ):
         one = orders.add_parser(name, help=text, description=text)
         one.add_argument("id", type=number)
@@ -125,9 +125,9 @@ MEMBER: Final = Command("member", "List, add, replace and remove nodes of a runn
 
 
 def _recover_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--id", type=number, required=True, help="the node that goes on alone")
+    parser.add_argument("--id", type=number, required=True, help="the surviving node")
     parser.add_argument("--data-dir", type=Path, required=True, help="its folder; the node must not run")
-    parser.add_argument("--yes", action="store_true", help="do it: what only the lost nodes had is gone for good")
+    parser.add_argument("--yes", action="store_true", help="confirm; writes that only the lost nodes had are gone")
     parser.epilog = "docs/raft-node.md says when, and what comes after."
 
 
@@ -153,5 +153,5 @@ async def _recover(ctx: PluginContext, given: Namespace) -> int:
 
 
 RECOVER: Final = Command(
-    "recover", "Go on with one node after a majority was lost for good.", _recover, _recover_arguments
+    "recover", "Continue with one node after losing a majority for good.", _recover, _recover_arguments
 )

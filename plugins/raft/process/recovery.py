@@ -1,4 +1,4 @@
-"""A group that lost its majority for good goes on with one node: a new group with that node's data."""
+"""Recovers from the loss of a majority: one node's data becomes a new group."""
 
 from pathlib import Path
 

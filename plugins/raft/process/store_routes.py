@@ -1,4 +1,4 @@
-"""The store of a node over HTTP: what the lab's store can do (`kv_routes`), and what a store in use needs.
+"""The routes of a node's store: those of `kv_routes`, plus lists, lifetimes, transactions and watches.
 
 GET    /kv?prefix=…&after=…&limit=…   keys in order
 GET    /kv/{key}                      PUT {"value", "expected"?, "ttl_s"?}   DELETE
@@ -130,7 +130,7 @@ class StoreRoutes(KvRoutes):
             command = self._changes(Changes(conditions, (Write(key, value, _ends_ms(body.ttl_s)),)))
         answer = await self._process.change(command, self.path_of(key), session_of(request), None)
         if kv_client.is_mismatch(answer):
-            raise HttpProblem(409, "the key holds another value than expected", type="mismatch", index=answer.index)
+            raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
         return answer_of(key, answer, body.value)
 
     async def change(self, request: Request) -> Response:
@@ -147,12 +147,12 @@ class StoreRoutes(KvRoutes):
         )
         if kv_client.is_mismatch(answer):
             key = answer.output[1:].decode()
-            raise HttpProblem(409, f"{key!r} holds another value than expected", type="mismatch", key=key)
+            raise HttpProblem(409, f"{key!r} does not have the expected value", type="mismatch", key=key)
         return json_response({"index": answer.index, "term": answer.term, "node": answer.node, "ms": answer.ms})
 
     def _changes(self, changes: Changes) -> bytes:
         if not self._all_upgraded():
-            text = "some nodes run the first release, or never answered: lifetimes and changes of several keys need all"
+            text = "ttl_s and /changes need every member upgraded and connected at least once: check /members"
             raise HttpProblem(503, text, type="upgrade")
         return encode_changes(changes)
 

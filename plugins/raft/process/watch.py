@@ -1,4 +1,4 @@
-"""What changed in the store, for those who watch: the latest changes are kept, so that a watcher can come back."""
+"""Keeps the store's latest changes, so that a watcher can resume after a reconnect."""
 
 from collections import deque
 from collections.abc import Callable, Iterator

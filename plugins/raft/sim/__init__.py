@@ -1,4 +1,4 @@
-"""A whole world for nodes of `core`: network, disks, clocks, clients and faults, in one process and from one seed.
+"""A deterministic simulation of `core` nodes: network, disks, clocks, clients and faults, all from one seed.
 
     from plugins.raft.sim.days import plan_of
     from plugins.raft.sim.world import World

@@ -1,4 +1,4 @@
-"""What several kinds of days are made of. Each call draws from the plan's numbers in a fixed order."""
+"""Shared parts of fault schedules. Each call draws its random numbers in a fixed order."""
 
 from plugins.raft.sim.plan import MS, Fault, FaultKind, Plan
 from quartet_raft.core.prng import Prng

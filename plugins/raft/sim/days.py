@@ -1,4 +1,4 @@
-"""Kinds of bad days: how a plan is drawn from a seed.
+"""Generates a plan from a seed. A "day" is one kind of fault schedule.
 
 Faults that are drawn evenly seldom meet in the way that a certain mistake needs, so each seed first draws a kind of
 day, whose faults come in the combinations that public bugs had. `mixed` days draw evenly.

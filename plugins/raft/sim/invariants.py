@@ -1,4 +1,4 @@
-"""What must hold after every single step, checked on what the step changed.
+"""Checks Raft's invariants incrementally after every step.
 
 | name | statement | source |
 | --- | --- | --- |

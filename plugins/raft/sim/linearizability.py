@@ -1,4 +1,4 @@
-"""Whether what the clients saw could have come from one store that does one thing at a time.
+"""Checks a history of client operations for linearizability.
 
 First the committed order is tried as a witness, which is linear and nearly always settles it: it is a correct order if
 each output follows from the operations before it and none comes before one that had returned before it was called. Only

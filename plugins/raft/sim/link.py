@@ -1,4 +1,4 @@
-"""A run as a link: short text that holds all of a plan, and is refused with a reason when it does not.
+"""Encodes a plan as a short text, and decodes and validates it.
 
 A plan that was drawn is written as its seed, `s42` or `s42.commit-own-term-only`. Any other is `p1.` and base64url of:
 the fields as variable-length integers in the order of `Plan`, the rule's name with its length, the faults (each the

@@ -1,4 +1,4 @@
-"""Days on which members come and go."""
+"""Fault schedules with membership changes."""
 
 from plugins.raft.sim.day_parts import all_nodes, any_set, isolate_leader, restarts
 from plugins.raft.sim.plan import MS, Fault, FaultKind, Plan

@@ -1,4 +1,4 @@
-"""What a run of the simulation came to."""
+"""The result of a simulation run."""
 
 from typing import NamedTuple
 

@@ -1,4 +1,4 @@
-"""What is judged at the end of a run: that the group has recovered, and what its clients saw."""
+"""The final checks of a run: the group has recovered, and the clients' history is linearizable."""
 
 from typing import TYPE_CHECKING
 

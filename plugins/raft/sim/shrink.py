@@ -1,4 +1,4 @@
-"""Make a run that breaks a promise short: fewer faults, fewer clients, a quieter network, and still the same promise.
+"""Shortens a failing run: removes faults, clients and network noise while the same invariant still fails.
 
 Delta debugging on the list of faults (A. Zeller, R. Hildebrandt, "Simplifying and Isolating Failure-Inducing Input",
 2002), then each number of the plan is tried at its smallest. As each link draws its own luck, what is taken out leaves

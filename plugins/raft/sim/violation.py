@@ -1,4 +1,4 @@
-"""What it is called when a run breaks a promise."""
+"""The error for a violated invariant."""
 
 
 class Violation(Exception):

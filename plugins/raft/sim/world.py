@@ -1,4 +1,4 @@
-"""The loop of a run: the heap of events, who gets them, and what follows from the effects.
+"""The simulation's event loop: delivers events to nodes and carries out their effects.
 
 Order is by (time, sequence): two events at one time happen in the order in which they were put into the heap.
 """

@@ -34,7 +34,7 @@ def test_keys_of_the_host_and_of_built_in_plugins_have_the_words_of_config_toml(
         "| `port` | whole number | `8000` | ≥ 0, ≤ 65,535 | The port to listen on; 0 picks a free port. |",
         '| `header_bytes_max` | size | `"32KiB"` | > 0B | The size of the request line and headers together',
         '| `restart_window` | duration | `"1m"` |  | how long a failure counts |',
-        "| `nodes` | whole number | `5` | ≥ 1, ≤ 7 | Nodes of the lab when it is fresh. |",
+        "| `nodes` | whole number | `5` | ≥ 1, ≤ 7 | Number of nodes in a fresh lab. |",
         "## `[plugins.gateway.cache.semantic]`",
         "| `providers` | table by NAME | `{}` |",
         "| `virtual_keys` | table by NAME | `{}` |",

@@ -3,6 +3,7 @@
 import json
 from argparse import ArgumentParser
 from collections.abc import AsyncIterator, Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -98,8 +99,7 @@ async def test_nodes_are_killed_paused_started_and_lead(line: Line) -> None:
     assert [found["nodes"][str(number)]["state"] for number in (first, second)] == ["up", "up"]
     await line.brought(lambda found: found["cluster"]["leader"] == third, "transfer", third)
     await line.done("propose", "k", "v")
-    await line.done("snapshot", third)
-    await line.until(lambda found: found["nodes"][str(third)]["snapshot"] > 0)
+    await line.brought(lambda found: found["nodes"][str(third)]["snapshot"] > 0, "snapshot", third)
     assert "asked to stand" in (await line.done("campaign", first))["text"]
 
 
@@ -216,11 +216,12 @@ async def test_topology_that_does_not_come_about_is_given_up_with_the_reason(tmp
         async def _lead(self, number: int) -> None:
             raise HttpProblem(409, "an election came in between")
 
-    five = HASTY.model_copy(update={"nodes": 5})
+    five = HASTY.model_copy(update={"nodes": 5, "election_timeout": 0.4})
     async with running_lab(tmp_path, five) as lab, trio.open_nursery() as nursery:
-        await lab.led()
-        await Unlucky(lab.cluster, lab.operator).play("howard", nursery)
-        assert lab.cluster.story is not None
+        while lab.cluster.story is None:
+            await lab.led()
+            with suppress(HttpProblem):  # the leader was lost in between
+                await Unlucky(lab.cluster, lab.operator).play("howard", nursery)
         assert lab.cluster.story["step"] == "given up: an election came in between"
 
 

@@ -1,6 +1,6 @@
 """The lab over HTTP, in a host: what it shows, does, refuses, and keeps."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -10,6 +10,7 @@ import pytest
 import trio
 
 from host.testing import RunningHost, running_host
+from plugins.raft.lab.picture import LOG_ROWS
 from plugins.raft.lab.routes import REPLAYS_OF_A_CLIENT
 from tests.closed_port import CLOSED
 from tests.plugins.raft.lab.viewer import events
@@ -107,6 +108,21 @@ async def test_minority_leader_commits_nothing_and_steps_down(tmp_path: Path) ->
         assert read.json()["value"] == "new"
 
 
+async def test_logs_that_differ_stay_in_view_while_a_page_watches(tmp_path: Path) -> None:
+    def conflicts(found: Any) -> bool:
+        entries = {(index, term) for node in found["nodes"].values() for index, term, *_ in node["log"]}
+        return len(entries) > len(dict(entries))
+
+    async with lab(tmp_path, probe_interval=0.02) as host:
+        while not conflicts(await state(host)):
+            await done(host, action="topology", name="divergence")
+            await done(host, action="propose", key="k", value="v")
+        async with events(host) as following:
+            await following()
+            wanted = (await state(host))["checks"]["linearizable"]["operations"] + 2 * LOG_ROWS + 2
+            assert conflicts(await until(host, lambda found: found["checks"]["linearizable"]["operations"] >= wanted))
+
+
 async def test_node_joins_and_another_leaves(tmp_path: Path) -> None:
     async with lab(tmp_path) as host:
         await led(host)
@@ -171,8 +187,17 @@ async def test_bad_action_gets_a_clear_answer_and_the_lab_goes_on(shared_lab: Ru
     await done(shared_lab, action="propose", key="k", value="v")
 
 
+class Retrying(httpx.Auth):
+    """Repeats a request while the answer is 503, as during an election."""
+
+    async def async_auth_flow(self, request: httpx.Request) -> AsyncGenerator[httpx.Request, httpx.Response]:
+        while (yield request).status_code == 503:  # noqa: ASYNC110 - only asking again tells
+            await trio.sleep(0.02)
+
+
 async def test_store_with_sessions_over_http(shared_lab: RunningHost) -> None:
     http = shared_lab.http
+    http.auth = Retrying()
     await led(shared_lab)
     opened = await http.post(f"{API}/kv/sessions", json={})
     assert opened.status_code == 201

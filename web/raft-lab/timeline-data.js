@@ -10,7 +10,7 @@
 const MARKED = new Set(["fault", "heal", "disk", "member", "scenario", "check"]);
 const PIECES_MAX = 400;
 
-export class Annals {
+export class TimelineData {
   /** @type {Band[]} */
   bands = [];
   /** @type {Map<number, Stretch[]>} */

@@ -15,7 +15,7 @@ import { Ticker } from "./ticker.js";
 
 /** @typedef {import("./model.js").Model} Model */
 
-export class Hands {
+export class Controls {
   #model;
   #tabs = one("tab-set", TabSet);
   #experiments = one("raft-experiments", RaftExperiments);
