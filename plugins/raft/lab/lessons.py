@@ -144,16 +144,16 @@ def figure_8(ending: str = "d", rule: str = "") -> Recording:
         stage.chapter("(e) This time n1 also copies an entry of its own term to the same majority. That commits both")
     stage.settle()
     if nodes[1].commit_index >= entry and ending == "d":
-        stage.chapter("x=a is on n1, n2 and n3, a majority. Without the rule, n1 commits it and tells the client")
+        stage.chapter("Now x=a is on n1, n2 and n3, a majority. Without the rule, n1 commits it and tells the client")
     elif ending == "d":
-        stage.chapter("x=a is on n1, n2 and n3, a majority. n1 does not commit it, because it is from an earlier term")
+        stage.chapter(
+            "Now x=a is on n1, n2 and n3, a majority. n1 does not commit it, because it is from an earlier term"
+        )
 
     if ending == "d":
         stage.chapter("(d) n1 dies. n5 restarts. Its last entry has a later term than theirs, so n3 and n4 elect it")
     else:
-        stage.chapter(
-            "n1 dies. n5 restarts and asks for votes. n2 and n3 are ahead and refuse, so x=a is safe"
-        )
+        stage.chapter("n1 dies. n5 restarts and asks for votes. n2 and n3 are ahead and refuse, so x=a is safe")
     stage.kill(1)
     stage.start(5)
     stage.cut()

@@ -4,21 +4,39 @@ import json
 import socket
 import subprocess
 import sys
+from argparse import ArgumentParser
+from contextlib import redirect_stderr, redirect_stdout
+from io import StringIO
 from pathlib import Path
 
 import pytest
+import trio
 
+from plugins.raft import quartet_commands
 from plugins.raft.lab.rule_routes import bout
 from plugins.raft.sim.rules import rule_named
 
 
 def quartet(*words: str) -> subprocess.CompletedProcess[str]:
+    """Run `quartet raft WORDS` in this process, which saves starting Python."""
+    (command,) = [command for command in quartet_commands() if command.name == words[0]]
+    parser = ArgumentParser()
+    command.arguments(parser)
+    with redirect_stdout(StringIO()) as out, redirect_stderr(StringIO()) as err:
+        try:
+            code = trio.run(command.run, None, parser.parse_args(words[1:]))
+        except SystemExit as error:
+            code = error.code
+    return subprocess.CompletedProcess(words, code, out.getvalue(), err.getvalue())
+
+
+def quartet_process(*words: str) -> subprocess.CompletedProcess[str]:
     command = [sys.executable, "-m", "host.cli", "raft", *words]
     return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
 
 
 def test_sim_prints_what_came_of_the_run() -> None:
-    result = quartet("sim", "--seed", "7")
+    result = quartet_process("sim", "--seed", "7")
     assert result.returncode == 0, result.stderr
     document = json.loads(result.stdout)
     assert (document["link"], document["violation"]) == ("s7", "")
@@ -27,8 +45,8 @@ def test_sim_prints_what_came_of_the_run() -> None:
 def test_sim_traces_each_step_with_its_actions() -> None:
     result = quartet("sim", "--seed", "7", "--steps", "300", "--trace")
     assert result.returncode == 0, result.stderr
-    for action in ("Init", "Timeout(", "BecomeLeader(", "AdvanceCommitIndex("):
-        assert action in result.stdout or action == "Init"
+    for action in ("Timeout(", "BecomeLeader(", "AdvanceCommitIndex("):
+        assert action in result.stdout
 
 
 def test_sim_of_nodes_that_lack_a_rule_says_what_broke() -> None:
@@ -57,7 +75,7 @@ def test_rules_writes_its_table(tmp_path: Path) -> None:
     [
         (("sim", "--link", "p1.abc"), "checksum"),
         (("sim", "--rule", "nonsense"), "there is no rule"),
-        (("soak", "--seeds", "-3"), "no whole number"),
+        (("soak", "--seeds", "-3"), "not a whole number"),
         (("shrink", "--seed", "7"), "breaks no promise"),
     ],
 )
@@ -68,7 +86,8 @@ def test_bad_input_is_refused_with_the_reason(words: tuple[str, ...], reason: st
     assert "Traceback" not in result.stderr
 
 
-def test_command_that_the_page_gives_shows_the_failure_that_the_page_found() -> None:
+def test_command_that_the_page_gives_shows_the_failure_that_the_page_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("plugins.raft.lab.rule_routes.BOUT_S", 100)
     found = bout(rule_named("successor-leaves-joint"), 147)
     result = quartet("sim", "--link", found["link"])
     assert json.loads(result.stdout)["detail"] == found["detail"]

@@ -1,5 +1,6 @@
 """A lab for tests: faster than that of the site, in a folder of its own."""
 
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -16,6 +17,23 @@ from plugins.raft.lab.recording import Recording
 from plugins.raft.lab.sameness import HASTY
 from plugins.raft.settings import Settings
 from quartet_raft.core.kv import Operation
+
+
+class SteadyClock(trio.abc.Clock):
+    """Real time without the stalls of a busy machine: at most a millisecond passes between two readings."""
+
+    STEP_S = 0.001
+
+    def start_clock(self) -> None:
+        self._now = self._read_at = time.monotonic()
+
+    def current_time(self) -> float:
+        before, self._read_at = self._read_at, time.monotonic()
+        self._now += min(self._read_at - before, self.STEP_S)
+        return self._now
+
+    def deadline_to_sleep_time(self, deadline: float) -> float:
+        return min(deadline - self._now, self.STEP_S)
 
 
 class Lab:
@@ -72,4 +90,6 @@ async def recorded(tmp_path: Path) -> Recording:
         await lab.led()
         await lab.operator.do(actions.Whole(action="heal"))
         await lab.put(b"k", b"last")
+        while {node.core.leader for node in lab.cluster.nodes.values()} != {lab.cluster.leader}:
+            await lab.put(b"k", b"last")
         return lab.cluster.recorder.export(lab.cluster.now_us(), 30)

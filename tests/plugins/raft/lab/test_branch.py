@@ -11,7 +11,7 @@ from plugins.raft.lab.branch_request import BranchRequest
 from plugins.raft.lab.recording import Recording, decode_recording, encode_recording
 from plugins.raft.lab.replay_scene import replay_document, state_at
 from plugins.raft.lab.simulated import STEPS_MAX
-from tests.plugins.raft.lab.helpers import recorded
+from tests.plugins.raft.lab.helpers import SteadyClock, recorded
 
 BRANCHES = 60
 ALL_UP = 40
@@ -29,7 +29,7 @@ def end_of(recording: Recording) -> Any:
 
 @pytest.fixture(scope="module")
 def file_of_a_life(tmp_path_factory: pytest.TempPathFactory) -> bytes:
-    return encode_recording(trio.run(recorded, tmp_path_factory.mktemp("life")))
+    return encode_recording(trio.run(recorded, tmp_path_factory.mktemp("life"), clock=SteadyClock()))
 
 
 @pytest.fixture

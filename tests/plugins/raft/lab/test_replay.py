@@ -19,20 +19,22 @@ from plugins.raft.lab.replay import Replay
 from plugins.raft.lab.replay_scene import replay_document, state_at, steps_between
 from plugins.raft.lab.sameness import run_labs
 from quartet_raft.core.node import Node
-from tests.plugins.raft.lab.helpers import recorded, running_lab
+from tests.plugins.raft.lab.helpers import SteadyClock, recorded, running_lab
 
 SESSIONS = 20
 """As many as one lab runs; `python -m plugins.raft.lab.sameness` runs 100."""
 
 
-async def test_replay_of_random_sessions_comes_to_the_live_hash(tmp_path: Path) -> None:
+async def test_replay_of_random_sessions_comes_to_the_live_hash(tmp_path: Path, clock: SteadyClock) -> None:
     found = await run_labs(tmp_path, SESSIONS, seed=7)
     assert (found["verdict"], found["sessions"], found["differing"]) == ("holds", SESSIONS, 0), found
     # A session may find all nodes down, or removed; most do not.
     assert found["inputs"] > SESSIONS
 
 
-async def test_session_whose_record_was_changed_differs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_session_whose_record_was_changed_differs(
+    tmp_path: Path, clock: SteadyClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def forgetful(self: Recorder, at_us: int, seconds: float) -> Recording:
         recording = honest(self, at_us, seconds)
         place = next((n for n, step in enumerate(recording.steps) if step.kind == INPUT), None)
@@ -47,7 +49,7 @@ async def test_session_whose_record_was_changed_differs(tmp_path: Path, monkeypa
     assert found["differing"] > 0
 
 
-async def test_replay_ends_with_the_state_that_the_live_cluster_had(tmp_path: Path) -> None:
+async def test_replay_ends_with_the_state_that_the_live_cluster_had(tmp_path: Path, clock: SteadyClock) -> None:
     async with running_lab(tmp_path) as lab:
         await lab.put(b"colour", b"red")
         recording = lab.cluster.recorder.export(lab.cluster.now_us(), 30)
@@ -57,7 +59,7 @@ async def test_replay_ends_with_the_state_that_the_live_cluster_had(tmp_path: Pa
     assert {number: frozen.encode(core) for number, core in replay.cores.items()} == live
 
 
-async def test_changed_step_comes_to_another_hash(tmp_path: Path) -> None:
+async def test_changed_step_comes_to_another_hash(tmp_path: Path, clock: SteadyClock) -> None:
     recording = await recorded(tmp_path)
     place = next(place for place, step in enumerate(recording.steps) if step.kind == INPUT and place > 50)
     recording.steps[place] = recording.steps[place]._replace(clock_us=recording.steps[place].clock_us + 1)
@@ -67,7 +69,7 @@ async def test_changed_step_comes_to_another_hash(tmp_path: Path) -> None:
         return
 
 
-async def test_replay_is_shown_in_frames_steps_and_states(tmp_path: Path) -> None:
+async def test_replay_is_shown_in_frames_steps_and_states(tmp_path: Path, clock: SteadyClock) -> None:
     recording = await recorded(tmp_path)
     document = replay_document(recording)
     assert document["verified"]
@@ -81,7 +83,7 @@ async def test_replay_is_shown_in_frames_steps_and_states(tmp_path: Path) -> Non
     assert last["cluster"]["term"] > 1
 
 
-async def test_each_step_has_a_sentence_and_the_specifications_action(tmp_path: Path) -> None:
+async def test_each_step_has_a_sentence_and_the_specifications_action(tmp_path: Path, clock: SteadyClock) -> None:
     recording = await recorded(tmp_path)
     steps = steps_between(recording, 0, 10_000)
     assert len(steps) == len(recording.steps)
@@ -100,7 +102,9 @@ async def test_each_step_has_a_sentence_and_the_specifications_action(tmp_path: 
     assert line["action"] == became["action"]
 
 
-async def test_node_that_comes_back_with_an_empty_disk_has_broken_no_promise(tmp_path: Path) -> None:
+async def test_node_that_comes_back_with_an_empty_disk_has_broken_no_promise(
+    tmp_path: Path, clock: SteadyClock
+) -> None:
     async with running_lab(tmp_path) as lab:
         await lab.put(b"k", b"v")
         cluster = lab.cluster
@@ -122,7 +126,7 @@ def _tells_of(frame: Any, text: str) -> bool:
     return any(line["kind"] == "role" and line["text"] in text for line in frame.get("e", ()))
 
 
-async def test_live_steps_are_told_to_who_looks_on(tmp_path: Path) -> None:
+async def test_live_steps_are_told_to_who_looks_on(tmp_path: Path, clock: SteadyClock) -> None:
     async with running_lab(tmp_path) as lab:
         cluster = lab.cluster
         await lab.put(b"k", b"unseen")
@@ -140,7 +144,9 @@ async def test_live_steps_are_told_to_who_looks_on(tmp_path: Path) -> None:
     assert f"ClientRequest({took[1]})" in took[2]
 
 
-async def test_file_that_was_changed_is_refused_or_differs_and_never_crashes(tmp_path: Path) -> None:
+async def test_file_that_was_changed_is_refused_or_differs_and_never_crashes(
+    tmp_path: Path, clock: SteadyClock
+) -> None:
     recording = await recorded(tmp_path)
     data = encode_recording(recording)
     plain = zlib.decompress(data[10:])
@@ -170,7 +176,9 @@ def test_recording_of_the_first_release_replays_to_its_hash() -> None:
     assert Replay(recording).run()
 
 
-async def test_recordings_stay_until_all_take_too_much(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_recordings_stay_until_all_take_too_much(
+    tmp_path: Path, clock: SteadyClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
     recording = await recorded(tmp_path)
     archive = Archive(tmp_path / "recordings", 1)
     names = [archive.keep(replace(recording, hash=bytes([number]) * 32))["id"] for number in range(3)]
