@@ -12,7 +12,7 @@ from host.testing import host_process
 from tests.browser.conftest import Open
 from tests.browser.network import without_sockets
 
-pytestmark = pytest.mark.browser
+pytestmark = [pytest.mark.browser, pytest.mark.timeout(300)]
 
 REFUSED = ("status of 409", "status of 503")
 """What Chromium says of an answer that is a refusal, which the page tells in words."""
@@ -44,6 +44,8 @@ def heal(page: Page) -> None:
 
 
 TRIES = 30
+REPLAY_MS = 60_000
+"""As long as the page itself waits for the host to replay a recording."""
 
 
 def term(page: Page) -> int:
@@ -88,6 +90,7 @@ def test_another_leads_on_a_higher_term_after_the_leader_was_killed(open_page: O
     expect(mark).to_have_attribute("verdict", "holds")
     expect(page.locator("[data-sentence]")).to_have_text(re.compile(r"n\d took over from n\d in .* 0 of [\d,]+ acknow"))
     expect(page.locator(".ring-node[data-state=up][data-role=leader]")).to_have_count(1)
+    expect(page.locator("#f-term .live-value")).not_to_have_text(str(before))
     assert term(page) > before
     expect(page.get_by_role("log", name="What happened")).to_contain_text("was killed")
     expect(page.locator("#logs td.entry").first).to_be_visible()
@@ -266,14 +269,14 @@ def test_a_key_is_read_by_lease_once_the_nodes_run_with_it(open_page: Open) -> N
 def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(open_page: Open) -> None:
     page = live(open_page)
     page.get_by_role("button", name="Export the last 30 s").click()
-    expect(page.locator("#exported")).to_contain_text("The replay came to the same hash")
+    expect(page.locator("#exported")).to_contain_text("The replay came to the same hash", timeout=REPLAY_MS)
     with page.expect_download() as download:
         page.get_by_role("link", name="Download the recording").click()
     assert download.value.path().stat().st_size > 0
 
     page.get_by_role("link", name="Watch it").click()
     where = page.locator("#replay-where")
-    expect(page.locator("#phase")).to_have_text("A recording.")
+    expect(page.locator("#phase")).to_have_text("A recording.", timeout=REPLAY_MS)
     expect(page.locator("#replay-hash verdict-mark")).to_have_attribute("verdict", "holds")
     expect(where).to_have_text(re.compile(r"^0\.00 of .* step 0 of"))
 
@@ -293,13 +296,13 @@ def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(ope
 
     before = page.url
     page.get_by_role("button", name="Branch").click()
-    expect(page.locator("#branch-said")).to_contain_text("The branch starts at step")
+    expect(page.locator("#branch-said")).to_contain_text("The branch starts at step", timeout=REPLAY_MS)
     expect(page.locator("#replay-hash")).to_contain_text("A branch, which was never live.")
     expect(page.locator("#recorded")).to_contain_text("was killed")
     assert page.url != before
     page.get_by_role("link", name="Back to the recording").click()
     expect(page).to_have_url(before)
-    expect(page.locator("#phase")).to_have_text("A recording.")
+    expect(page.locator("#phase")).to_have_text("A recording.", timeout=REPLAY_MS)
 
 
 def test_the_steps_are_named_and_told_as_they_happen(open_page: Open) -> None:

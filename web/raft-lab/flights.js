@@ -60,8 +60,7 @@ export class Flights {
       if (this.#flying.length >= (isQuiet ? QUIET_MAX : FLIGHTS_MAX)) continue;
       if (this.#place(from) === null || this.#place(to) === null) continue;
       const isLost = takes_ms < 0;
-      const dot = svg("path", { d: isLost ? LOST : SHAPES[kind] ?? LOST, class: `flight ${looks(kind, isLost, flag)}`, visibility: "hidden" });
-      this.group.append(dot);
+      const dot = svg("path", { d: isLost ? LOST : SHAPES[kind] ?? LOST, class: `flight ${looks(kind, isLost, flag)}` });
       const lasts_ms = Math.min(FLIGHT_MS_MAX, FLIGHT_MS + SLOWED * Math.max(0, takes_ms - 2));
       this.#flying.push({ dot, from, to, since: now_ms, lasts_ms, isLost });
     }
@@ -78,7 +77,7 @@ export class Flights {
       }
       const [x, y] = alongside(start, end, 0.24 + (flight.isLost ? Math.min(done, 0.5) : done) * 0.52);
       flight.dot.setAttribute("transform", `translate(${x.toFixed(1)} ${y.toFixed(1)})`);
-      flight.dot.setAttribute("visibility", "visible");
+      if (flight.dot.parentNode === null) this.group.append(flight.dot);
       return true;
     });
   }

@@ -1,4 +1,4 @@
-// The live lab: its stream, how much of it the page hears, and its hands once they are wanted.
+// The live lab: its stream, how much of it the page hears, and its controls once they are wanted.
 
 import "/assets/components/tab-set.js";
 import { one, write } from "/assets/dom.js";
@@ -58,11 +58,11 @@ export class Lab {
     void wanted([one("tab-set", HTMLElement), one("#below", HTMLElement)])
       .then(() => import("./controls.js"))
       .then(({ Controls }) => {
-        const hands = new Controls(this.#model, ring, this.#heard.showProblem);
-        this.#controls = hands;
-        ring.onNode = (id) => hands.choose(id);
-        ring.onLink = (a, b) => this.#isOn && hands.toggle(a, b);
-        if (this.#model.document !== null) hands.show();
+        const controls = new Controls(this.#model, ring, this.#heard.showProblem);
+        this.#controls = controls;
+        ring.onNode = (id) => controls.choose(id);
+        ring.onLink = (a, b) => this.#isOn && controls.toggle(a, b);
+        if (this.#model.document !== null) controls.show();
         this.enable(this.#isOn);
       }, this.#heard.showProblem);
   }

@@ -17,6 +17,11 @@ import { sentence } from "./words.js";
 
 const RUNNING = new Set(["ready", "degraded"]);
 const KEPT_MS = 90_000;
+/** After a frame that took longer than this, the page rests, so that a slow device still handles input. */
+const SLOW_FRAME_MS = 50;
+const REST_MAX_MS = 1000;
+/** The live timeline moves about a pixel in this time. */
+const TIMELINE_EVERY_MS = 120;
 
 const model = new Model();
 const stage = one(".stage", HTMLElement);
@@ -28,6 +33,7 @@ const log = one("event-log", EventLog);
 let below = null;
 let timelineData = new TimelineData(KEPT_MS);
 let isDirty = false;
+let timelineDrawn_ms = 0;
 let pluginState = "ready";
 /** @type {unknown} */
 let shownProblem = null;
@@ -131,11 +137,18 @@ async function replay(id) {
 /** @param {number} now_ms */
 function frame(now_ms) {
   if (model.document !== null) {
+    if (now_ms - timelineDrawn_ms > TIMELINE_EVERY_MS) {
+      timelineDrawn_ms = now_ms;
+      timeline.show(timelineData, lab === null ? model.document.t : model.labTime_ms(now_ms), model.ids);
+    }
     if (isDirty) show();
     ring.step(rewind.model ?? model, now_ms);
-    timeline.show(timelineData, lab === null ? model.document.t : model.labTime_ms(now_ms), model.ids);
   }
-  requestAnimationFrame(frame);
+  requestAnimationFrame((next_ms) => {
+    const took_ms = next_ms - now_ms;
+    if (took_ms <= SLOW_FRAME_MS) frame(next_ms);
+    else setTimeout(() => requestAnimationFrame(frame), Math.min(2 * took_ms, REST_MAX_MS));
+  });
 }
 
 function show() {

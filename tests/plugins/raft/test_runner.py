@@ -16,6 +16,7 @@ from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import KeyValue, Operation
+from quartet_raft.core.leader import DISK_PATIENCE
 from quartet_raft.core.messages import AppendResponse, Message, VoteResponse
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
@@ -292,3 +293,21 @@ async def test_commands_beyond_the_limit_are_refused(tmp_path: Path) -> None:
         for tag in range(PROPOSALS_MAX + 1):
             leader.submit(PUT, lambda tag, outcome, index, value, hint: outcomes.append((outcome, value)), tag)
         assert outcomes == [(Outcome.REFUSED, "overloaded")]
+
+
+async def test_leader_whose_disk_hangs_steps_down_although_the_others_answer(tmp_path: Path) -> None:
+    async with group_of(tmp_path) as group:
+        leader = await group.leader()
+        gate = group.files[leader.id].gate = trio.Event()
+        try:
+            last = leader.node.log.last_index
+            leader.submit(PUT, lambda tag, outcome, index, value, hint: None, 0)
+            await until(lambda: leader.node.commit_index > last)
+            for _ in range(DISK_PATIENCE + 1):
+                assert leader.node.role is Role.LEADER
+                await until(lambda: all(peer.is_active for peer in leader.node.progress.values()))
+                group.time_out(leader.id)
+                await trio.testing.wait_all_tasks_blocked()
+            assert leader.node.role is not Role.LEADER
+        finally:
+            gate.set()
