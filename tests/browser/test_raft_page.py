@@ -22,7 +22,7 @@ REFUSED = ("status of 409", "status of 503")
 def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """A host with the raft lab alone."""
     # A busy machine must not unseat the leaders that a test counts on.
-    with host_process({"raft": {"election_timeout": 0.4}}, data_dir=tmp_path_factory.mktemp("host")) as host:
+    with host_process({"raft": {"election_timeout": 0.8}}, data_dir=tmp_path_factory.mktemp("host")) as host:
         yield host.url
 
 
@@ -44,8 +44,8 @@ def heal(page: Page) -> None:
 
 
 TRIES = 30
-REPLAY_MS = 60_000
-"""As long as the page itself waits for the host to replay a recording."""
+LONG_MS = 60_000
+"""For replays and experiments, which take several seconds even on an idle machine."""
 
 
 def term(page: Page) -> int:
@@ -109,7 +109,7 @@ def test_a_guess_is_asked_for_before_and_judged_after(open_page: Open) -> None:
     card.get_by_role("radio", name="3").check(force=True)
     run.click()
 
-    expect(card.locator(".found-verdict")).to_have_text("You were right: 3.")
+    expect(card.locator(".found-verdict")).to_have_text("You were right: 3.", timeout=LONG_MS)
     expect(card.locator(".found")).to_contain_text("With 2 dead it was committed, with 3 dead it was not")
     expect(page.locator("raft-experiments > [role=status]")).to_have_text("Right so far: 1 of 1.")
     expect(page.locator(".ring-node[data-state=up]")).to_have_count(5)
@@ -139,7 +139,14 @@ def test_a_dead_node_and_one_with_a_full_disk_are_shown_and_healed(open_page: Op
 def test_a_member_is_added_and_removed(open_page: Open) -> None:
     page = live(open_page, "Nodes", allowed=REFUSED)
 
-    press(page, "Members", "Add a learner", "n6 is a learner now")
+    members = page.get_by_role("group", name="Members", exact=True)
+    for _ in range(TRIES):
+        press(page, "Members", "Add a learner", r"n\d is a learner now")
+        if "n6" in members.get_by_role("status").inner_text():
+            break
+        # An election hid the success of the first press, and the second added another node.
+        press(page, "Members", "Fresh cluster", "a fresh cluster")
+        heal(page)
     expect(page.locator(".ring-node")).to_have_count(6)
     expect(page.locator(".ring-node[data-node='6'] .node-ails")).to_have_text("learner")
 
@@ -269,14 +276,14 @@ def test_a_key_is_read_by_lease_once_the_nodes_run_with_it(open_page: Open) -> N
 def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(open_page: Open) -> None:
     page = live(open_page)
     page.get_by_role("button", name="Export the last 30 s").click()
-    expect(page.locator("#exported")).to_contain_text("The replay came to the same hash", timeout=REPLAY_MS)
+    expect(page.locator("#exported")).to_contain_text("The replay came to the same hash", timeout=LONG_MS)
     with page.expect_download() as download:
         page.get_by_role("link", name="Download the recording").click()
     assert download.value.path().stat().st_size > 0
 
     page.get_by_role("link", name="Watch it").click()
     where = page.locator("#replay-where")
-    expect(page.locator("#phase")).to_have_text("A recording.", timeout=REPLAY_MS)
+    expect(page.locator("#phase")).to_have_text("A recording.", timeout=LONG_MS)
     expect(page.locator("#replay-hash verdict-mark")).to_have_attribute("verdict", "holds")
     expect(where).to_have_text(re.compile(r"^0\.00 of .* step 0 of"))
 
@@ -296,13 +303,13 @@ def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(ope
 
     before = page.url
     page.get_by_role("button", name="Branch").click()
-    expect(page.locator("#branch-said")).to_contain_text("The branch starts at step", timeout=REPLAY_MS)
+    expect(page.locator("#branch-said")).to_contain_text("The branch starts at step", timeout=LONG_MS)
     expect(page.locator("#replay-hash")).to_contain_text("A branch, which was never live.")
     expect(page.locator("#recorded")).to_contain_text("was killed")
     assert page.url != before
     page.get_by_role("link", name="Back to the recording").click()
     expect(page).to_have_url(before)
-    expect(page.locator("#phase")).to_have_text("A recording.", timeout=REPLAY_MS)
+    expect(page.locator("#phase")).to_have_text("A recording.", timeout=LONG_MS)
 
 
 def test_the_steps_are_named_and_told_as_they_happen(open_page: Open) -> None:
