@@ -13,17 +13,16 @@ from host.http.problem_pages import ProblemPage
 class Answer:
     """One answer on its way out: adds what every answer carries, and knows how far it has come."""
 
-    status = 0
-    has_begun = is_complete = False
-    # By when it must have begun: looked at by the owner's clock, or, where none runs, by `limit`.
-    expires_at = math.inf
-    limit: trio.CancelScope | None = None
-    page: ProblemPage | None = None
-
     def __init__(self, engine_send: Send, request_id: bytes) -> None:
         self.request_id = request_id
         self.extra = [(b"x-request-id", request_id)]
         self._engine_send = engine_send
+        self.status = 0
+        self.has_begun = self.is_complete = False
+        # By when it must have begun: looked at by the owner's clock, or, where none runs, by `limit`.
+        self.expires_at = math.inf
+        self.limit: trio.CancelScope | None = None
+        self.page: ProblemPage | None = None
 
     async def send(self, message: Message) -> None:
         """Stands between the app and the engine's `send`."""

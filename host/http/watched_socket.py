@@ -9,11 +9,12 @@ wait by Trio's means.
 import math
 import select
 import socket
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from typing import Any, Final, NoReturn
 
 import outcome
 import trio
+from trio.lowlevel import current_task, reschedule, wait_task_rescheduled
 
 RECEIVE_BYTES_MAX: Final = 65536
 TICK_S: Final = 0.05
@@ -45,41 +46,32 @@ class WatchedSocket:
         self.may_have_bytes = self.has_ended or len(data) == RECEIVE_BYTES_MAX
         return data
 
-    async def wait_for_news(self, deadline: float = math.inf) -> None:
+    def wait_for_news(self, deadline: float = math.inf) -> Awaitable[None]:
         """Wait until bytes or the end may have come, or `wake` is called. Raises `trio.TooSlowError` at the deadline,
-        to which a watched socket is held by `SocketWatch.run_clock`.
+        to which a watched socket is held by `SocketWatch.run_clock`. Await the result at once.
         """
         if not self.is_watched:
-            if deadline == math.inf:
-                await trio.lowlevel.wait_readable(self.number)
-            else:
-                with trio.fail_at(deadline):
-                    await trio.lowlevel.wait_readable(self.number)
-            self.may_have_bytes = True
-            return
+            return self._wait_by_trio(deadline)
         if self._reader is not None:
             raise trio.BusyResourceError("another task receives from this connection")
         self._deadline = deadline
-        self._reader = trio.lowlevel.current_task()
-        await trio.lowlevel.wait_task_rescheduled(self._forget_reader)
+        self._reader = current_task()
+        return wait_task_rescheduled(self._forget_reader)  # noqa: ASYNC105  Saves each request a coroutine.
 
     def wake(self, result: "outcome.Outcome[None] | None" = None) -> None:
         """End the wait of whoever waits by the watch; `result` may be an error."""
         reader, self._reader = self._reader, None
         if reader is not None:
             if result is None:
-                trio.lowlevel.reschedule(reader)
+                reschedule(reader)
             else:
-                trio.lowlevel.reschedule(reader, result)
+                reschedule(reader, result)
 
-    def note(self, *, has_ended: bool) -> None:
-        """The watch has news of this socket."""
-        self.may_have_bytes = True
-        if has_ended:
-            self.has_ended = True
-            if self.on_ended is not None:
-                self.on_ended()
-        self.wake()
+    def note_end(self) -> None:
+        """The peer has closed its side."""
+        self.has_ended = True
+        if self.on_ended is not None:
+            self.on_ended()
 
     def expire(self, now_s: float) -> None:
         """End the wait whose deadline has passed."""
@@ -90,6 +82,14 @@ class WatchedSocket:
         """The watch has ended: wait by Trio's own means from now on."""
         self.is_watched = False
         self.wake()
+
+    async def _wait_by_trio(self, deadline: float) -> None:
+        if deadline == math.inf:
+            await trio.lowlevel.wait_readable(self.number)
+        else:
+            with trio.fail_at(deadline):
+                await trio.lowlevel.wait_readable(self.number)
+        self.may_have_bytes = True
 
     def _forget_reader(self, _: object) -> trio.lowlevel.Abort:
         self._reader = None
@@ -157,4 +157,7 @@ class SocketWatch:
             for number, event in epoll.poll(0):
                 # Of one that was closed a moment ago, news may still be on its way.
                 if (sock := self.sockets.get(number)) is not None:
-                    sock.note(has_ended=bool(event & ends))
+                    sock.may_have_bytes = True
+                    if event & ends:
+                        sock.note_end()
+                    sock.wake()

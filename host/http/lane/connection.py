@@ -35,7 +35,16 @@ class Connection:
         self.wire = Wire(sock, self._lost, stall_s) if context is None else TlsWire(sock, self._lost, stall_s, context)
         self.deadline = math.inf
         self.client = client
-        self._server = server
+        # Copying a dictionary costs less than building one.
+        self._scope_template: dict[str, Any] = {
+            **dict.fromkeys(("type", "http_version", "method", "path", "raw_path", "query_string", "headers")),
+            "asgi": _ASGI,
+            "scheme": self.wire.scheme,
+            "root_path": "",
+            "client": client,
+            "server": server,
+            "extensions": _EXTENSIONS,
+        }
         self._parser = RequestParser(server_state.limits)
 
     def set_deadline(self, after_s: float) -> None:
@@ -77,22 +86,16 @@ class Connection:
     def asgi_scope(self, request: Request, kind: str) -> Scope:
         """What an app is told of the request. `kind` is "http" or "websocket"."""
         raw_path, _, query = request.target.partition(b"?")
-        path = raw_path.decode("ascii")
-        return {
-            "type": kind,
-            "asgi": _ASGI,
-            "http_version": request.http_version,
-            "method": request.method,
-            "scheme": self.wire.scheme,
-            "path": unquote(path) if "%" in path else path,
-            "raw_path": raw_path,
-            "query_string": query,
-            "root_path": "",
-            "headers": request.headers,
-            "client": self.client,
-            "server": self._server,
-            "extensions": _EXTENSIONS,
-        }
+        path = raw_path.decode()
+        scope = self._scope_template.copy()
+        scope["type"] = kind
+        scope["http_version"] = request.http_version
+        scope["method"] = request.method
+        scope["path"] = unquote(path) if "%" in path else path
+        scope["raw_path"] = raw_path
+        scope["query_string"] = query
+        scope["headers"] = request.headers
+        return scope
 
     def _lost(self) -> None:
         self.scope.cancel(reason="the client has left")

@@ -14,14 +14,13 @@ _TURN_EVERY = 16
 class RequestResponseCycle(ABC):
     """A request and its answer. `receive` and `send` are the app's; any of its tasks may call them."""
 
-    is_client_gone = has_begun = is_complete = False
-    _is_body_read = False
-    _read_bytes = _parts_sent = 0
-    _start: Message | None = None
-    _end: trio.Event | None = None
-
     def __init__(self, request: Request) -> None:
+        # No defaults on the class: CPython does not specialize access to attributes that shadow one.
         self.request = request
+        self.is_client_gone = self.has_begun = self.is_complete = self._is_body_read = False
+        self._read_bytes = self._parts_sent = 0
+        self._start: Message | None = None
+        self._end: trio.Event | None = None
 
     async def receive(self) -> Message:
         """ASGI's `receive`: reads on as the app asks, so that a slow app slows its client down."""
@@ -29,9 +28,11 @@ class RequestResponseCycle(ABC):
         if not self._is_body_read:
             if request.parts or request.is_complete or await self._read():
                 parts = request.parts
-                body = parts[0] if len(parts) == 1 else b"".join(parts)
-                parts.clear()
-                self._read_bytes += len(body)
+                body = b""
+                if parts:
+                    body = b"".join(parts)
+                    parts.clear()
+                    self._read_bytes += len(body)
                 self._is_body_read = request.is_complete
                 return {"type": "http.request", "body": body, "more_body": not request.is_complete}
             self._is_body_read = True
@@ -52,7 +53,13 @@ class RequestResponseCycle(ABC):
         """
         kind = message["type"]
         if kind == "http.response.body" and self._start is not None and not self.is_complete:
-            await self._send_body(message.get("body", b""), message.get("more_body", False))
+            more = message.get("more_body", False)
+            if not self._write_body(message.get("body", b""), more):
+                await self._flush()
+            if more:
+                await self._take_turn()
+            elif self._end is not None:
+                self._end.set()
         elif kind == "http.response.start" and self._start is None:
             if not 200 <= message["status"] <= 999:
                 raise ValueError(f"{message['status']} is no status of a final answer")
@@ -72,7 +79,11 @@ class RequestResponseCycle(ABC):
         """Wait until more of the request's body is there, or all of it; False when it will never be."""
 
     @abstractmethod
-    async def _send_body(self, body: bytes, more: bool) -> None: ...
+    def _write_body(self, body: bytes, more: bool) -> bool:
+        """Send a part of the body, after the head if it is the first. Returns False if `_flush` must send the rest."""
+
+    @abstractmethod
+    async def _flush(self) -> None: ...
 
     @abstractmethod
     async def _send_file(self, path: str) -> None: ...

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 
 from websockets.utils import accept_key
 
+from host.http.lane.header_lines import header_line
 from host.http.lane.request import Refusal, Request
-from host.http.lane.response import checked_head
 from host.http.lane.server_state import status_line
 
 
@@ -30,5 +30,5 @@ def acceptance(request: Request, date_line: bytes, headers: Iterable[tuple[bytes
     key = accept_key(dict(request.headers)[b"sec-websocket-key"].decode("ascii"))
     lines = [status_line(101), date_line, b"upgrade: websocket\r\n", b"connection: Upgrade\r\n"]
     lines.append(b"sec-websocket-accept: %b\r\n" % key.encode("ascii"))
-    lines.extend(b"%b: %b\r\n" % (name, value) for name, value in headers)
-    return checked_head([*lines, b"\r\n"])
+    lines.extend(header_line(name, value) for name, value in headers)
+    return b"".join([*lines, b"\r\n"])

@@ -1,4 +1,4 @@
-"""Header lines that come again in answer after answer, rendered once."""
+"""Header lines that come again in answer after answer, rendered and checked once."""
 
 from collections import Counter
 
@@ -7,10 +7,20 @@ _VALUES_MAX = 32
 _NAMES_MAX = 256
 # Longer ones are rare, and what is kept has a bound.
 _LINE_BYTES_MAX = 512
+# As numbers: bytes search for one much faster than for bytes.
+_CR, _LF, _NUL = b"\r\n\0"
+
+
+def header_line(name: bytes, value: bytes) -> bytes:
+    """One line of a head. Raises ValueError if it would be more than one."""
+    text = name.lower() + b": " + value
+    if _CR in text or _LF in text or _NUL in text:
+        raise ValueError("a header holds a line break or NUL, which would forge another header")
+    return text + b"\r\n"
 
 
 class HeaderLines:
-    """The lines that are known. Checks nothing: a line break in a value is in its line."""
+    """The lines that are known."""
 
     __slots__ = ("_lines", "_values", "get")
 
@@ -24,8 +34,8 @@ class HeaderLines:
         return len(self._lines)
 
     def make(self, name: bytes, value: bytes) -> bytes:
-        """The line, which is known from now on if it may well come again."""
-        line = b"%b: %b\r\n" % (name.lower(), value)
+        """The line, which is known from now on if it may well come again. Raises ValueError."""
+        line = header_line(name, value)
         values = self._values
         if values[name] < _VALUES_MAX and len(line) <= _LINE_BYTES_MAX and (name in values or len(values) < _NAMES_MAX):
             values[name] += 1

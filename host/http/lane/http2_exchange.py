@@ -143,7 +143,7 @@ class Http2Cycle(RequestResponseCycle):
         request.is_complete = wire.has_ended
         return bool(data) or request.is_complete
 
-    async def _send_body(self, body: bytes, more: bool) -> None:
+    def _write_body(self, body: bytes, more: bool) -> bool:
         headers = None if self.has_begun else self._begin(None if more else len(body))
         self._left_bytes -= len(body)
         if self._left_bytes < 0 or (not more and self._left_bytes not in (0, math.inf)):
@@ -159,12 +159,10 @@ class Http2Cycle(RequestResponseCycle):
             wire.send_now(bytes(body))
         else:
             wire.send_last(bytes(body))
-        if wire.unsent:
-            await wire.flush()
-        if more:
-            await self._take_turn()
-        else:
-            self._tell()
+        return not wire.unsent
+
+    async def _flush(self) -> None:
+        await self._wire.flush()
 
     async def _send_file(self, path: str) -> None:
         # Opening what was just looked at costs less than a thread.

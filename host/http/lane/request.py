@@ -23,6 +23,7 @@ _NOTED = frozenset({b"host", b"content-length", b"transfer-encoding", b"expect",
 UNSERVED_METHODS = frozenset(
     {"CONNECT", "SOURCE", "DESCRIBE", "ANNOUNCE", "SETUP", "PLAY", "PAUSE", "TEARDOWN", "GET_PARAMETER"}
 )
+_COMMON_METHODS = {name.encode(): name for name in ("GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS")}
 # As a number: bytes look for one ten times as fast as for bytes.
 _HASH = ord("#")
 # RFC 3986 §3.2.2 without userinfo.
@@ -42,16 +43,15 @@ class Refusal(Exception):
 class Request:
     """A request whose head is complete. Its body arrives in `parts`; `is_complete` once all of it has."""
 
-    http_version = "1.1"
-    keep_alive = True
-    has_upgrade = expects_continue = is_chunked = is_complete = False
-    content_length = 0
-
     def __init__(self, method: str, target: bytes, headers: list[tuple[bytes, bytes]]) -> None:
         self.method = method
         self.target = target
         self.headers = headers
         self.parts: list[bytes] = []
+        self.http_version = "1.1"
+        self.keep_alive = True
+        self.has_upgrade = self.expects_continue = self.is_chunked = self.is_complete = False
+        self.content_length = 0
 
     def values(self, name: bytes) -> list[bytes]:
         """The members of a list-valued header."""
@@ -81,6 +81,9 @@ class RequestParser:
         self._raw_bytes = self._trailer_bytes = 0
         self._target = b""
         self._fields = list[tuple[bytes, bytes]]()
+        # The headers that `_check_noted` has to look at. A Host that has passed on this connection is only counted.
+        self._noted = list[tuple[bytes, bytes]]()
+        self._hosts = 0
         self._known_host = b""
 
     @property
@@ -131,6 +134,7 @@ class RequestParser:
         self._has_begun = True
         self._target = b""
         self._fields = []
+        self._hosts = 0
 
     def on_url(self, part: bytes) -> None:
         self._target += part
@@ -139,7 +143,14 @@ class RequestParser:
 
     def on_header(self, name: bytes, value: bytes) -> None:
         if self._is_in_head:
-            self._fields.append((name, value))
+            # llhttp leaves the blanks behind a value.
+            name, value = field = name.lower(), value.rstrip(b" \t")
+            self._fields.append(field)
+            if name in _NOTED:
+                if name == b"host" and value == self._known_host:
+                    self._hosts += 1
+                else:
+                    self._noted.append(field)
             return
         # Trailers: too late to be believed, whatever they say (RFC 9110 §6.5.1 lets us drop them).
         self._trailer_bytes += len(name) + len(value) + 4
@@ -148,20 +159,17 @@ class RequestParser:
 
     def on_headers_complete(self) -> None:
         parser, target, fields = self._parser, self._target, self._fields
-        head_bytes = self._raw_bytes
-        if head_bytes > self._limits.header_bytes_max:
-            # With what follows it: so it has to be counted.
-            head_bytes = len(target) + sum(len(name) + len(value) + 4 for name, value in fields)
-        self._check_size(head_bytes, len(fields))
-        method = parser.get_method().decode("ascii")
-        # llhttp leaves the blanks behind a value.
-        headers = [(name.lower(), value.rstrip(b" \t")) for name, value in fields]
-        request = self._request = Request(method, target, headers)
+        if self._raw_bytes > self._limits.header_bytes_max or len(fields) > self._limits.header_count_max:
+            # The raw bytes include what follows the head, so the head has to be counted.
+            self._check_size(len(target) + sum(len(name) + len(value) + 4 for name, value in fields), len(fields))
+        method = _COMMON_METHODS.get(parser.get_method()) or parser.get_method().decode("ascii")
+        request = self._request = Request(method, target, fields)
         if not parser.should_keep_alive():
             request.keep_alive = False
         if parser.should_upgrade():
             request.has_upgrade = True
-        self._check_noted(request)
+        if self._noted or self._hosts != 1 or not request.keep_alive:
+            self._check_noted(request)
         if not target.isascii() or _HASH in target or (target == b"*" and method != "OPTIONS"):
             # RFC 9112 §3.2: no form of the target has a fragment, and the asterisk is for OPTIONS.
             self._refuse(400, "the target is malformed")
@@ -169,7 +177,8 @@ class RequestParser:
             self._refuse(501, f"{method} is not served here")
         self._is_in_head = False
         self._trailer_bytes = 0
-        self._slice_bytes = max(HEAD_SLICE_BYTES, request.content_length or BODY_SLICE_BYTES)
+        length = request.content_length
+        self._slice_bytes = max(HEAD_SLICE_BYTES, length) if length else BODY_SLICE_BYTES
         self.ready.append(request)
 
     def on_body(self, part: bytes) -> None:
@@ -194,15 +203,15 @@ class RequestParser:
             self._refuse(431, f"there are more than {limits.header_count_max} headers")
 
     def _check_noted(self, request: Request) -> None:
-        hosts = 0
+        hosts = self._hosts
+        noted, self._noted = self._noted, []
         is_1_1 = request.keep_alive
-        for name, value in [pair for pair in request.headers if pair[0] in _NOTED]:
+        for name, value in noted:
             if name == b"host":
                 hosts += 1
-                if value != self._known_host:
-                    if not HOST.fullmatch(value):
-                        self._refuse(400, "the Host is malformed")
-                    self._known_host = value
+                if not HOST.fullmatch(value):
+                    self._refuse(400, "the Host is malformed")
+                self._known_host = value
             elif name == b"content-length":
                 request.content_length = int(value)
             elif name == b"transfer-encoding":

@@ -9,8 +9,9 @@ from collections.abc import Iterable
 
 from host.http.lane.connection import Connection
 from host.http.lane.cycle import RequestResponseCycle
+from host.http.lane.header_lines import header_line
 from host.http.lane.request import Request
-from host.http.lane.server_state import status_line
+from host.http.lane.server_state import STATUS_LINES, status_line
 from host.http.limits import KIB
 
 # Up to this size head and body are joined: copying costs less than a second packet.
@@ -26,12 +27,11 @@ _BY_LENGTH, _CHUNKED, _BY_END, _NONE = range(4)
 class Http1Cycle(RequestResponseCycle):
     """An exchange of HTTP/1.1 or 1.0."""
 
-    _has_continued = False
-    _framing = _NONE
-    _left_bytes = 0
-
     def __init__(self, connection: Connection, request: Request) -> None:
-        super().__init__(request)
+        RequestResponseCycle.__init__(self, request)
+        self._has_continued = False
+        self._framing = _NONE
+        self._left_bytes = 0
         self.keep_alive = request.keep_alive
         self._connection = connection
         self._wire = connection.wire
@@ -47,7 +47,7 @@ class Http1Cycle(RequestResponseCycle):
             await self._wire.send(b"HTTP/1.1 100 Continue\r\n\r\n")
         return await self._connection.read_body(self.request)
 
-    async def _send_body(self, body: bytes, more: bool) -> None:
+    def _write_body(self, body: bytes, more: bool) -> bool:
         head = b"" if self.has_begun else self._begin(None if more else len(body))
         framing = self._framing
         if framing == _BY_LENGTH:
@@ -68,12 +68,10 @@ class Http1Cycle(RequestResponseCycle):
         else:
             wire.send_now(head)
             wire.send_now(bytes(body))
-        if wire.unsent:
-            await wire.flush()
-        if more:
-            await self._take_turn()
-        else:
-            self._tell()
+        return not wire.unsent
+
+    async def _flush(self) -> None:
+        await self._wire.flush()
 
     async def _send_file(self, path: str) -> None:
         # Opening what was just looked at costs less than a thread.
@@ -118,31 +116,33 @@ class Http1Cycle(RequestResponseCycle):
         elif not is_1_1:
             lines.append(b"connection: keep-alive\r\n")
         lines.append(b"\r\n")
-        return checked_head(lines)
+        return b"".join(lines)
 
     def _given_headers(self, status: int, headers: Iterable[tuple[bytes, bytes]]) -> tuple[list[bytes], int | None]:
         """The status line and the app's headers without those that are the server's to set; the length among them."""
         server_state = self._connection.server_state
         known, date_line = server_state.header_lines, server_state.date_line
-        lines = [status_line(status)]
+        lines = [STATUS_LINES.get(status) or status_line(status)]
         length: int | None = None
         for name, value in headers:
-            line = known.get((name, value))
-            if line is not None:
-                lines.append(line)
-                continue
-            own = name.lower()
-            if own not in _SERVERS_OWN:
-                lines.append(known.make(name, value))
-            elif own == b"content-length":
+            own = name
+            if name != b"content-length":
+                line = known.get((name, value))
+                if line is not None:
+                    lines.append(line)
+                    continue
+                own = name.lower()
+            if own == b"content-length":
                 if length is not None or not value.isdigit():
                     raise ValueError("an answer has at most one Content-Length, which is a number")
                 length = int(value)
                 if status != 204:
                     # RFC 9110 §8.6 forbids it with a 204.
-                    lines.append(b"content-length: %b\r\n" % value)
+                    lines += (b"content-length: ", value, b"\r\n")
+            elif own not in _SERVERS_OWN:
+                lines.append(known.make(name, value))
             elif own == b"date":
-                date_line = b"date: %b\r\n" % value
+                date_line = header_line(own, value)
             elif own == b"connection" and b"close" in value.lower():
                 self.keep_alive = False
         lines.append(date_line)
@@ -154,12 +154,3 @@ class Http1Cycle(RequestResponseCycle):
             # The client may send its body all the same, or not: nobody could tell it from the next request.
             return True
         return self.request.content_length - self._read_bytes > DISCARDED_BYTES_MAX
-
-
-def checked_head(lines: list[bytes]) -> bytes:
-    """The lines of a head in one, if each is one line. Raises ValueError."""
-    head = b"".join(lines)
-    # One pass over the bytes; looking for each of the three takes four times as long.
-    if len(head) - len(head.translate(None, b"\r\n\0")) != 2 * len(lines):
-        raise ValueError("a header holds a line break or NUL, which would forge another header")
-    return head

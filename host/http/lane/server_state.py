@@ -21,7 +21,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 # WebSockets written to in one go before others have their turn.
 _WRITES_PER_TURN = 64
-_STATUS_LINES = {found.value: b"HTTP/1.1 %d %b\r\n" % (found, found.phrase.encode()) for found in HTTPStatus}
+STATUS_LINES = {found.value: b"HTTP/1.1 %d %b\r\n" % (found, found.phrase.encode()) for found in HTTPStatus}
 
 
 @dataclass(slots=True)
@@ -79,7 +79,7 @@ class ServerState:
 
 def status_line(status: int) -> bytes:
     """The first line of an answer."""
-    return _STATUS_LINES.get(status) or b"HTTP/1.1 %d \r\n" % status
+    return STATUS_LINES.get(status) or b"HTTP/1.1 %d \r\n" % status
 
 
 async def run_guarded(app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> bool:

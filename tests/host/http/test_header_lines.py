@@ -1,9 +1,8 @@
-"""Lines of heads that come again are made once, within bounds, and are checked every time."""
+"""Lines of heads that come again are made once, within bounds, and never hold a line break."""
 
 import pytest
 
 from host.http.lane.header_lines import _NAMES_MAX, _VALUES_MAX, HeaderLines
-from host.http.lane.response import checked_head
 
 
 def test_a_line_is_known_once_it_was_made() -> None:
@@ -26,11 +25,10 @@ def test_what_differs_every_time_is_not_kept() -> None:
     assert lines.get((b"x-1", b"long" * 1000)) is None
 
 
-def test_a_line_break_is_refused_though_its_line_is_known() -> None:
+@pytest.mark.parametrize("mark", [b"\r\n", b"\r", b"\n", b"\0"])
+def test_a_line_break_is_refused_and_never_becomes_known(mark: bytes) -> None:
     lines = HeaderLines()
-    forged = (b"x-name", b"value\r\nset-cookie: a=b")
-    lines.make(*forged)
-    line = lines.get(forged)
-    assert line is not None
-    with pytest.raises(ValueError, match="forge"):
-        checked_head([line])
+    for forged in ((b"x-name", b"value%bset-cookie: a=b" % mark), (b"x: y%bset-cookie" % mark, b"a=b")):
+        with pytest.raises(ValueError, match="forge"):
+            lines.make(*forged)
+        assert lines.get(forged) is None
