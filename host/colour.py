@@ -1,4 +1,4 @@
-"""Whether to write in colour. By itself, so that the command line starts without what logging stands on."""
+"""Decides whether output is coloured. A separate module, so that the command line need not import logging."""
 
 import os
 from typing import TextIO

@@ -1,4 +1,4 @@
-"""What counts as a plugin's crash, and how it is told.
+"""Decides which exceptions count as a plugin's crash, and describes them.
 
 Everything that leaves a plugin's code is its crash, `SystemExit` and the `CancelledError` of asyncio among it. Only
 Trio's own cancellation and Ctrl-C go on through the host.

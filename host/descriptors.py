@@ -1,4 +1,4 @@
-"""What a plugin's hooks return: frozen records that say what there is, and do nothing themselves.
+"""The frozen records that a plugin's hooks return: routes, tasks, metrics, checks and so on.
 
 Hooks are synchronous and do no I/O; the asynchronous work lives in the functions that these records hold, and the
 host's supervisor runs it inside the plugin's own nursery.

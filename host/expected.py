@@ -1,4 +1,4 @@
-"""What pydantic's errors mean, in words for people: configurations, requests and files are told the same."""
+"""Plain messages for pydantic's errors, shared by configurations, requests and files."""
 
 import re
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Where the host listens, and what the configuration puts between the engine and the dispatcher."""
+"""Binds the configured sockets, and builds the middleware between the engine and the dispatcher."""
 
 import socket
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""The host's own metrics, read off the running parts at each scrape, so that no gauge can be forgotten."""
+"""The host's own metrics, read from the running parts at each scrape."""
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, is_dataclass

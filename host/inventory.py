@@ -1,4 +1,4 @@
-"""All plugins that are there, with what is known of each before any runs: enabled, loaded, configured, ordered."""
+"""Finds, loads, configures and orders all plugins before any of them runs."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""The process that a host has to itself: its signals, its garbage collector, and its end when a stop hangs."""
+"""Handles the host process's signals, tunes its garbage collector, and ends it when a stop hangs."""
 
 import ctypes
 import gc

@@ -1,4 +1,4 @@
-"""What may be shown of addresses and settings: without passwords, keys and tokens, in listings, errors and logs."""
+"""Removes passwords, keys and tokens from addresses and settings before they are shown or logged."""
 
 import re
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""Where a host with some configuration listens, for the commands that ask it, and how its administrator asks there."""
+"""Connects commands to the running host, as its administrator."""
 
 import ssl
 from ipaddress import ip_address

@@ -1,4 +1,4 @@
-"""What the host says of itself: the documents behind `/-/plugins`, the overview, `/readyz` and the page navigation.
+"""Builds the documents behind `/-/plugins`, the overview, `/readyz` and the page navigation.
 
 Everything here is read off the running supervisor at the moment of asking.
 """

@@ -1,4 +1,4 @@
-"""The lines that a host says while it starts: how each part came up, and where to click."""
+"""The lines that a host prints while it starts."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

@@ -1,4 +1,4 @@
-"""A thread that looks after the event loop: it says who blocks it, and ends the process when a blocked loop cannot.
+"""A thread that logs which plugin blocks the event loop, and handles stop signals while the loop is blocked.
 
 All plugins share one loop. Code that computes or waits without `await` stops it for everybody. Nobody hears a signal
 then, either, because the loop would have to hear it.

@@ -1,4 +1,4 @@
-"""WebSockets for authors of apps: messages in, frames out, and frames that are built once for many sockets.
+"""WebSockets for ASGI apps, with frames that are encoded once for many sockets.
 
 ASGI's own messages work as everywhere; what is here is for boards and feeds, where one message goes to hundreds.
 """

@@ -1,4 +1,4 @@
-"""The commands of `quartet`, a module each.
+"""The commands of `quartet`, one module per command.
 
 A command module has `EXAMPLE` (command lines that work as they stand), `add_arguments(parser)` and
 `run(arguments, terminal) -> int`, the exit code. `quartet NAME-OF-PLUGIN …` is in `of_plugin`.

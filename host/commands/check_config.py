@@ -1,4 +1,4 @@
-"""`quartet check-config`: every mistake in the configuration, or the configuration in force."""
+"""`quartet check-config`: lists the mistakes in the configuration, or prints its effective values."""
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Mapping

@@ -1,4 +1,4 @@
-"""What `quartet` does with a command line: finds the command, runs it, and says what went wrong."""
+"""Parses the command line, runs the command, and reports errors."""
 
 import difflib
 import os

@@ -1,4 +1,4 @@
-"""Everything that a plugin would put up, without starting any of it.
+"""Collects a plugin's routes, tasks and checks without starting them.
 
 Hooks do no I/O, so all of them can be called on a context whose services are real, and are never reached.
 """

@@ -1,4 +1,4 @@
-"""The options that say which configuration a command reads, and the reading of it."""
+"""The command-line options that select a configuration."""
 
 import os
 from argparse import ArgumentParser, Namespace

@@ -1,4 +1,4 @@
-"""`quartet plugins`: what is there, whether it is sound, and how to install more."""
+"""`quartet plugins`: lists, checks and installs plugins."""
 
 import importlib
 import shutil

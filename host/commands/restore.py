@@ -1,4 +1,4 @@
-"""`quartet restore`: put a dump in the place of the plugins' data, whole or not at all."""
+"""`quartet restore`: replaces the plugins' data with a dump, in one transaction."""
 
 import contextlib
 import os

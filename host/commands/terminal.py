@@ -1,4 +1,4 @@
-"""What commands write: plain text, JSON where a machine reads it, and colour only where a person does."""
+"""The output of commands: plain text or JSON, with colour only on a terminal."""
 
 import json
 import sys

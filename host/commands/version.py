@@ -1,4 +1,4 @@
-"""`quartet version`: what runs here."""
+"""`quartet version`: prints the versions of Quartet and its dependencies."""
 
 import platform
 from argparse import ArgumentParser, Namespace

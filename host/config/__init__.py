@@ -1,1 +1,1 @@
-"""The configuration: where it comes from, its models, and what is said about mistakes in it."""
+"""The configuration: its sources, models and error messages."""

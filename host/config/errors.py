@@ -1,4 +1,4 @@
-"""From pydantic's errors to lines for people: path, place, what was expected, what was found, what was perhaps meant.
+"""Turns pydantic's errors into messages with the key, the place, the expected value and a suggestion.
 
 `server.port (config.toml:7): expected a whole number, found "80a"`. A line never shows the value of a secret, nor of
 an unknown key (it may be a misspelt secret).

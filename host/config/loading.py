@@ -1,4 +1,4 @@
-"""The configuration: read, checked whole, and shown without its secrets.
+"""Reads and validates the configuration, and shows it without secrets.
 
 Order, the later wins: the defaults of the models, the file, the environment (`QUARTET__SERVER__PORT=80`), `--set
 server.port=80`. Everything wrong is found at once and reported one line each; see `errors`. The host's own

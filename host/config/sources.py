@@ -1,4 +1,4 @@
-"""Where a configuration comes from: the file, the environment, the command line; and where each value stood.
+"""Reads the file, the environment and the command line, and records the origin of each value.
 
 All three give plain data. Later ones win: a table merges into a table, and anything else replaces what was there.
 """

@@ -37,7 +37,7 @@ _MARKS: Final = {
     "'embedded'": '`"embedded"`, a URL or a secret',
     "'env'": "secret",
 }
-"""What tells the house's own types in a JSON Schema."""
+"""Identifies the host's own types in a JSON Schema."""
 _WRITTEN: Final = {"duration": format_duration, "size": format_size}
 _BOUNDS: Final = {"ge": "≥ {}", "gt": "> {}", "le": "≤ {}", "lt": "< {}"}
 _LENGTHS: Final = {"min_length": "at least {} long", "max_length": "at most {} long"}

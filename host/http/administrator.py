@@ -1,4 +1,4 @@
-"""Who administers the host: whoever shows the admin token; without one, the user of the machine that it runs on.
+"""Recognises administrators: by the admin token or, if none is set, as the user of this machine.
 
 A connection from this machine does not show who asks: a proxy on it connects from here for everybody. So this machine's
 user counts as the administrator only while nothing in the configuration says that others are let in, and no request

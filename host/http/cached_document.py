@@ -1,4 +1,4 @@
-"""A document that is made once and sent often: as it is or compressed, whole or as "you have it"."""
+"""A document that is built once and sent often, with compression and ETags."""
 
 import hashlib
 

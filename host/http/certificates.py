@@ -1,4 +1,4 @@
-"""The certificates of a site: which one a client gets, and renewed files taken up while the host serves.
+"""Chooses the TLS certificate for a client, and reloads renewed files.
 
 Both engines hand `Certificates.context` to their listeners. The certificate itself comes from another context, chosen
 in each handshake by the name that the client asks for (SNI, RFC 6066 §3). So a renewal is one assignment, and clients

@@ -1,4 +1,4 @@
-"""What one client may do only so often, beside the limits of whole mounts: guess at a secret, or start what is dear.
+"""Limits how often one client may guess a secret or start expensive work.
 
 The same algorithm as in `rate_limits`. Each thing is counted for itself and for each client, so that nobody is kept out
 of anything by what others do elsewhere.

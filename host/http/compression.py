@@ -1,4 +1,4 @@
-"""Answers made smaller by gzip, for clients that take it (RFC 9110 §12.5.3).
+"""Compresses answers with gzip for clients that accept it (RFC 9110 §12.5.3).
 
 Only what holds no secret may be compressed by these: beside a text that a stranger chooses, the length of a compressed
 answer tells of the rest of it (BREACH). The pages and documents of the site are public and show no cookie and no token.

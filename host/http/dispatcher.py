@@ -1,4 +1,4 @@
-"""The root ASGI app: finds the mount of a path, keeps its crashes in, and puts the house's rules around it.
+"""The root ASGI app: finds the mount of a path, applies the host's checks, and contains the mount's crashes.
 
 It knows owners (plugins, the host) and their mounts, and nothing of what is inside. Per request it costs a scan of the
 headers, some dictionary look-ups and one cancel scope; lists of headers are made once. The scope ends a request whose

@@ -1,4 +1,4 @@
-"""What serves: the interface between the host and an engine, and the sockets it is given.
+"""The interface between the host and an HTTP engine, and the listening sockets.
 
 An engine speaks a wire protocol below and ASGI 3 above. It knows nothing of plugins; the app it is given is the
 dispatcher. Whatever a peer sends and whatever the app raises, an engine goes on serving everybody else.

@@ -1,4 +1,4 @@
-"""Who the client is when a proxy asks for it: X-Forwarded-* or Forwarded (RFC 7239), believed from known proxies only.
+"""Reads the client's address from X-Forwarded-* or Forwarded (RFC 7239), for trusted proxies only.
 
 Anybody can send these headers, so they count only when the peer is one of `trusted_proxies`. Then the chain is read
 from its end, where the nearest proxy wrote: the first address that is not a trusted proxy's is the client. The Host

@@ -1,4 +1,4 @@
-"""Every size, count and wait of serving, by name; shared by all engines and the dispatcher.
+"""The server's size, count and time limits, shared by the engines and the dispatcher.
 
 `config.toml` sets them under `[server.limits]`. The precedents are those of servers in wide use: a limit that nobody
 has needed to raise there is a good default here.

@@ -63,7 +63,7 @@ def openapi_document(version: str, mounts: Mapping[str, Sequence[Mount]]) -> dic
 
 
 def _answers_before(owner: str, mount: Mount, operation: Operation) -> dict[int, str]:
-    """The refusals that need no word of the plugin's: by the house's rules, and by `Request.json`."""
+    """The error answers that the host and `Request.json` give, which plugins need not declare."""
     answers: dict[int, str] = {}
     if owner != HOST:
         answers[503] = "The plugin is not running now (Retry-After)"

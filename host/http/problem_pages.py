@@ -1,4 +1,4 @@
-"""Problems on their way to a person: a problem document (RFC 9457) becomes a page when the browser prefers one.
+"""Shows a problem document (RFC 9457) as a page when the browser prefers HTML.
 
 Programs, and scripts that fetch, get the document as it is. It does not matter who answered with the problem: the
 dispatcher, a router, a folder of files or a plugin of its own accord.

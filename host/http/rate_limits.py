@@ -1,4 +1,4 @@
-"""How often one client may change something: a bucket of requests for each client, kept as one number.
+"""Limits the state-changing requests of each client with a token bucket, stored as one number.
 
 The generic cell rate algorithm (ITU-T I.371, as in ATM's traffic policing): for each client it keeps the moment at
 which everything that it sent would be paid for at the steady rate. A request moves that moment on by one interval, and

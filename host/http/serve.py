@@ -1,4 +1,4 @@
-"""Serving an app of one's own beside the host's: for commands that are servers, such as `quartet raft node`."""
+"""Serves an ASGI app with the host's engine, for commands such as `quartet raft node`."""
 
 import socket
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Files of a folder over HTTP: small ones out of memory, big ones in parts; conditional requests, no way out.
+"""Serves the files of one folder, with conditional requests. Small files are cached, large ones streamed.
 
 Text goes out compressed to whoever takes that, as a copy that is made once.
 

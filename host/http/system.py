@@ -1,4 +1,4 @@
-"""The host's own routes: health, metrics, the API document, and what the site says of itself."""
+"""The host's own routes: health, metrics, the API document and the overview."""
 
 from collections.abc import Callable, Mapping
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""`quartet doctor`: the usual mistakes of an installation, found before they are met."""
+"""`quartet doctor`: checks an installation for common mistakes."""
 
 import os
 import resource

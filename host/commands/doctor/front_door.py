@@ -1,4 +1,4 @@
-"""For `quartet doctor`: whom the host that runs takes for an administrator, asked as others ask it."""
+"""For `quartet doctor`: checks whether the running host treats a visitor as an administrator."""
 
 from typing import Final, NamedTuple
 

@@ -1,4 +1,4 @@
-"""A response: its status and headers, and its body as it is read; and who has the connection meanwhile."""
+"""A response with its streamed body. It holds its connection until the body is read or closed."""
 
 import warnings
 from collections.abc import AsyncIterator

@@ -1,4 +1,4 @@
-"""Responses off one connection's bytes: llhttp (httptools), and the rules that llhttp leaves to its user. Pure.
+"""Parses responses with llhttp (httptools), and applies the rules that llhttp leaves out. Pure.
 
 One `ResponseParser` serves one connection, response after response. It never raises for what the peer sent: a breach
 is kept in `fault`, so that whatever the cuts between reads, the same bytes give the same response and then the same

@@ -1,1 +1,1 @@
-"""The engine for TLS and HTTP/2: hypercorn's protocols with a guard, bounded sends and limits around them."""
+"""The reference engine: hypercorn's protocols with a guard, bounded sends and limits."""

@@ -1,4 +1,4 @@
-"""One connection served by hypercorn's protocols, with what hypercorn leaves out around them.
+"""One connection on hypercorn's protocols, with the guard and the deadlines that hypercorn lacks.
 
 Hypercorn's own `TCPServer` has faults that this one closes (each has a test that shows it on plain hypercorn):
 

@@ -1,4 +1,4 @@
-"""The engine that stands on hypercorn: HTTP/1.1, HTTP/2, WebSocket and TLS, all with its protocols and our own care.
+"""The hypercorn engine: HTTP/1.1, HTTP/2, WebSocket and TLS.
 
 It composes hypercorn's parts instead of calling `hypercorn.trio.serve`, whose accept loop knows no limits and whose
 connections have no guard; see `connection` for what is replaced and why. There is no ASGI lifespan: the

@@ -1,4 +1,4 @@
-"""What a WebSocket under hypercorn's protocols does about what its peer sent, or does not send.
+"""Handles faulty and silent WebSocket peers under hypercorn's protocols.
 
 In place of `WSStream._handle_events`, which drops a peer that broke the protocol without the close frame that RFC 6455
 §7.1.7 asks for, keeps from its app what a peer closed with, and goes on collecting a message that is too long; and of

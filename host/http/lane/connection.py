@@ -1,4 +1,4 @@
-"""A connection as what runs on it uses it: its socket, the request that it reads, and how it is refused and ended."""
+"""The base of a connection: its socket, its request parser, refusals and the lingering close."""
 
 import math
 import socket

@@ -1,4 +1,4 @@
-"""One exchange as its app sees it, whatever version of HTTP carries it: ASGI's messages, and their order."""
+"""ASGI's `receive` and `send` for one request, shared by HTTP/1 and HTTP/2."""
 
 from abc import ABC, abstractmethod
 

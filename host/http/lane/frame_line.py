@@ -1,4 +1,4 @@
-"""The line of frames that wait to be sent to one WebSocket, and what its mount's policy does when the line is full."""
+"""The queue of frames for one WebSocket, and the mount's policy for a full queue."""
 
 from collections import deque
 from typing import Any

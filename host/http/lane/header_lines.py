@@ -1,4 +1,4 @@
-"""Header lines that come again in answer after answer, rendered and checked once."""
+"""A cache of response header lines, each encoded and checked once."""
 
 from collections import Counter
 

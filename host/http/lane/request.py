@@ -1,4 +1,4 @@
-"""Requests out of bytes: llhttp's callbacks, the checks it leaves to us, and what every refusal is answered with.
+"""Parses HTTP/1 requests: llhttp's callbacks, our further checks, and the status of each refusal.
 
 llhttp in its strict mode refuses, with 400: bare CR and LF, obsolete folding, white space around names, control
 characters, repeated, signed or overlong Content-Length, Content-Length beside Transfer-Encoding, chunk sizes that are

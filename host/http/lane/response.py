@@ -1,4 +1,4 @@
-"""One exchange over HTTP/1: its app's messages to bytes, framed as the request calls for.
+"""Encodes an app's answer as HTTP/1, with the framing that the request needs.
 
 RFC 9112 §6.3 decides the framing: none after HEAD, 204 and 304; by length where the app gave it, or all of the body is
 there at once; in chunks for HTTP/1.1; by the connection's end for HTTP/1.0.

@@ -1,4 +1,4 @@
-"""What waits to be sent to one WebSocket: one line, one writer, never out of order.
+"""The send queue of one WebSocket. It has one writer, so frames stay in order.
 
 `write_out` hands over to the kernel as much as goes in one call. The engine's flusher calls it for all sockets that
 were sent something since its last turn; only while a peer is slow does a socket have a task that waits for it.

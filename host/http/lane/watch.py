@@ -1,4 +1,4 @@
-"""The clocks of all connections in one task, and the search for clients that left where no epoll tells of them."""
+"""Checks the deadlines of all connections in one task, and finds closed connections on systems without epoll."""
 
 import socket
 from typing import NoReturn
