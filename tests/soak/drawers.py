@@ -1,5 +1,6 @@
 """People who draw on Liveboard together, lose their connections, come back, and must all see one picture."""
 
+import math
 from random import Random
 
 import trio
@@ -59,11 +60,12 @@ class Board:
             except* UNREACHABLE:
                 self._tally.note("drawers: connection lost")
                 await trio.sleep(0.1)
+                await self._house.is_running.wait()
 
     async def _compare(self, room: str, clients: list[Client]) -> None:
         """A newcomer gets the board, and everybody comes to the same; nothing acknowledged is missing."""
         is_done = False
-        with trio.fail_after(PATIENCE_S):
+        with trio.fail_after(PATIENCE_S) as patience:
             while not is_done:
                 newcomer = Client("newcomer")
                 try:
@@ -75,6 +77,11 @@ class Board:
                     is_done = all(each.is_synced for each in (newcomer, *clients))
                 except* UNREACHABLE:
                     await trio.sleep(0.1)
+                if not self._house.is_running.is_set():
+                    # The restart of the host has its own time limit.
+                    patience.deadline = math.inf
+                    await self._house.is_running.wait()
+                    patience.relative_deadline = PATIENCE_S
         self._judge(room, clients, newcomer.board)
 
     def _judge(self, room: str, clients: list[Client], truth: OperationSet) -> None:

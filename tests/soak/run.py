@@ -90,9 +90,19 @@ class Outcome:
 
 async def soak(folder: Path, plan: Plan, seed: int, say: Callable[[str], None]) -> Outcome:
     """Run it, and `say` what is being done. Raises nothing for a broken promise; that is in the outcome."""
-    lot = Random(seed)
-    house, tally, history = House(folder, workers=plan.workers), Tally(), list[Seen]()
+    house = House(folder, workers=plan.workers)
     await house.start()
+    try:
+        return await _soak(house, plan, seed, say)
+    except BaseException:
+        with trio.CancelScope(shield=True):
+            await house.stop()
+        say("".join(house.log_lines()))
+        raise
+
+
+async def _soak(house: House, plan: Plan, seed: int, say: Callable[[str], None]) -> Outcome:
+    lot, tally, history = Random(seed), Tally(), list[Seen]()
     health, sold = Health(house), await buyers.open_sale(house)
     faults = Faults(house, tally, Random(lot.random()))
     async with trio.open_nursery() as nursery:

@@ -67,6 +67,7 @@ class Visitor(ABC):
             except* AWAY:
                 self.tally.note(f"{type(self).__name__.lower()}s: connection lost")
                 await trio.sleep(PAUSE_AWAY_S)
+                await self.house.is_running.wait()
 
     @abstractmethod
     async def visit(self) -> None:
