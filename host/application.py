@@ -250,7 +250,9 @@ class Application:
         await link.run(task_status=task_status)
         if not self._stop.is_set():
             log.error("the manager of the workers is gone")
-            self.stop()
+            # No drain: the next start of the host needs the port and the plugins' folders.
+            end_if_it_hangs(HARD_STOP_S)
+            self._abort.cancel("the manager of the workers is gone")
 
     def _change_asked_by_manager(self, *, reload: bool) -> None:
         self._reload_asked = self._reload_asked or reload

@@ -22,14 +22,16 @@ class ChannelClosed(Exception):
 
 
 class Frames:
-    """One channel. One task may send, and one receive, at a time."""
+    """One channel. Any number of tasks may send, and one may receive."""
 
     def __init__(self, stream: trio.SocketStream) -> None:
         self._stream = stream
         self._received = bytearray()
+        self._unsent = bytearray()
+        self._sending = trio.Lock()
 
     async def send(self, message: Any) -> None:
-        """Send a message. Cancelled: the channel is of no more use.
+        """Send a message. If it is cancelled halfway, the rest goes before the next message.
 
         Raises:
             ChannelClosed: nobody is there to read it.
@@ -39,8 +41,11 @@ class Frames:
         except ValueError:
             data = marshal.dumps(_plain(message), _VERSION)
         try:
-            await self._stream.send_all(_LENGTH.pack(len(data)) + data)
-        except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
+            async with self._sending:
+                self._unsent += _LENGTH.pack(len(data)) + data
+                while self._unsent:
+                    del self._unsent[: await self._stream.socket.send(self._unsent)]
+        except (OSError, trio.ClosedResourceError) as error:
             raise ChannelClosed from error
 
     async def receive(self) -> Any:

@@ -147,16 +147,16 @@ class WorkerLink:
     ) -> dict[int, Any]:
         """The answers of all workers that run (of those that run `plugin`), this one's from `own`; by their number.
 
-        One that does not answer in time is left out. One that still starts is asked only for a plugin, or as leader.
+        Another worker that is late is left out. One that still starts is asked only for a plugin, or as leader.
         """
         answers: dict[int, Any] = {}
 
         async def ask_one(number: int) -> None:
+            if number == self.number:
+                answers[number] = await own(question, argument)
+                return
             with suppress(ServiceUnavailable), trio.move_on_after(ASK_TIMEOUT_S):
-                if number == self.number:
-                    answers[number] = await own(question, argument)
-                else:
-                    answers[number] = await ask(self.path_of(number), question, argument)
+                answers[number] = await ask(self.path_of(number), question, argument)
 
         if plugin is None:
             asked = {

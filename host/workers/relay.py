@@ -148,9 +148,18 @@ async def _run(app: ASGIApp, scope: Scope, frames: Frames) -> None:
                     await trio.sleep(LEAVE_S)
             nursery.cancel_scope.cancel("the client has left")
 
+    async def send(message: Message) -> None:
+        try:
+            await frames.send(dict(message))
+        except ChannelClosed:
+            # As on the engines, a client that leaves is no error of the app.
+            leave_s = LEAVE_S if scope["type"] == "websocket" else 0
+            nursery.cancel_scope.deadline = min(nursery.cancel_scope.deadline, trio.current_time() + leave_s)
+            await trio.lowlevel.checkpoint()
+
     async with trio.open_nursery() as nursery:
         nursery.start_soon(listen)
-        await app(scope, taken.receive, lambda message: frames.send(dict(message)))
+        await app(scope, taken.receive, send)
         await frames.send({"type": _ANSWERED})
         nursery.cancel_scope.cancel("it is answered")
 
