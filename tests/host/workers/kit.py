@@ -2,8 +2,10 @@
 
 import os
 import signal
+import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
+from pathlib import Path
 
 import httpx
 import trio
@@ -41,6 +43,8 @@ def only(pid: int, pids: dict[int, int]) -> Iterator[None]:
     for other in others:
         os.kill(other, signal.SIGSTOP)
     try:
+        while any("T (stopped)" not in Path(f"/proc/{other}/status").read_text() for other in others):
+            time.sleep(0.001)
         yield
     finally:
         for other in others:

@@ -132,10 +132,11 @@ async def test_events_of_a_plugin_that_runs_in_one_worker_come_through_each(host
     pids = await whole(host)
     for pid in pids.values():
         at = urlsplit(host.url)
-        async with await trio.open_tcp_stream(str(at.hostname), int(at.port or 80)) as stream:
-            with only(pid, pids):
-                await stream.send_all(f"GET /livez HTTP/1.1\r\nHost: {at.netloc}\r\n\r\n".encode())
-                assert b"200 OK" in await stream.receive_some()
+        with only(pid, pids):
+            stream = await trio.open_tcp_stream(str(at.hostname), int(at.port or 80))
+            await stream.send_all(f"GET /livez HTTP/1.1\r\nHost: {at.netloc}\r\n\r\n".encode())
+            assert b"200 OK" in await stream.receive_some()
+        async with stream:
             await stream.send_all(f"GET /api/raft/events HTTP/1.1\r\nHost: {at.netloc}\r\n\r\n".encode())
             received = b""
             with trio.fail_after(PATIENCE_S):
