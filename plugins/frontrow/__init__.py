@@ -121,6 +121,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
     )
     pages = SalePages(state)
     yield Page("/frontrow", "FrontRow", WEB, nav=True, request_context=pages.front)
+    yield Page("/frontrow/programme", "FrontRow programme", WEB, "programme.html", request_context=pages.programme)
     yield Page("/frontrow/runs/{run_id}", "FrontRow run", WEB, "run.html", context=pages.run)
     yield Page("/frontrow/events/{event_id}", "FrontRow box office", WEB, "event.html", request_context=pages.event)
     yield Page("/frontrow/orders/{order_id}", "FrontRow order", WEB, "order.html", request_context=pages.order)

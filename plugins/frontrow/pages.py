@@ -2,15 +2,26 @@
 
 from collections.abc import Mapping
 from dataclasses import asdict
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
 from host.api import Request, ServiceUnavailable
 from plugins.frontrow import problems
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.store import Order
+from plugins.frontrow.sale.listing import Listing, upcoming
+from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.venues import SeatMap
-from plugins.frontrow.texts import Language, date_and_time, language_of, money, texts_in, time_of_day, words_in
+from plugins.frontrow.texts import (
+    Language,
+    date_and_time,
+    language_of,
+    money,
+    page_texts,
+    texts_in,
+    time_of_day,
+)
 from plugins.frontrow.tickets.qr import svg_path
 from plugins.frontrow.tickets.routes import find_order
 from plugins.frontrow.tickets.tickets import place_names
@@ -36,18 +47,28 @@ class SalePages:
         document = await self._front_row.stampede.run_routes.page_of_runs(request.params)
         try:
             with_drafts = self._front_row.sale.drafts.may_see(request.scope)
-            events, has_more = await self._front_row.seats.inventory.events(
-                with_drafts=with_drafts, after=_id_in(request.query.get("after", "")) or 0
-            )
+            events, has_more = await upcoming(self._front_row.ctx.postgres, with_drafts=with_drafts)
             audits = await self._front_row.office.auditor.latest(1)
         except ServiceUnavailable:
             events, has_more, audits = [], False, []
         comparison = await self._front_row.stampede.comparison_routes.newest()
         return document | {
-            "events": events,
-            "more_events": events[-1]["id"] if has_more else None,
+            "events": [_listed(each, "en") for each in events],
+            "more_events": has_more,
             "comparison": comparison,
             "audit": audits[0] if audits else None,
+        }
+
+    async def programme(self, request: Request) -> dict[str, Any]:
+        """The published performances by date: all of them, or those of one series."""
+        series_id, number = _id_in(request.query.get("series", "")), _id_in(request.query.get("page", "")) or 0
+        data = await self._front_row.sale.page_data.programmes.ask((series_id, number))
+        language = language_of(request)
+        return page_texts(language) | {
+            "events": [_listed(each, language) for each in data.listed],
+            "organiser": data.organiser,
+            "series_id": series_id,
+            "next_page": number + 1 if data.has_more else None,
         }
 
     async def event(self, request: Request) -> dict[str, Any]:
@@ -58,36 +79,25 @@ class SalePages:
         if event is None:
             raise problems.no_event(text)
         await self._front_row.sale.drafts.check(request.scope, event.event_id)
-        (listed,), _ = await self._front_row.seats.inventory.events(after=event.event_id - 1, limit=1)
-        room = await self._front_row.sale.rooms.room(event.event_id)
-        performances = self._front_row.sale.performances
-        performance = await performances.find(event.event_id)
-        assert performance is not None, "there is such an event"
+        data = await self._front_row.sale.page_data.events.ask(event.event_id)
         language = language_of(request)
-        return {
-            "language": language,
-            "texts": texts_in(language),
-            "words": words_in(language),
-            "performance": performance_document(performance, language),
-            "organiser": (await performances.organiser()).name,
+        return page_texts(language) | {
+            "performance": performance_document(data.performance, language),
+            "organiser": data.organiser,
             "event": {
                 "id": event.event_id,
                 "name": event.name,
-                "state": await self._front_row.sale.venues.state_of(event.event_id),
-                "currency": event.currency,
-                "seats": len(event.places),
-                "free": listed["free"],
-                "places": listed["places"],
-                "places_free": listed["places_free"],
+                "places": data.places,
+                "places_free": data.places_free,
                 "most": event.places_per_buyer_max,
                 "tiers": [
                     {"code": code, "name": name, "price": price, "price_text": money(price, event.currency, language)}
                     for code, name, price in event.tiers
                 ],
-                "seated_tiers": sorted({place.tier for place in event.places}),
+                "seated_tiers": list(event.seating.by_tier),
                 "areas": [{"id": area.id, "name": area.name, "tier": area.tier} for area in event.areas],
             },
-            "has_room": room is not None,
+            "has_room": data.has_waiting_room,
             "is_simulated": self._front_row.orders.simulated is not None,
         }
 
@@ -112,14 +122,16 @@ class SalePages:
         order = order_document(found)
         event = await self._front_row.sale.venues.seat_map(found.event_id)
         booked = await self._front_row.tickets.tickets.of_booking(found.event_id, found.id, language)
-        sums = {f"{name}_text": money(order[name], order["currency"], language) for name in ("price", "refunded")}
-        return {
-            "language": language,
-            "texts": texts_in(language),
+        sums = {
+            f"{name}_text": money(order[name], order["currency"] if order[name] else None, language)
+            for name in ("price", "captured", "refunded")
+        }
+        lines = (await lines_of(self._front_row.ctx.postgres, [found.id])).get(found.id, [])
+        return page_texts(language) | {
             "order": order | sums,
             "performance": performance_document(booked.performance, language),
             "organiser": {"name": booked.organiser.name, "email": booked.organiser.email},
-            "places": [] if event is None else places_of(event, found, language),
+            "places": [] if event is None else places_of(event, found, lines, language),
             "tickets": [asdict(ticket) | {"qr": svg_path(ticket.code)} for ticket in booked.tickets],
         }
 
@@ -132,7 +144,19 @@ def _id_in(text: str) -> int | None:
 def performance_document(performance: Performance, language: Language) -> dict[str, Any]:
     """What a page says of when and where an event is."""
     texts, doors = texts_in(language), performance.doors_at
+    state = performance.sale_state(datetime.now(UTC))
+    sale = texts["sale_on_sale" if state == "open" else "sale_this_sale_is_not_open_now"]
+    if performance.cancelled_at:
+        sale = texts["performance_cancelled"]
+    elif state == "scheduled" and performance.sale_starts_at:
+        sale = texts["sale_starts"].format(time=date_and_time(performance.sale_starts_at, language))
     return {
+        "id": performance.event_id,
+        "state": state,
+        "sale": sale,
+        "series": performance.series,
+        "series_id": performance.series_id,
+        "has_picture": performance.picture_id is not None,
         "name": performance.name,
         "starts": date_and_time(performance.starts_at, language) if performance.starts_at else "",
         "doors": texts["doors_open"].format(time=time_of_day(doors, language)) if doors else "",
@@ -143,7 +167,13 @@ def performance_document(performance: Performance, language: Language) -> dict[s
     }
 
 
-def places_of(event: SeatMap, order: Order, language: Language) -> list[dict[str, Any]]:
+def _listed(listing: Listing, language: Language) -> dict[str, Any]:
+    price = money(listing.price_min, listing.performance.currency, language) if listing.price_min else ""
+    counts = {"seats": listing.seats, "places": listing.places, "places_free": listing.places_free}
+    return performance_document(listing.performance, language) | counts | {"price_min": price}
+
+
+def places_of(event: SeatMap, order: Order, lines: list[Line], language: Language) -> list[dict[str, Any]]:
     """What an order is of: seats, or places of an area."""
     names = {code: name for code, name, _ in event.tiers}
 
@@ -153,4 +183,5 @@ def places_of(event: SeatMap, order: Order, language: Language) -> list[dict[str
     if order.area:
         label, tier = place_names(event, order.area, language, is_area=True)
         return [line(f"{order.quantity} × {label}", tier, order.price)]
-    return [line(*place_names(event, seat, language), event.price_of_seat(seat)) for seat in order.seats]
+    paid = {each.seat_id: each.price for each in lines}
+    return [line(*place_names(event, seat, language), paid.get(seat, 0)) for seat in order.seats]

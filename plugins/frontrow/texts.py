@@ -5,7 +5,7 @@ import tomllib
 from collections.abc import Mapping
 from datetime import datetime
 from decimal import Decimal
-from functools import cache
+from functools import cache, lru_cache
 from http.cookies import CookieError, SimpleCookie
 from pathlib import Path
 from typing import Final, Literal, cast
@@ -19,6 +19,7 @@ from plugins.frontrow.core.money import decimals_of
 
 Language = Literal["en", "de", "fr", "es"]
 LANGUAGES: Final[tuple[Language, ...]] = ("en", "de", "fr", "es")
+LANGUAGE_NAMES: Final = {"en": "English", "de": "Deutsch", "fr": "Français", "es": "Español"}
 COOKIE: Final = "frontrow_language"
 """What a buyer chose; `?lang=` comes before it, and the browser's own languages after it."""
 
@@ -46,6 +47,12 @@ def language_of(request: Request) -> Language:
     return cast("Language", negotiate_locale([each for each in wanted if each], LANGUAGES) or "en")
 
 
+def page_texts(language: Language) -> dict[str, object]:
+    """The part of a template's context that translates it."""
+    return {"language": language, "languages": LANGUAGE_NAMES, "texts": texts_in(language), "words": words_in(language)}
+
+
+@lru_cache(maxsize=1024)
 def money(amount: int, currency: str | None, language: Language) -> str:
     """A sum in the currency's smallest unit, as it is written: "€72.00", "72,00 €", "¥8,800"."""
     if not currency:

@@ -5,15 +5,17 @@ import io
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from random import Random
 
 import httpx
 import pytest
 import segno
-from PIL import Image
+from PIL import Image, ImageChops, ImageFilter
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from plugins.frontrow.door.pictures import code_in
-from tests.browser.conftest import ARGUMENTS, TIMEOUT_MS, find_chromium
+from plugins.frontrow.tickets.qr import runs
+from tests.browser.conftest import ARGUMENTS, TIMEOUT_MS, Open, find_chromium
 from tests.browser.tour import ACCOUNT
 
 pytestmark = pytest.mark.browser
@@ -45,6 +47,18 @@ def film(code: str, file: Path) -> None:
             picture.save(frames, "jpeg", quality=90)
 
 
+def with_camera(browser: Browser, code: str, tmp_path: Path) -> Browser:
+    """Another Chromium, with a ticket in front of its camera."""
+    film(code, tmp_path / "camera.mjpeg")
+    camera = [
+        "--use-fake-ui-for-media-stream",
+        "--use-fake-device-for-media-stream",
+        f"--use-file-for-fake-video-capture={tmp_path / 'camera.mjpeg'}",
+    ]
+    # What a camera sees is an argument of the whole browser.
+    return browser.browser_type.launch(executable_path=find_chromium(), args=[*ARGUMENTS, *camera])
+
+
 def sign_in(context: BrowserContext, url: str) -> None:
     """Make the first account of the office where there is none, and use it."""
     for path in ("first-account", "sign-in"):
@@ -68,20 +82,13 @@ globalThis.BarcodeDetector = class {
 """What browsers on phones have, and Chromium on Linux has not."""
 
 
-@pytest.fixture(params=["by the browser", "by the host"])
+@pytest.fixture(params=["by the browser", "by the page"])
 def phone(
     browser: Browser, host_url: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> Iterator[tuple[Page, list[dict[str, str]]]]:
     """A phone at the door of an event, with the first of two tickets before its camera."""
     event, tickets = buy(host_url, 2)
-    film(tickets[0]["code"], tmp_path / "camera.mjpeg")
-    camera = [
-        "--use-fake-ui-for-media-stream",
-        "--use-fake-device-for-media-stream",
-        f"--use-file-for-fake-video-capture={tmp_path / 'camera.mjpeg'}",
-    ]
-    # What a camera sees is an argument of the whole browser.
-    chromium = browser.browser_type.launch(executable_path=find_chromium(), args=[*ARGUMENTS, *camera])
+    chromium = with_camera(browser, tickets[0]["code"], tmp_path)
     context = chromium.new_context(base_url=host_url, viewport={"width": 360, "height": 740}, has_touch=True)
     context.set_default_timeout(TIMEOUT_MS)
     sign_in(context, host_url)
@@ -97,7 +104,7 @@ def phone(
 
 
 def test_camera_lets_a_ticket_in_once_and_the_phone_goes_on_without_a_network(
-    phone: tuple[Page, list[dict[str, str]]], request: pytest.FixtureRequest
+    phone: tuple[Page, list[dict[str, str]]],
 ) -> None:
     page, tickets = phone
     verdict, state = page.locator("#verdict"), page.locator("#state")
@@ -109,8 +116,7 @@ def test_camera_lets_a_ticket_in_once_and_the_phone_goes_on_without_a_network(
     page.context.set_offline(True)
     page.reload()
     expect(state).to_contain_text("No network: this phone goes on by itself.")
-    if "browser" in request.node.name:
-        expect(verdict).to_contain_text("Already used")
+    expect(verdict).to_contain_text("Already used")
     for words in ("Let in", "Already used"):
         page.get_by_label("Name or seat").fill(tickets[1]["label"])
         page.locator("#found button").first.click()
@@ -119,3 +125,40 @@ def test_camera_lets_a_ticket_in_once_and_the_phone_goes_on_without_a_network(
 
     page.context.set_offline(False)
     expect(state).to_have_text("2 of 2 are in. Connected.")
+
+
+READ = """async (picture) => {
+  const { readTicket } = await import("/frontrow/door/qr-decode.js");
+  return readTicket([...atob(picture)].map((each) => each.charCodeAt(0)), 640);
+}"""
+
+
+def photograph(code: str, random: Random) -> Image.Image:
+    """A ticket held by hand: turned, tilted, blurred, half in shadow, noisy, and with a stain on its data."""
+    size, dark = runs(code)
+    ticket = Image.new("L", (size, size), 230)
+    for x, y, length in dark:
+        ticket.paste(40, (x, y, x + length, y + 1))
+    ticket.paste(230, (20, 20, 24, 23))
+    side = size * random.randint(5, 8)
+    picture = Image.new("L", FRAME, 150)
+    picture.paste(
+        ticket.resize((side, side), Image.Resampling.NEAREST), ((FRAME[0] - side) // 2, (FRAME[1] - side) // 2)
+    )
+    picture = picture.rotate(random.uniform(0, 360), Image.Resampling.BILINEAR, fillcolor=150)
+    g, h = random.uniform(-4e-4, 4e-4), random.uniform(-4e-4, 4e-4)
+    depth = 1 + g * FRAME[0] / 2 + h * FRAME[1] / 2
+    picture = picture.transform(
+        FRAME, Image.Transform.PERSPECTIVE, (depth, 0, 0, 0, depth, 0, g, h), Image.Resampling.BILINEAR
+    )
+    shadow = Image.linear_gradient("L").resize(FRAME).point(lambda value: 110 + value // 2)
+    noise = Image.frombytes("L", FRAME, random.randbytes(FRAME[0] * FRAME[1]))
+    return Image.blend(ImageChops.multiply(picture.filter(ImageFilter.GaussianBlur(1.2)), shadow), noise, 0.08)
+
+
+def test_page_reads_tickets_that_are_held_badly(open_page: Open) -> None:
+    page, random = open_page("/frontrow/door").page, Random(1)
+    for _ in range(12):
+        code = base64.urlsafe_b64encode(random.randbytes(36)).decode()
+        assert page.evaluate(READ, base64.b64encode(photograph(code, random).tobytes()).decode()) == code
+    assert page.evaluate(READ, base64.b64encode(random.randbytes(FRAME[0] * FRAME[1])).decode()) == ""

@@ -82,7 +82,7 @@ def test_customer_goes_from_the_map_to_a_receipt_that_is_permanent(open_page: Op
     expect(page.locator("#countdown")).to_be_visible()
     pay(page, "ok")
     expect(said(page)).to_have_text("Paid and confirmed. The seats are yours.")
-    page.get_by_role("link", name="Receipt").click()
+    page.get_by_role("link", name="Show tickets").click()
     page.wait_for_url("**/frontrow/orders/*")
     expect(page.locator("h1")).to_have_text(THEATRE)
     expect(page.locator(".receipt-state")).to_contain_text("Confirmed.")
@@ -282,7 +282,7 @@ def test_places_without_seats_are_held_and_paid(open_page: Open, host_url: str) 
     expect(page.locator("#held-list")).to_contain_text("4 × Floor")
     pay(page, "ok")
     expect(said(page)).to_contain_text("Paid and confirmed.")
-    page.get_by_role("link", name="Receipt").click()
+    page.get_by_role("link", name="Show tickets").click()
     expect(page.locator(".receipt .basket")).to_contain_text("4 × Floor")
 
 
@@ -379,13 +379,15 @@ def test_lottery_is_checked_by_the_browser_itself(open_page: Open, host_url: str
     expect(page.locator(".room-findings verdict-mark")).to_have_text(["Holds", "Holds", "Holds"])
 
 
-def test_event_without_prices_is_booked_without_paying(open_page: Open, host_url: str) -> None:
-    path = event_path(host_url, "Opening night")
-    page = visit(open_page, path)
+def test_event_without_prices_gives_named_tickets_without_paying(open_page: Open, host_url: str) -> None:
+    page = visit(open_page, event_path(host_url, "Opening night"))
     click_seat(page, 0)
     page.get_by_role("button", name=re.compile("^Hold 1 seat")).click()
+    page.get_by_label("Your name").fill("Zoë Ångström")
+    page.get_by_label("Your e-mail address").fill("zoe@example.org")
     page.get_by_role("button", name="Book").click()
-    expect(said(page)).to_contain_text("confirmed")
+    page.get_by_role("link", name="Show tickets").click()
+    expect(page.locator(".ticket")).to_contain_text("Zoë Ångström")
 
 
 def test_unknown_event_and_order_are_told_as_such(open_page: Open, host_url: str) -> None:

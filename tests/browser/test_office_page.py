@@ -81,7 +81,9 @@ def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_p
     expect(page.get_by_role("cell", name="Main A 1")).to_be_visible()
 
 
-@pytest.mark.parametrize("path", ["/", "/plans/new", "/performances/new", "/orders", "/money", "/settings"])
+@pytest.mark.parametrize(
+    "path", ["/", "/plans/new", "/performances/new", "/orders", "/money", "/vouchers", "/settings"]
+)
 def test_pages_of_the_office_are_accessible_and_fit_a_phone(enter, path: str) -> None:
     axe = Axe()
     page = enter(path, width=360, height=740)

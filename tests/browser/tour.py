@@ -211,6 +211,7 @@ STOPS = (
     Stop("overview", "/", use=prove_all, refusals=WITHOUT_LEADER),
     Stop("frontrow", "/frontrow", use=stampede),
     Stop("frontrow-run", "/frontrow/runs/{run_id}", _run),
+    Stop("frontrow-programme", "/frontrow/programme"),
     Stop("frontrow-theatre", "/frontrow/events/{event_id}", _event(THEATRE), hold_the_best),
     Stop("frontrow-arena", "/frontrow/events/{event_id}", _event(ARENA), see_the_house),
     Stop("frontrow-order", "/frontrow/orders/{order_id}", _order),

@@ -54,6 +54,7 @@ GET /frontrow
 GET /frontrow/door
 GET /frontrow/events/{event_id}
 GET /frontrow/orders/{order_id}
+GET /frontrow/programme
 GET /frontrow/runs/{run_id}
 GET /gateway
 GET /gateway/keys
@@ -143,6 +144,7 @@ POST /api/frontrow/orders
 POST /api/frontrow/orders/{order_id}/payment
 POST /api/frontrow/payments/events
 POST /api/frontrow/payments/stripe
+POST /api/frontrow/quotes
 POST /api/liveboard/rooms/{room}/images
 WEBSOCKET /api/liveboard/rooms/{room}/socket
 """

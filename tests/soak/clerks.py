@@ -12,11 +12,14 @@ CLERKS = 5
 ACCOUNT = {"name": "Clerk", "password": "a password of the soak"}
 _TOKEN = re.compile(r'name="form_token" value="([^"]+)"')
 _ORDER = re.compile(r"/orders/([0-9a-f-]{36})")
+VOUCHERS = {"THIRD": (33, 6), "FREE": (100, 3)}
+"""The percentage and the limit of uses of each code."""
+CODES = ("", "", "", *VOUCHERS)
 DONE, REFUSED = 303, 422
 
 
 async def open_office(house: House) -> str:
-    """Make the first account and sign in; what the forms have to carry from then on."""
+    """Create the first account and the vouchers. Returns the token that forms must carry."""
     page = await house.http.get(f"{OFFICE}/first-account")
     found = _TOKEN.search(page.text)
     assert found is not None, page.text
@@ -24,6 +27,9 @@ async def open_office(house: House) -> str:
     assert made.status_code == DONE, made.text
     found = _TOKEN.search((await house.http.get(f"{OFFICE}/")).text)
     assert found is not None
+    for code, (percent, uses_max) in VOUCHERS.items():
+        form = {"code": code, "value": percent, "unit": "%", "uses_max": uses_max, "scope": "", "form_token": found[1]}
+        assert (await house.http.post(f"{OFFICE}/vouchers", data=form)).status_code == DONE
     return found[1]
 
 
@@ -55,7 +61,10 @@ class Clerk(Visitor):
         if self.lot.random() < 0.5:
             places = {"seat": list(map(str, self.lot.sample(list(seats), count)))}
         method = self.lot.choice(("cash", "terminal", "free"))
-        await self._send(f"/performances/{event_id}/sell", places | {"method": method, "language": "en"})
+        await self._send(
+            f"/performances/{event_id}/sell",
+            places | {"method": method, "language": "en", "voucher": self.lot.choice(CODES)},
+        )
 
     async def _change(self, event_id: int, seats: dict[int, str]) -> None:
         page = await self.http.get(f"{OFFICE}/orders", params={"performance": event_id})

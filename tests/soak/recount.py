@@ -48,6 +48,10 @@ STATEMENTS = {
         SELECT paid.id::text, paid.state FROM frontrow.orders AS paid
           JOIN frontrow.simulated_payments AS payment ON payment.order_id = paid.id
          WHERE payment.state = 'authorised'""",
+    "a voucher has paid for too many orders": """
+        SELECT code, count(*) FROM frontrow.vouchers AS voucher JOIN frontrow.voucher_uses ON voucher_id = voucher.id
+          JOIN frontrow.orders AS paid ON paid.id = order_id AND paid.state = 'confirmed'
+         GROUP BY voucher.id HAVING count(*) > voucher.uses_max""",
     "an order has not ended": """
         SELECT id::text, state, reason FROM frontrow.orders
          WHERE state NOT IN ('confirmed', 'voided', 'refunded', 'expired', 'cancelled')""",

@@ -24,7 +24,7 @@ from typing import Any
 import httpx
 import trio
 
-from tests.soak.clerks import CLERKS, Clerk, open_office
+from tests.soak.clerks import CLERKS, CODES, Clerk, open_office
 from tests.soak.house import SECTIONS, House
 from tests.soak.recount import recount_once_ended
 from tests.soak.visitors import AWAY, Tally, Visitor
@@ -131,7 +131,10 @@ class Customer(Visitor):
 
     async def _order(self, token: str, buyer: str) -> None:
         body = {"token": token, "buyer": buyer, "method": self.lot.choice(("card", "card", "instant"))}
-        order = await self._ask("POST", f"{API}/orders", body, 201, 409)
+        voucher = self.lot.choice(CODES)
+        order = await self._ask("POST", f"{API}/orders", body | {"voucher": voucher}, 201, 409, 422)
+        if order is not None and order.get("status") == httpx.codes.UNPROCESSABLE_ENTITY:
+            order = await self._ask("POST", f"{API}/orders", body, 201, 409)
         if order is None or "id" not in order:
             return
         path = f"{API}/orders/{order['id']}"

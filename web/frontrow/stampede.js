@@ -36,6 +36,10 @@ let shownProblem = null;
 followPicture(stage);
 const lab = /** @type {HTMLElement} */ (document.getElementById("lab"));
 void wanted([lab]).then(() => import("./lab/lab.js"));
+for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (document.querySelectorAll(".quick-faults button"))) {
+  button.addEventListener("click", async () => (await import("./lab/lab.js")).strike(button.value));
+  button.disabled = false;
+}
 for (const time of document.querySelectorAll(".runs time")) stamp(time, when);
 enable();
 prepare(fromAddress() ?? form.read() ?? { buyers: 1000, seats: 1, seed: null });

@@ -44,7 +44,8 @@ SALE_INVARIANTS: Final = (
         f"""SELECT count(*) FROM (
               SELECT event.id FROM frontrow.venues AS venue JOIN {_ON_SALE} IS NOT NULL AND event.venue_id = venue.id
                 LEFT JOIN frontrow.seats AS seat ON seat.event_id = event.id
-               GROUP BY event.id, venue.seats HAVING count(seat.id) <> venue.seats) AS lost""",
+               GROUP BY event.id, venue.seats HAVING count(seat.id) <> coalesce(event.seats_planned, venue.seats)
+            ) AS lost""",
     ),
     Statement(
         "blocked_is_unsold",

@@ -15,7 +15,7 @@ from plugins.frontrow.core.ticket_code import CHARS, BadCode, TicketPlace, decod
 from plugins.frontrow.door.admissions import Admissions
 from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX, WrongPicture, code_in
 from plugins.frontrow.models import StrictBody
-from plugins.frontrow.texts import date_and_time, language_of
+from plugins.frontrow.texts import date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.tickets import Tickets
 
 if TYPE_CHECKING:
@@ -181,28 +181,34 @@ class DoorRoutes:
 
     async def page(self, request: Request) -> dict[str, Any]:
         """The page of the door: the events of today and later. Without an account it asks to sign in."""
+        language = language_of(request)
         if not await self._may_enter(request):
-            return {"is_signed_in": False, "events": []}
+            return page_texts(language) | {"is_signed_in": False, "events": []}
         ids = [row[0] for row in await self._postgres.fetch_all(_EVENTS)]
         found = await self._tickets.performances.find_many(ids)
         events = [
             {
                 "id": event_id,
                 "name": found[event_id].name,
-                "starts": date_and_time(starts, "en") if (starts := found[event_id].starts_at) else "",
+                "starts": date_and_time(starts, language) if (starts := found[event_id].starts_at) else "",
             }
             for event_id in ids
         ]
-        return {"is_signed_in": True, "events": events}
+        return page_texts(language) | {"is_signed_in": True, "events": events}
 
     async def printed_list(self, request: Request) -> dict[str, Any]:
         """Every ticket of an event by name, to be ticked off on paper."""
         event_id = await self._event_of(request)
-        tickets = sorted(await self._tickets.of_event(event_id, "en"), key=lambda ticket: ticket.holder.casefold())
+        language = language_of(request)
+        tickets = sorted(await self._tickets.of_event(event_id, language), key=lambda ticket: ticket.holder.casefold())
         event = await self._tickets.performances.find(event_id)
         assert event is not None
-        starts = date_and_time(event.starts_at, "en") if event.starts_at else ""
-        return {"event": event.name, "starts": starts, "tickets": [asdict(ticket) for ticket in tickets]}
+        starts = date_and_time(event.starts_at, language) if event.starts_at else ""
+        return page_texts(language) | {
+            "event": event.name,
+            "starts": starts,
+            "tickets": [asdict(ticket) for ticket in tickets],
+        }
 
     async def _may_enter(self, request: Request) -> bool:
         account = await self._accounts.signed_in(request.scope)

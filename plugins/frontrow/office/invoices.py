@@ -1,7 +1,7 @@
 """Invoices as PDF: who sold what to whom, and the taxes in it. Printed from the order as it stands."""
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import astuple, dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
@@ -12,7 +12,7 @@ from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.office.journal import Entry, Part, by_tax
 from plugins.frontrow.office.order_search import FoundOrder
 from plugins.frontrow.sale.performances import Organiser
-from plugins.frontrow.tickets.pdf import FONTS
+from plugins.frontrow.tickets.typefaces import FAMILY, add_fonts, write_lines
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -21,11 +21,10 @@ if TYPE_CHECKING:
 _NUMBER: Final = """
 SELECT position, created_at FROM frontrow.outbox WHERE booking_id = %s AND kind = 'booking.confirmed'
 """
-_FAMILY: Final = "invoice"
 _MARGIN_MM: Final = 20.0
 WORDS: Final = (
     "Invoice {number}", "Date", "Performance", "Place", "Category", "Tax rate", "Gross", "Total", "Tax", "Net",
-    "Refunded", "Tax number", "Order number",
+    "Refunded", "Tax number", "Order number", "Voucher code",
 )  # fmt: skip
 
 
@@ -47,7 +46,9 @@ async def invoice_of(postgres: "Postgres", order: FoundOrder, organiser: Organis
     return Invoice(f"{row[1]:%Y}-{row[0]}", row[1], order, organiser)
 
 
-def invoice_pdf(invoice: Invoice, words: Mapping[str, str], day: str, performed: str) -> bytes:
+def invoice_pdf(
+    invoice: Invoice, words: Mapping[str, str], day: str, performed: str, fonts: Sequence[str] = ()
+) -> bytes:
     """The page. `words` are `WORDS` in the buyer's language, `day` and `performed` dates in words. For a thread."""
     order, organiser = invoice.order, invoice.organiser
 
@@ -58,15 +59,12 @@ def invoice_pdf(invoice: Invoice, words: Mapping[str, str], day: str, performed:
     page.set_margin(_MARGIN_MM)
     page.set_auto_page_break(True, _MARGIN_MM)
     page.set_title(words["Invoice {number}"].format(number=invoice.number))
-    page.add_font(_FAMILY, "", FONTS / "DejaVuSans.ttf")
-    page.add_font(_FAMILY, "B", FONTS / "DejaVuSans-Bold.ttf")
-    page.set_text_shaping(True)
+    printed = [*astuple(organiser), order.event, order.buyer_name, order.buyer_address, order.voucher or ""]
+    add_fonts(page, "".join(printed + [line.name + line.tier for line in order.lines]), fonts)
     page.add_page()
 
     def write(text: str, size: float = 10, style: str = "") -> None:
-        if text:
-            page.set_font(_FAMILY, style, size)
-            page.multi_cell(0, size * 0.5, text, align="L", new_x="LMARGIN", new_y="NEXT")
+        write_lines(page, text, size, style)
 
     number = f"{words['Tax number']}: {organiser.tax_number}" if organiser.tax_number else ""
     write("\n".join(filter(None, (organiser.name, organiser.address, organiser.email, number))))
@@ -77,7 +75,7 @@ def invoice_pdf(invoice: Invoice, words: Mapping[str, str], day: str, performed:
     page.ln(2)
     write(f"{words['Date']}: {day}\n{words['Performance']}: {', '.join(filter(None, (order.event, performed)))}")
     page.ln(6)
-    page.set_font(_FAMILY, "", 10)
+    page.set_font(FAMILY, "", 10)
     bold = FontFace(emphasis="BOLD")
     style = {"borders_layout": "HORIZONTAL_LINES", "headings_style": bold, "line_height": 6}
     with page.table(col_widths=(46, 26, 14, 22), text_align=("LEFT", "LEFT", "RIGHT", "RIGHT"), **style) as table:
@@ -93,6 +91,8 @@ def invoice_pdf(invoice: Invoice, words: Mapping[str, str], day: str, performed:
             entry = Entry(invoice.issued_at, order.id, gross, rate)
             table.row([f"{rate:f} %", sums(entry.net), sums(entry.tax), sums(gross)])
     page.ln(6)
+    if order.voucher:
+        write(f"{words['Voucher code']}: {order.voucher}")
     if order.state in ("refunding", "refunded"):
         write(f"{words['Refunded']}: {sums(order.refunded)}", 11, "B")
     write(f"{words['Order number']}: {order.id}", 8)

@@ -10,6 +10,7 @@ from datetime import date, datetime
 from decimal import Decimal
 from typing import TYPE_CHECKING, Final
 
+from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import zone_of
@@ -171,7 +172,8 @@ async def categories(postgres: "Postgres", event_id: int) -> list[Category]:
         after = rows[-1][0]
         for lines in (await lines_of(postgres, [row[0] for row in rows if row[-1] == "confirmed"])).values():
             for line in lines:
-                sold[line.tier, line.price // line.quantity] += line.quantity
+                for price in shares(line.price, [1] * line.quantity):
+                    sold[line.tier, price] += 1
     found = [Category(name, price, places, price * places) for (name, price), places in sold.items()]
     return sorted(found, key=lambda each: (-each.price, each.name))
 

@@ -38,6 +38,12 @@ _FREE_SEATS: Final = (
         WHERE booking_id = %(order)s AND seat_id = ANY(%(old)s) AND released_at IS NULL""",
     "UPDATE frontrow.seats SET booking_id = NULL WHERE id = ANY(%(old)s) AND booking_id = %(order)s",
 )
+# With a voucher, seats cost less than their categories say.
+_SET_PAID: Final = """
+UPDATE frontrow.order_lines AS line SET price = paid.price
+  FROM unnest(%s::bigint[], %s::bigint[]) AS paid (seat_id, price)
+ WHERE line.order_id = %s AND line.seat_id = paid.seat_id
+"""
 _NEW_LINE: Final = """
 INSERT INTO frontrow.order_lines (order_id, seat_id, tier_name, price, tax_rate)
 SELECT %(order)s, seat_id, tier.name, least(tier.price, %(most)s), tier.tax_rate
@@ -191,6 +197,7 @@ class OrderChanges:
                 raise WrongChange("one of these seats was sold, or given back, meanwhile")
             values = {"order": order_id, "event": event_id, "old": sorted(pairs), "new": sorted(pairs.values())}
             await connection.execute(KEEP_LINES_OF_ORDER, values)
+            await connection.execute(_SET_PAID, [list(lines), [line.price for line in lines.values()], order_id])
             amounts = []
             for before, now in pairs.items():
                 most = lines[before].price
@@ -227,6 +234,7 @@ class OrderChanges:
     async def refund_some(self) -> int:
         """Refund the next parts of orders; how many."""
         rows = await self._postgres.fetch_all(_TO_REFUND, [REFUNDS_AT_ONCE])
+        done = 0
         for refund_id, payment_id, until in rows:
             try:
                 payment = await self._provider.refund(payment_id, until)
@@ -234,7 +242,8 @@ class OrderChanges:
                 self._log.warning("the payment provider refuses a refund", payment=payment_id, reason=refused.reason)
                 continue
             await self._postgres.execute(_REFUNDED, [refund_id, payment.refunded])
-        return len(rows)
+            done += 1
+        return done
 
 
 async def _lock(connection: Any, order_id: str, lines: Collection[Line]) -> tuple[int, str, list[int], int, int, int]:

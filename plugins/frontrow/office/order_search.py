@@ -16,7 +16,8 @@ PAGE: Final = 50
 _COLUMNS: Final = """
 known.id::text, known.event_id, event.name, coalesce(performance.time_zone, 'UTC'), performance.starts_at,
 known.created_at, known.buyer, known.buyer_name, known.buyer_email, known.buyer_address, known.language, known.state,
-known.method, known.currency, known.price, known.captured, known.refunded, known.reason
+known.method, known.currency, known.price, known.captured, known.refunded, known.reason,
+(SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id WHERE order_id = known.id)
 """
 _TABLES: Final = """
 frontrow.orders AS known JOIN frontrow.events AS event ON event.id = known.event_id
@@ -71,6 +72,7 @@ class FoundOrder:
     captured: int
     refunded: int
     reason: str
+    voucher: str | None
     lines: tuple[Line, ...]
 
     @property

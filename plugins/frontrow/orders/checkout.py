@@ -1,14 +1,10 @@
-"""The checkout: takes orders from the hold to the receipt, by the table in `core.checkout`.
+"""Takes orders from the hold to the receipt, by the table in `core.checkout`.
 
-Whoever sees an order in a state with something left to do may drive it: the request that pays, the report of the
-provider, or the task that looks after orders nobody came back for. Every step is conditional and every call to the
-provider may be repeated, so two drivers do no harm; within this process there is one at a time for each order.
-
-No row is locked while the provider is asked. What got no answer stays where it is and is asked about again: an order
-never becomes "failed" because somebody stopped waiting.
+The paying request, a webhook or the background task may advance an order. Every step is conditional and every call to
+the provider is idempotent, so they may overlap. No row is locked during such a call. A call without an answer is
+repeated later: a timeout never fails an order.
 """
 
-import uuid
 from collections import OrderedDict
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -20,14 +16,16 @@ import trio
 from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow import problems
 from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_of_loss, event_of_money, next_action
+from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.document import order_document
-from plugins.frontrow.orders.models import BuyerDetails
+from plugins.frontrow.orders.document import unless_declined
+from plugins.frontrow.orders.models import OrderRequest
 from plugins.frontrow.orders.payment_reports import Report
 from plugins.frontrow.orders.payments import PaymentProvider, Refused
 from plugins.frontrow.orders.store import NewOrder, Order, OrderStore, Transition
 from plugins.frontrow.orders.tally import CheckoutTally
+from plugins.frontrow.orders.vouchers import Vouchers
 from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.sale.hold_service import HoldService, price_of
 from plugins.frontrow.sale.venues import Venues
@@ -75,6 +73,7 @@ class Checkout:
     ) -> None:
         self.store = store
         self.provider = provider
+        self.vouchers = Vouchers(postgres)
         self.tally = CheckoutTally()
         self._hold_service = hold_service
         self._venues = venues
@@ -96,27 +95,26 @@ class Checkout:
                 await self.resume_pending()
                 await trio.sleep(LOOK_INTERVAL_S)
 
-    async def open(
-        self, hold: Hold, buyer: str, method: str, order_id: str = "", details: BuyerDetails | None = None
-    ) -> Order:
-        """Make the order of a hold, and lengthen the hold by the time to pay: once, for a hold has one order.
-
-        Raises:
-            HttpProblem: 409 "hold-lost", 422 when there is nothing to pay.
-            ServiceUnavailable, OutcomeUnknown: the database is away; asking again is safe.
-        """
+    async def price(self, hold: Hold) -> tuple[int, str]:
+        """The price of a hold before any voucher, and its currency. Raises `HttpProblem` 404."""
         event = await self._venues.seat_map(hold.event_id)
         if event is None:
             raise problems.no_event(hold.event_id)
-        price = price_of(event, hold)
-        if not price:
-            raise HttpProblem(422, "there is nothing to pay: book the hold", type="nothing-to-pay")
-        assert event.currency is not None
-        pay_s = self._settings.payment_ttl
-        new = NewOrder(
-            order_id or str(uuid.uuid4()), hold, buyer, event.currency, price, method, pay_s, details or BuyerDetails()
-        )
-        order = await self.store.make(new)
+        return price_of(event, hold), event.currency or "EUR"
+
+    async def open(self, hold: Hold, order_id: str, wanted: OrderRequest) -> Order:
+        """Create the one order of a hold, and extend the hold by the time to pay.
+
+        Raises:
+            HttpProblem: 409 "hold-lost"; 422 for a refused voucher, or for free places without a buyer's name.
+            ServiceUnavailable, OutcomeUnknown: the database is unavailable; a retry is safe.
+        """
+        price, currency = await self.price(hold)
+        if not price and not wanted.name:
+            raise HttpProblem(422, "there is nothing to pay: book the hold, or give a name", type="nothing-to-pay")
+        buyer, pay_s = wanted.buyer, self._settings.payment_ttl
+        new = NewOrder(order_id, hold, buyer, currency, price, wanted.method if price else "free", pay_s, wanted)
+        order = await (self.vouchers.redeem(wanted.voucher, new) if wanted.voucher and price else self.store.make(new))
         if order.id != new.id:
             if order.buyer != buyer:
                 raise HttpProblem(409, "this hold is another buyer's order", type="hold-lost", title="Hold lost")
@@ -142,9 +140,11 @@ class Checkout:
         """
         order = self._as_made(order_id) or await self.store.find(order_id)
         if order.state not in ("held", "unpaid"):
-            return _not_refused(await self.advance(order))
+            return unless_declined(await self.advance(order))
         if order.left_ms <= 0:
             return await self._expire(order)
+        if not order.price:
+            return await self.advance(order, desk_payment(order.id, 0))
         try:
             payment = await self.provider.authorise(order.id, order.price, order.currency, order.method, card)
         except Refused as refused:
@@ -156,7 +156,7 @@ class Checkout:
         if not payment.has_money:
             # The provider says later, by a webhook.
             return replace(await self.store.find(order_id), pay_url=payment.url)
-        return _not_refused(await self.advance(order, payment))
+        return unless_declined(await self.advance(order, payment))
 
     async def look_soon(self, order_id: str) -> None:
         """Ask the provider about an order at once: its buyer comes back from paying."""
@@ -383,11 +383,3 @@ class Checkout:
                 await self.store.rest(order)
         elif order.left_ms <= 0:
             await self._expire(order)
-
-
-def _not_refused(order: Order) -> Order:
-    """The order, unless its card was refused at the capture. Raises `HttpProblem` 402 then."""
-    if order.state == "unpaid":
-        title = "Payment declined"
-        raise HttpProblem(402, order.reason, type="payment-declined", title=title, order=order_document(order))
-    return order

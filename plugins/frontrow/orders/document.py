@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from host.api import HttpProblem
 from plugins.frontrow.orders.store import Order
 
 
@@ -34,3 +35,11 @@ def order_document(order: Order) -> dict[str, Any]:
     if order.state == "confirmed":
         document["booking_url"] = f"/api/frontrow/bookings/{order.id}"
     return document
+
+
+def unless_declined(order: Order) -> Order:
+    """The order, unless its card was refused at the capture. Raises `HttpProblem` 402 then."""
+    if order.state == "unpaid":
+        title = "Payment declined"
+        raise HttpProblem(402, order.reason, type="payment-declined", title=title, order=order_document(order))
+    return order

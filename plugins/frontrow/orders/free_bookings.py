@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from psycopg.types.json import Jsonb
 
-from plugins.frontrow.orders.store import FREE, Order
+from plugins.frontrow.orders.statements import FREE
+from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.hold_service import HoldService
 
 if TYPE_CHECKING:

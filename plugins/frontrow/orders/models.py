@@ -7,7 +7,7 @@ from pydantic import BaseModel, Field, StringConstraints
 from plugins.frontrow.models import Buyer, StrictBody
 from plugins.frontrow.texts import Language
 
-_WORD = r"[^\s@<>()\[\]\\,;:\".]+"
+_WORD = r"[^\x00-\x1f\x7f\s@<>()\[\]\\,;:\".]+"
 PersonName = Annotated[str, StringConstraints(max_length=120, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)]
 """A name as its owner writes it, in any script."""
 EmailAddress = Annotated[
@@ -15,6 +15,10 @@ EmailAddress = Annotated[
     StringConstraints(max_length=254, pattern=rf"^({_WORD}(\.{_WORD})*@{_WORD}(\.{_WORD})*)?$", strip_whitespace=True),
 ]
 HOLDERS_MAX = 100
+VOUCHER_CHARS_MAX = 40
+VoucherCode = Annotated[
+    str, StringConstraints(max_length=VOUCHER_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)
+]
 
 
 class BuyerDetails(StrictBody):
@@ -26,7 +30,7 @@ class BuyerDetails(StrictBody):
 
     name: PersonName = ""
     email: EmailAddress = ""
-    address: str = Field(default="", max_length=500)
+    address: str = Field(default="", max_length=500, pattern=r"^[^\x00]*$")
     language: Language = "en"
     holders: list[PersonName] = Field(default_factory=list, max_length=HOLDERS_MAX)
 
@@ -37,6 +41,22 @@ class OrderRequest(BuyerDetails):
     token: str = Field(min_length=1, max_length=200)
     buyer: Buyer = "guest"
     method: Literal["card", "instant"] = "card"
+    voucher: VoucherCode = ""
+
+
+class QuoteRequest(StrictBody):
+    """A hold, and a voucher to try on it."""
+
+    token: str = Field(min_length=1, max_length=200)
+    voucher: VoucherCode
+
+
+class QuoteAnswer(BaseModel):
+    """The price after the discount. Both are in the smallest unit of `currency`."""
+
+    price: int
+    discount: int
+    currency: str
 
 
 class PaymentRequest(StrictBody):

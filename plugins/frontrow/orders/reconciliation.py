@@ -32,15 +32,17 @@ class Difference:
 
 @dataclass(slots=True)
 class Reconciliation:
-    """What came of it."""
+    """The result. `ours` and `theirs` are the balances of the compared orders; they need a single currency."""
 
     orders: int = 0
     under_way: int = 0
+    ours: int = 0
+    theirs: int = 0
     differences: list[Difference] = field(default_factory=list)
 
     def document(self) -> dict[str, Any]:
         """For printing."""
-        return asdict(self)
+        return {"orders": self.orders, "under_way": self.under_way, "differences": list(map(asdict, self.differences))}
 
 
 def differences(order: Order, payment: Payment | None) -> list[Difference]:
@@ -66,7 +68,10 @@ async def reconcile(store: OrderStore, provider: PaymentProvider, event_id: int 
     async def compare(order: Order) -> None:
         try:
             async with turns:
-                found.differences += differences(order, await provider.find(order.id))
+                payment = await provider.find(order.id)
+            found.differences += differences(order, payment)
+            found.ours += order.captured - order.refunded
+            found.theirs += payment.captured - payment.refunded if payment else 0
         except OutcomeUnknown as error:
             unanswered.append(error)
 

@@ -22,12 +22,12 @@ from host.api import (
 from plugins.frontrow import problems
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.signature import HEADER, problem_of
-from plugins.frontrow.core.tokens import BadToken, decode
+from plugins.frontrow.core.tokens import BadToken, Hold, decode
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.free_bookings import FreeBookings
-from plugins.frontrow.orders.models import OrderAnswer, OrderRequest, PaymentRequest
+from plugins.frontrow.orders.models import OrderAnswer, OrderRequest, PaymentRequest, QuoteAnswer, QuoteRequest
 from plugins.frontrow.orders.payment_reports import Report
 from plugins.frontrow.orders.store import NoOrder, Order
 from plugins.frontrow.sale.booking_routes import BOOKINGS, KEEP_ANSWER_S, KEY_HEADER, key_of
@@ -36,6 +36,7 @@ from plugins.frontrow.seats.idempotency import IdempotencyKeys, Key
 from plugins.frontrow.seats.wall_clock import WallClock
 
 ORDERS: Final = "/api/frontrow/orders"
+QUOTES: Final = "/api/frontrow/quotes"
 REPORTS: Final = "/api/frontrow/payments/events"
 REPORT_BYTES_MAX: Final = 64 * 1024
 EVENTS_MAX: Final = 200
@@ -47,6 +48,19 @@ _KEYED: Final = {400: "Malformed JSON or Idempotency-Key"}
 OPERATIONS: Final = (
     Operation(
         "POST",
+        QUOTES,
+        "The price of a hold with a voucher; reserves nothing",
+        request=QuoteRequest,
+        responses={
+            200: QuoteAnswer,
+            400: "Malformed JSON",
+            404: "Not a token of this box office",
+            422: "Invalid request, or type “voucher-unknown”, “voucher-expired” or “voucher-used”",
+            503: _AWAY,
+        },
+    ),
+    Operation(
+        "POST",
         ORDERS,
         "Make the order of a hold: it is lengthened once, by the time to pay",
         request=OrderRequest,
@@ -56,7 +70,7 @@ OPERATIONS: Final = (
             201: OrderAnswer,
             404: "Not a token of this box office",
             409: "Type “hold-lost”, or “in-flight” while the first request with this key is under way",
-            422: "Not an order, nothing to pay, or the Idempotency-Key belongs to another request",
+            422: "Not an order, nothing to pay, a refused voucher, or the Idempotency-Key belongs to another request",
             503: _AWAY,
         },
     ),
@@ -156,6 +170,7 @@ class OrderRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
+        router.add("POST", QUOTES, self.quote)
         router.add("POST", ORDERS, self.make)
         router.add("GET", ORDERS + "/{order_id}", self.order)
         router.add("DELETE", ORDERS + "/{order_id}", self.cancel)
@@ -163,18 +178,24 @@ class OrderRoutes:
         router.add("POST", REPORTS, self.report)
         router.add("DELETE", BOOKINGS + "/{booking_id}", self.cancel_booking)
 
+    async def quote(self, request: Request) -> Response:
+        wanted = await request.json(QuoteRequest)
+        hold = self._hold(wanted.token)
+        price, currency = await self._checkout.price(hold)
+        discount = await self._checkout.vouchers.discount(wanted.voucher, hold.event_id, price, currency)
+        return json_response({"price": price - discount, "discount": discount, "currency": currency})
+
     async def make(self, request: Request) -> Response:
         key = key_of(request)
         wanted = await request.json(OrderRequest)
-        try:
-            hold = decode(wanted.token, self._secret)
-        except BadToken as error:
-            raise HttpProblem(404, str(error)) from None
+        hold = self._hold(wanted.token)
 
         async def work(order_id: str) -> Response:
-            return _made(await self._checkout.open(hold, wanted.buyer, wanted.method, order_id, wanted))
+            return _made(await self._checkout.open(hold, order_id, wanted))
 
-        asked = {"token": wanted.token, "method": wanted.method}
+        asked = {"token": wanted.token, "method": wanted.method} | (
+            {"voucher": wanted.voucher} if wanted.voucher else {}
+        )
         return await self._once(Key(wanted.buyer, ORDERS, key), asked, str(uuid.uuid4()), work)
 
     async def order(self, request: Request) -> Response:
@@ -238,6 +259,12 @@ class OrderRoutes:
         # What one of them cannot be noted for, all are reported again for.
         failed = [_not_taken(answer) for answer in answers if isinstance(answer, Exception)]
         return max(failed, key=lambda answer: answer[0]) if failed else (200, {"noted": answers.count(True)})
+
+    def _hold(self, token: str) -> Hold:
+        try:
+            return decode(token, self._secret)
+        except BadToken as error:
+            raise HttpProblem(404, str(error)) from None
 
     async def _once(
         self, key: Key, asked: dict[str, Any], order_id: str, work: Callable[[str], Awaitable[Response]]

@@ -61,7 +61,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     routes = OrderRoutes(checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock)
     routes.add_to(router)
     stripe_secret = settings.stripe_webhook_secret.reveal().encode() if settings.stripe_webhook_secret else None
-    StripeWebhooks(checkout.accept_reports, ctx.postgres, stripe_secret, seats.clock, ctx.log).add_to(router)
+    StripeWebhooks(checkout, ctx.postgres, stripe_secret, seats.clock, ctx.log).add_to(router)
     if simulated is not None:
 
         async def accept_report(method: str, target: str, headers: Mapping[str, str], body: bytes) -> tuple[int, Any]:

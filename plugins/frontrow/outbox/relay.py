@@ -50,6 +50,7 @@ SELECT told.position, told.booking_id, CASE told.kind
        WHEN 'order.refunded' THEN 'refunded' WHEN 'performance.moved' THEN 'moved'
        WHEN 'performance.cancelled' THEN 'cancelled' ELSE 'tickets' END
   FROM frontrow.outbox AS told JOIN frontrow.orders AS paid ON paid.id = told.booking_id
+  JOIN frontrow.bookings AS booking ON booking.id = paid.id
  WHERE told.position {0} AND paid.buyer_email <> ''
    AND told.kind IN ('booking.confirmed', 'booking.changed', 'order.refunded', 'performance.moved',
                      'performance.cancelled')

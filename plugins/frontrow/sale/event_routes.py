@@ -257,12 +257,20 @@ class EventRoutes:
         await self._drafts.check(request.scope, event.event_id)
         revision, document = self._maps.get(event.event_id, (-1, None))
         if document is None or revision != event.revision:
-            document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
-            if len(self._maps) >= MAPS_MAX:
-                self._maps.clear()
-            self._maps[event.event_id] = event.revision, document
+            document = await self._encode_map(event)
         is_draft = await self._drafts.is_draft(event.event_id)
         return document.answer(request, [(b"cache-control", b"no-store" if is_draft else b"public, no-cache")])
+
+    async def _encode_map(self, event: SeatMap) -> CachedDocument:
+        """Visitors who arrive together wait for one encoding."""
+        async with self._encoding:
+            revision, document = self._maps.get(event.event_id, (-1, None))
+            if document is None or revision != event.revision:
+                document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
+                if len(self._maps) >= MAPS_MAX:
+                    self._maps.clear()
+                self._maps[event.event_id] = event.revision, document
+            return document
 
     async def picture(self, request: Request) -> Response:
         event_id = id_of(request, "event_id")

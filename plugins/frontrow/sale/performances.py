@@ -68,6 +68,12 @@ class Performance:
     cancelled_at: datetime | None
     archived_at: datetime | None
 
+    def sale_state(self, now: datetime) -> str:
+        """`state`, except that an open sale is "scheduled" before its start and "closed" after its end."""
+        if self.state == "open" and self.sale_starts_at and now < self.sale_starts_at:
+            return "scheduled"
+        return "closed" if self.state == "open" and self.sale_ends_at and self.sale_ends_at <= now else self.state
+
 
 class Performances:
     """Reads performances, and keeps the organiser. Raises `ServiceUnavailable` when the database is away."""

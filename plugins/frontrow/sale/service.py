@@ -14,6 +14,7 @@ from plugins.frontrow.sale.hold_service import HoldService
 from plugins.frontrow.sale.live_seats import LiveSeatsCache
 from plugins.frontrow.sale.map_feed import MapFeed
 from plugins.frontrow.sale.map_stream import MapStreams
+from plugins.frontrow.sale.page_data import PageData
 from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.samples import put_samples_on_sale
 from plugins.frontrow.sale.venues import Venues
@@ -40,6 +41,7 @@ class Sale:
     hold_service: HoldService
     live_seats: LiveSeatsCache
     maps: MapStreams
+    page_data: PageData
 
 
 async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats) -> Sale:
@@ -66,7 +68,9 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
     BookingRoutes(box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts).add_to(router)
     performances = Performances(postgres)
     EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances).add_to(router)
-    return Sale(box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps)
+    page_data = PageData(postgres, seats.inventory, rooms)
+    nursery.start_soon(page_data.run)
+    return Sale(box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps, page_data)
 
 
 async def _put_samples_on_sale(ctx: PluginContext, venues: Venues) -> None:

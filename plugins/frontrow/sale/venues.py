@@ -38,8 +38,8 @@ UPDATE frontrow.venues SET name = %s, plan = %s::jsonb, seats = %s, places = %s,
 _PLAN: Final = "SELECT plan::text FROM frontrow.venues WHERE id = %s"
 _VENUE_NAMED: Final = "SELECT id FROM frontrow.venues WHERE name = %s"
 _NEW_EVENT: Final = """
-INSERT INTO frontrow.events (name, venue_id, state, currency, stage_x, stage_y, places_per_buyer_max)
-VALUES (%s, %s, %s, %s, %s, %s, %s)
+INSERT INTO frontrow.events (name, venue_id, state, currency, stage_x, stage_y, places_per_buyer_max, seats_planned)
+VALUES (%s, %s, %s, %s, %s, %s, %s, %s)
 RETURNING id
 """
 _NEW_TIERS: Final = """
@@ -126,6 +126,7 @@ class SeatMap:
     areas: tuple[Area, ...]
     prices: Mapping[str, int]
     revision: int
+    has_sections: bool = False
 
     def area(self, area_id: int) -> Area | None:
         """One of its areas."""
@@ -213,7 +214,7 @@ class Venues:
         seats = await trio.to_thread.run_sync(seats_text, plan)
         async with self._postgres.transaction() as connection:
             stage, tiers, areas = plan.stage, plan.tiers, plan.areas
-            values = [name, venue_id, state, plan.currency, stage.x, stage.y, places_per_buyer_max]
+            values = [name, venue_id, state, plan.currency, stage.x, stage.y, places_per_buyer_max, plan.seats]
             row = await (await connection.execute(_NEW_EVENT, values)).fetchone()
             assert row is not None
             event_id = int(row[0])
@@ -299,6 +300,7 @@ def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any]) -
         areas=tuple(Area(*row) for row in areas),
         prices={code: price for code, _, price in tiers},
         revision=revision,
+        has_sections=len({place.section for place in places}) > 1,
     )
 
 

@@ -19,7 +19,7 @@ from psycopg import errors as sql_error
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.sale_invariants import SALE_INVARIANTS
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.store import FREE, STEP_MANY
+from plugins.frontrow.orders.statements import FREE, STEP_MANY
 from plugins.frontrow.sale.batched_claims import CLAIM_MANY
 from plugins.frontrow.seats import holds as layer_one
 from plugins.frontrow.seats.batcher import records

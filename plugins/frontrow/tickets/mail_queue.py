@@ -38,6 +38,7 @@ UPDATE frontrow.mails
        sent_at = CASE WHEN %(state)s = 'sent' THEN clock_timestamp() END
  WHERE id = %(id)s
 """
+_LAST: Final = "SELECT state, last_answer FROM frontrow.mails WHERE booking_id = %s ORDER BY id DESC LIMIT 1"
 _ADD: Final = """
 INSERT INTO frontrow.mails (booking_id, kind)
 SELECT id, %(kind)s FROM frontrow.orders AS paid
@@ -67,6 +68,10 @@ class MailQueue:
         if not self._settings.mail_server:
             return 0
         return await self._postgres.execute(_ADD, {"kind": kind, "booking": booking_id, "event": event_id})
+
+    async def last_state(self, booking_id: str) -> tuple[str, str] | None:
+        """The state of an order's newest e-mail ("due", "sent" or "given_up"), and the last error."""
+        return await self._postgres.fetch_one(_LAST, [booking_id])
 
     async def run(self) -> None:
         """Send until cancelled."""
@@ -103,6 +108,10 @@ class MailQueue:
             answer = repr(error)[:300]
             state = "given_up" if _is_final(error) or verdict(None, tries) == "give_up" else "due"
             self._log.warning("an e-mail is not sent", order=booking_id, error=answer, is_tried_again=state == "due")
+        except Exception as error:
+            # One buyer's address or name must not stop the sale.
+            state, answer = "given_up", repr(error)[:300]
+            self._log.exception("an e-mail cannot be written", order=booking_id)
         pause = pause_s(tries, random.random()) if state == "due" else 0.0
         try:
             await self._postgres.execute(_DONE, {"state": state, "answer": answer, "pause_s": pause, "id": mail_id})

@@ -5,6 +5,8 @@ from email.message import EmailMessage
 from email.utils import formatdate, make_msgid
 from typing import Final, Literal
 
+import httpx
+
 from plugins.frontrow.texts import Language, date_and_time, texts_in
 from plugins.frontrow.tickets.tickets import TicketSet
 
@@ -13,12 +15,25 @@ WITH_TICKETS: Final = frozenset({"tickets", "moved"})
 
 
 def message(
-    kind: Kind, booked: TicketSet, buyer: tuple[str, str, Language], sender: str, url: str, pdf: bytes, calendar: bytes
+    kind: Kind,
+    booked: TicketSet,
+    buyer: tuple[str, str, Language],
+    sender: str,
+    url: str,
+    pdf: bytes,
+    calendar: bytes,
+    *,
+    note: str = "",
+    was_paid: bool = True,
 ) -> EmailMessage:
-    """An e-mail about a booking. `url` is the page of the order; an empty attachment is left out."""
+    """An e-mail about a booking. `url` is the page of the order; an empty attachment is left out.
+
+    `note` is the organiser's own message.
+    """
     name, address, language = buyer
     texts, performance, organiser = texts_in(language), booked.performance, booked.organiser
     values = {"event": performance.name, "name": name, "organiser": organiser.name or performance.name}
+    key = "mail_withdrawn" if kind == "refunded" and not was_paid else f"mail_{kind}"
     about = [
         performance.name,
         date_and_time(performance.starts_at, language) if performance.starts_at else "",
@@ -28,17 +43,18 @@ def message(
     ]
     parts = [
         texts["mail_greeting" if name else "mail_greeting_unnamed"].format(**values),
-        texts[f"mail_{kind}"].format(**values),
+        texts[key].format(**values),
+        note,
         "\n".join(filter(None, about)),
         texts["mail_link"].format(url=url) if url else "",
         organiser.name,
     ]
     written = EmailMessage()
-    written["Subject"] = texts[f"mail_{kind}_subject"].format(**values).replace("\n", " ")
-    written["From"] = Address(organiser.name, addr_spec=sender)
-    written["To"] = Address(name, addr_spec=address)
+    written["Subject"] = _one_line(texts[f"{key}_subject"].format(**values))
+    written["From"] = _address(organiser.name, sender)
+    written["To"] = _address(name, address)
     if organiser.email:
-        written["Reply-To"] = organiser.email
+        written["Reply-To"] = _address("", organiser.email)
     written["Date"] = formatdate(localtime=True)
     written["Message-ID"] = make_msgid(domain=sender.rpartition("@")[2])
     written["Auto-Submitted"] = "auto-generated"
@@ -49,3 +65,13 @@ def message(
     if calendar:
         written.add_attachment(calendar, maintype="text", subtype="calendar", filename="calendar.ics")
     return written
+
+
+def _address(name: str, address: str) -> Address:
+    """The domain is sent in its ASCII form. Other letters before the @ need a server with SMTPUTF8 (RFC 6531)."""
+    user, _, domain = address.rpartition("@")
+    return Address(_one_line(name), user, domain if domain.isascii() else httpx.URL(host=domain).raw_host.decode())
+
+
+def _one_line(text: str) -> str:
+    return " ".join(text.splitlines())

@@ -1,11 +1,6 @@
-"""Tickets to print: a PDF with a page for each, names in any script that a font has.
-
-The fonts that ship have Latin, Greek, Cyrillic, Arabic, Hebrew, Armenian and Georgian letters. Others come from the
-files in `ticket_fonts`.
-"""
+"""Prints tickets as a PDF, one per page."""
 
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Final
 
 from fpdf import FPDF
@@ -13,9 +8,8 @@ from fpdf import FPDF
 from plugins.frontrow.texts import Language, date_and_time, texts_in, time_of_day
 from plugins.frontrow.tickets.qr import runs
 from plugins.frontrow.tickets.tickets import Ticket, TicketSet
+from plugins.frontrow.tickets.typefaces import add_fonts, write_lines
 
-FONTS: Final = Path(__file__).with_name("fonts")
-_FAMILY: Final = "ticket"
 _LEFT_MM: Final = 20.0
 _WIDTH_MM: Final = 170.0
 _CODE_MM: Final = 60.0
@@ -27,12 +21,10 @@ def tickets_pdf(booked: TicketSet, language: Language, fonts: Sequence[str] = ()
     document.set_title(booked.performance.name)
     document.set_lang(language)
     document.set_auto_page_break(False)
-    document.add_font(_FAMILY, "", FONTS / "DejaVuSans.ttf")
-    document.add_font(_FAMILY, "B", FONTS / "DejaVuSans-Bold.ttf")
-    for number, file in enumerate(fonts):
-        document.add_font(f"more{number}", "", file)
-    document.set_fallback_fonts([f"more{number}" for number in range(len(fonts))], exact_match=False)
-    document.set_text_shaping(True)
+    performance = booked.performance
+    printed = [booked.organiser.name, performance.name, performance.place, performance.address]
+    printed += [ticket.label + ticket.tier + ticket.price + ticket.holder for ticket in booked.tickets]
+    add_fonts(document, "".join(printed), fonts)
     for number, ticket in enumerate(booked.tickets, 1):
         _add_page(document, booked, ticket, f"{number}/{len(booked.tickets)}", language)
     return bytes(document.output())
@@ -45,9 +37,8 @@ def _add_page(document: FPDF, booked: TicketSet, ticket: Ticket, place: str, lan
 
     def write(text: str, size: float, style: str = "", width: float = _WIDTH_MM) -> None:
         if text:
-            document.set_font(_FAMILY, style, size)
             document.set_x(_LEFT_MM)
-            document.multi_cell(width, size * 0.5, text, align="L", new_x="LMARGIN", new_y="NEXT")
+            write_lines(document, text, size, style, width)
             document.set_y(document.get_y() + 2)
 
     write(booked.organiser.name, 10)

@@ -11,7 +11,8 @@ QUIET_ZONE = 4
 
 def runs(code: str) -> tuple[int, list[tuple[int, int, int]]]:
     """The width of a code in modules with its quiet zone, and its dark runs: x, y and length."""
-    matrix = segno.make(code, error="m", micro=False).matrix
+    # web/frontrow/door/qr-decode.js reads only this kind of code.
+    matrix = segno.make(code, version=4, error="m", mode="byte", boost_error=False).matrix
     return len(matrix) + 2 * QUIET_ZONE, list(_runs(matrix))
 
 

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from email.message import EmailMessage
+from typing import Final
 
 import trio
 
@@ -18,6 +19,10 @@ from plugins.frontrow.tickets.messages import WITH_TICKETS, Kind, message
 from plugins.frontrow.tickets.pdf import tickets_pdf
 from plugins.frontrow.tickets.routes import TicketRoutes
 from plugins.frontrow.tickets.tickets import Tickets, TicketSet
+
+_CANCELLATION_NOTE: Final = """
+SELECT payload->>'reason' FROM frontrow.outbox WHERE booking_id = %s AND kind = 'performance.cancelled'
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +55,18 @@ def open_tickets(
         url = f"{settings.public_url.rstrip('/')}/frontrow/orders/{booking_id}" if settings.public_url else ""
         pdf = await print_tickets(booked, buyer[2]) if kind in WITH_TICKETS else b""
         calendar = calendar_file(booked.performance, url) if kind != "refunded" else None
-        return message(kind, booked, buyer, settings.mail_from, url, pdf, calendar or b"")
+        note = await ctx.postgres.fetch_value(_CANCELLATION_NOTE, [booking_id]) if kind == "cancelled" else ""
+        return message(
+            kind,
+            booked,
+            buyer,
+            settings.mail_from,
+            url,
+            pdf,
+            calendar or b"",
+            note=note or "",
+            was_paid=order.captured > 0,
+        )
 
     mails = MailQueue(ctx.postgres, settings, compose, ctx.log)
     TicketRoutes(tickets, orders, print_tickets).add_to(router)

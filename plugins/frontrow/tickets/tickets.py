@@ -5,10 +5,12 @@ A ticket is no row of its own: a refunded or exchanged seat has no ticket any mo
 
 import uuid
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
+from plugins.frontrow.core.shares import shares
 from plugins.frontrow.core.ticket_code import TicketPlace, encode
+from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import Organiser, Performance, Performances
 from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.texts import Language, money, texts_in
@@ -76,6 +78,8 @@ class Tickets:
         assert performance is not None, "a booking has an event"
         rows = await self._postgres.fetch_all(_OF_BOOKING, {"id": booking_id})
         tickets = await self._made(event_id, rows, language)
+        lines = {line.seat_id: line for line in (await lines_of(self._postgres, [booking_id])).get(booking_id, [])}
+        tickets = tuple(_as_paid(ticket, lines, performance.currency, language) for ticket in tickets)
         return TicketSet(booking_id, performance, await self.performances.organiser(), tickets)
 
     async def of_event(self, event_id: int, language: Language) -> tuple[Ticket, ...]:
@@ -103,6 +107,15 @@ class Tickets:
         return Ticket(booking_id, place_id, nth, label, names.get(tier, ""), price, holder, code)
 
 
+def _as_paid(ticket: Ticket, lines: dict[int, Line], currency: str | None, language: Language) -> Ticket:
+    """A ticket with the price that its buyer paid, which may differ from today's price of the category."""
+    line = lines.get(0 if ticket.nth else ticket.place_id)
+    if line is None or ticket.nth > line.quantity:
+        return replace(ticket, price=money(0, None, language))
+    price = shares(line.price, [1] * line.quantity)[max(ticket.nth - 1, 0)]
+    return replace(ticket, tier=line.tier, price=money(price, currency if price else None, language))
+
+
 def place_names(event: SeatMap, place_id: int, language: Language, *, is_area: bool = False) -> tuple[str, str]:
     """What a seat or an area is called on a ticket, and the code of its tier."""
     texts = texts_in(language)
@@ -112,5 +125,5 @@ def place_names(event: SeatMap, place_id: int, language: Language, *, is_area: b
     if place_id not in event.position_of:
         return "", ""
     place = event.places[event.position_of[place_id]]
-    name = "seat_in_section" if len({each.section for each in event.places}) > 1 else "seat_in_row"
+    name = "seat_in_section" if event.has_sections else "seat_in_row"
     return texts[name].format(section=place.section, row=place.row, number=place.number), place.tier

@@ -1,7 +1,7 @@
 """A mock of Stripe on loopback: no money moves.
 
 It answers in the wire format that https://docs.stripe.com/api documents for Checkout Sessions, PaymentIntents, refunds,
-errors, idempotency keys and signed events, as far as FrontRow uses them. The tests play the buyer on Stripe's page.
+disputes, errors, idempotency keys and signed events, as far as FrontRow uses them. The tests play the buyer.
 """
 
 import json
@@ -23,10 +23,13 @@ class StripeMock:
     """`run` serves it. `events` has all that it would report, oldest first."""
 
     def __init__(self) -> None:
+        self.address = ""
         self.sessions: dict[str, dict[str, Any]] = {}
         self.intents: dict[str, dict[str, Any]] = {}
         self.events: list[dict[str, Any]] = []
         self.answers: dict[str, tuple[int, Any]] = {}
+        self.forms: dict[str, dict[str, str]] = {}
+        self.disputes: list[dict[str, Any]] = []
         self.refuses_captures = False
         self.lost_answers = 0
         """So many answers to what changes something get lost."""
@@ -35,7 +38,8 @@ class StripeMock:
         """Serve until cancelled; `started` with the address."""
         async with trio.open_nursery() as nursery:
             port = await nursery.start(lambda **started: serve_loopback(self.handle, **started))
-            task_status.started(f"http://127.0.0.1:{port}")
+            self.address = f"http://127.0.0.1:{port}"
+            task_status.started(self.address)
 
     async def handle(self, method: str, target: str, headers: Any, body: bytes) -> tuple[int, Any] | None:
         if headers.get("authorization") != f"Bearer {KEY}":
@@ -44,6 +48,8 @@ class StripeMock:
         if method == "GET":
             return self._read(path, dict(parse_qsl(query)))
         key, form = headers["idempotency-key"], dict(parse_qsl(body.decode()))
+        if self.forms.setdefault(key, form) != form:
+            return 400, {"error": {"type": "idempotency_error", "message": "The key was used with other parameters"}}
         if key not in self.answers:
             self.answers[key] = self._change(path, form)
         if self.lost_answers:
@@ -72,12 +78,53 @@ class StripeMock:
         session |= {"status": "complete", "payment_intent": intent["id"], "url": None}
         self._tell("payment_intent.amount_capturable_updated" if is_manual else "payment_intent.succeeded", intent)
 
+    def decline(self, session_id: str) -> None:
+        """The buyer's bank declines the card on Stripe's page. The session stays open."""
+        session = self.sessions[session_id]
+        url = session["url"]
+        self.pay(session_id)
+        self.events.pop()
+        session |= {"status": "open", "url": url}
+        self.intents[session["payment_intent"]] |= {"status": "requires_payment_method", "amount_capturable": 0}
+
+    def refund(self, payment_id: str, amount: int) -> None:
+        """The organiser refunds in Stripe's dashboard."""
+        self._change("/v1/refunds", {"payment_intent": payment_id, "amount": str(amount)})
+
+    def dispute(self, payment_id: str) -> None:
+        """The buyer contests the whole payment."""
+        intent = self.intents[payment_id]
+        self.disputes.append(
+            {
+                "id": f"du_{uuid.uuid4().hex}",
+                "object": "dispute",
+                "amount": intent["amount"],
+                "currency": intent["currency"],
+                "evidence_details": {"due_by": 4_000_000_000},
+                "metadata": {},
+                "payment_intent": payment_id,
+                "reason": "fraudulent",
+                "status": "needs_response",
+            }
+        )
+        self._tell("charge.dispute.created", self.disputes[-1])
+
+    def close_dispute(self, status: str) -> None:
+        """The bank decides the newest dispute."""
+        self.disputes[-1]["status"] = status
+        self._tell("charge.dispute.closed", self.disputes[-1])
+
+    def _disputes_of(self, payment_id: str) -> list[dict[str, Any]]:
+        return [each for each in self.disputes if each["payment_intent"] == payment_id]
+
     def signed(self, event: dict[str, Any], secret: str = WEBHOOK_SECRET) -> tuple[bytes, dict[str, str]]:
         """The body and the headers with which an event is reported."""
         body = json.dumps(event).encode()
         return body, {"stripe-signature": sign(body, secret.encode(), round(time.time()))}
 
     def _read(self, path: str, query: dict[str, str]) -> tuple[int, Any]:
+        if path == "/v1/disputes":
+            return 200, {"object": "list", "data": self._disputes_of(query["payment_intent"]), "has_more": False}
         kind, found_id = path.rsplit("/", 1)
         if kind == "/v1/checkout/sessions" and found_id in self.sessions:
             session = self.sessions[found_id]
@@ -99,12 +146,14 @@ class StripeMock:
                 "currency": form["line_items[0][price_data][currency]"],
                 "payment_intent": None,
                 "status": "open",
-                "url": f"https://checkout.stripe.com/c/pay/{session_id}",
+                "url": f"{self.address}/c/pay/{session_id}",
                 "form": form,
             }
             return 200, _shown(self.sessions[session_id])
         if path == "/v1/refunds":
             intent = self.intents[form["payment_intent"]]
+            if any(each["status"] != "won" for each in self._disputes_of(intent["id"])):
+                return 400, {"error": {"type": "invalid_request_error", "code": "charge_disputed"}}
             intent["refunded"] += int(form["amount"])
             self._tell("charge.refunded", self._charge(intent))
             return 200, {"id": f"re_{uuid.uuid4().hex}", "object": "refund", "status": "succeeded"}
@@ -142,6 +191,7 @@ class StripeMock:
             "amount_captured": intent["amount_received"],
             "amount_refunded": intent["refunded"],
             "currency": intent["currency"],
+            "disputed": bool(self._disputes_of(intent["id"])),
             "metadata": intent["metadata"],
             "payment_intent": intent["id"],
         }

@@ -2,11 +2,13 @@
 
 import { one, html, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
+import { say } from "../house/words.js";
 import { readCodes } from "./camera.js";
 import { TicketList } from "./ticket-list.js";
 
 /** @typedef {import("./ticket-list.js").Decision} Decision */
 
+const IDLE_MS = 500;
 const AGAIN_MS = 2000;
 const TICKETS_EVERY_MS = 30_000;
 const FOUND_MAX = 20;
@@ -44,10 +46,12 @@ class Door {
       try {
         if (Date.now() - this.#ticketsAt > TICKETS_EVERY_MS) await this.#fetchTickets();
         await this.#sync(false);
+        // Until the first guest is in, the host answers at once instead of waiting for news.
+        if (this.#list.known.after === 0) await new Promise((resolve) => setTimeout(resolve, IDLE_MS));
       } catch (error) {
         if (isAborted(error)) continue;
         this.#isOnline = false;
-        this.#show(error instanceof Problem && error.status === 403 ? "You are signed out: reload this page to sign in. " : "");
+        this.#show(error instanceof Problem && error.status === 403 ? `${say("You are signed out. Reload this page to sign in.")} ` : "");
         await new Promise((resolve) => setTimeout(resolve, AGAIN_MS));
       }
     }
@@ -71,9 +75,9 @@ class Door {
   /** @param {string} words */
   find(words) {
     const items = this.#list.find(words).slice(0, FOUND_MAX).map(({ code, label, holder }) => {
-      const button = html("button", { type: "button", class: "button" }, "Let in");
+      const button = html("button", { type: "button", class: "button" }, say("Let in"));
       button.addEventListener("click", () => void this.check(code));
-      return html("li", {}, html("span", {}, html("b", {}, holder || "No name"), ` ${label}`), button);
+      return html("li", {}, html("span", {}, html("b", {}, holder || say("No name")), ` ${label}`), button);
     });
     found.replaceChildren(...items);
   }
@@ -85,7 +89,7 @@ class Door {
    * @returns {Promise<Decision>}
    */
   async #ask(code, own) {
-    write(verdict, "Checking …");
+    write(verdict, say("Checking …"));
     verdict.dataset.verdict = "";
     try {
       const { data } = await requestJson(`${this.#url}/admissions`, { method: "POST", body: { ...this.#about, code } });
@@ -118,9 +122,9 @@ class Door {
   /** @param {string} [first] */
   #show(first = "") {
     const { known, tickets } = this.#list;
-    const inside = `${Object.keys(known.used).length} of ${tickets.size} are in.`;
-    const network = this.#isOnline ? "Connected." : known.isKeeper ? "No network: this phone goes on by itself." : `No network: send people to “${known.keeperDoor}”.`;
-    const untold = known.untold.length > 0 ? ` ${known.untold.length} to be sent.` : "";
+    const inside = say("{n} of {all} are in.", { n: Object.keys(known.used).length, all: tickets.size });
+    const network = this.#isOnline ? say("Connected.") : known.isKeeper ? say("No network: this phone goes on by itself.") : say("No network: send people to “{door}”.", { door: known.keeperDoor });
+    const untold = known.untold.length > 0 ? ` ${say("{n} to be sent.", { n: known.untold.length })}` : "";
     write(state, `${first}${inside} ${network}${untold}`);
   }
 
@@ -133,10 +137,10 @@ class Door {
     const who = ticket === undefined ? "" : `\n${[ticket.label, ticket.holder].filter(Boolean).join(", ")}`;
     const time = at === null ? "" : new Date(at * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
     const words = {
-      admitted: `Let in${who}`,
-      used: `Already used at ${time}, ${door}${who}`,
-      invalid: this.#isOnline ? "Not a valid ticket for this performance" : "Not in this phone’s list\nAsk the box office",
-      "ask-keeper": door === "" ? "This phone has no list yet\nConnect it to the network once" : `Send to “${door}”, which keeps the list\nThis phone cannot check it now`,
+      admitted: say("Let in") + who,
+      used: say("Already used at {time}, {door}", { time, door }) + who,
+      invalid: this.#isOnline ? say("Not a valid ticket for this performance") : say("Not in this phone’s list. Ask the box office."),
+      "ask-keeper": door === "" ? say("This phone has no list yet. Connect it to the network.") : say("Send the guest to “{door}”. This phone cannot check the ticket now.", { door }),
     };
     verdict.dataset.verdict = said === "admitted" ? "admitted" : "refused";
     verdict.textContent = words[said];
@@ -164,7 +168,7 @@ async function open({ event, name }) {
   scan.hidden = false;
   const door = new Door(event, name);
   takeOver.addEventListener("click", () => {
-    const text = "Only when the other phone is off: whoever it has let in without a network since then could come in again with the same ticket. Go on?";
+    const text = say("Continue only if the other phone is off. Tickets that it scanned offline could be used again.");
     if (confirm(text)) void door.takeOver();
   });
   search.addEventListener("input", () => door.find(search.value));
@@ -172,7 +176,7 @@ async function open({ event, name }) {
   try {
     await readCodes(one("#camera", HTMLVideoElement), (code) => void door.check(code));
   } catch (error) {
-    write(verdict, "There is no camera. Look for the name below.");
+    write(verdict, say("There is no camera. Look for the name below."));
     console.warn(error);
   }
 }
@@ -187,13 +191,13 @@ async function begin() {
     });
   });
   if (!isAlone) {
-    const text = isSecureContext ? "The door is open in another tab of this browser. Close that one first." : "Scanning needs HTTPS: phones give pages no camera without it.";
+    const text = isSecureContext ? say("The door is open in another tab of this browser. Close that one first.") : say("Scanning needs HTTPS: phones give pages no camera without it.");
     return start.prepend(html("p", { role: "alert" }, text));
   }
   start.addEventListener("submit", (event) => {
     event.preventDefault();
     const values = new FormData(start);
-    const chosen = { event: Number(values.get("event")), name: String(values.get("door")).trim() || "Door" };
+    const chosen = { event: Number(values.get("event")), name: String(values.get("door")).trim() || say("Door") };
     localStorage.setItem("frontrow:door", JSON.stringify(chosen));
     void open(chosen);
   });

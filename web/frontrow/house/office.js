@@ -1,7 +1,7 @@
 // The customer's side of the box office: asks, keeps what was asked in this browser, and asks again until there is an answer.
 
 import { Problem, requestJson } from "/assets/fetch.js";
-import { asking, held, LAPSED, NEW, ordered, over, paid, refused, restored } from "./sale.js";
+import { asking, discounted, held, LAPSED, NEW, ordered, over, paid, refusal, refused, restored } from "./sale.js";
 import { say } from "./words.js";
 
 /** @typedef {import("./sale.js").Sale} Sale */
@@ -9,7 +9,7 @@ import { say } from "./words.js";
 const AGAIN_MS = 1000;
 const HOLDS = "/api/frontrow/holds";
 const ORDERS = "/api/frontrow/orders";
-const BOOKINGS = "/api/frontrow/bookings";
+const QUOTES = "/api/frontrow/quotes";
 
 /**
  * Who this browser is to the box office: a name by lot.
@@ -67,6 +67,20 @@ export class BoxOffice {
     this.#become(this.sale);
     if (this.sale.step === "holding") void this.#hold();
     if (this.sale.step === "paying") void this.#pay();
+    else if (this.sale.step !== "done") void this.#checkOrder();
+  }
+
+  /** The buyer may have paid on the provider's page, which this page does not hear of. */
+  async #checkOrder() {
+    const { order } = this.sale;
+    if (order === "") return;
+    const answer = await requestJson(`${ORDERS}/${order}`).catch(() => null);
+    if (answer?.data.state === "confirmed" && this.sale.order === order) this.#become(paid(this.sale, 200, null, answer.data));
+  }
+
+  #lapse() {
+    this.#become(over(this.sale, LAPSED));
+    void this.#checkOrder();
   }
 
   /**
@@ -103,29 +117,44 @@ export class BoxOffice {
   }
 
   /**
+   * Applies a voucher to the held seats. An empty code removes it.
+   * @param {string} voucher
+   * @returns {Promise<string>} why the voucher was refused, or ""
+   */
+  async applyVoucher(voucher) {
+    const { token } = this.sale;
+    try {
+      const discount = voucher === "" ? 0 : (await requestJson(QUOTES, { method: "POST", body: { token, voucher } })).data.discount;
+      if (this.sale.token === token && this.sale.order === "") this.#become(discounted(this.sale, voucher, discount));
+      return "";
+    } catch (error) {
+      return isUnanswered(error) ? say("The box office does not answer; your seats are held all the same. Try again.") : refusal(asProblem(error));
+    }
+  }
+
+  /**
    * Pays what is held.
    * @param {string} card the simulated provider's; where nothing is to be paid, it does not matter
-   * @param {{name: string, email: string, language: string}} details who the tickets are for
+   * @param {{name: string, email: string, address: string, holders: string[], language: string}} details who the tickets are for
    */
   async pay(card, details) {
-    const { price, token, order } = this.sale;
-    if (price === 0) {
-      const body = { token, buyer: this.buyer };
-      this.#become(asking(this.sale, "paying", { url: BOOKINGS, body, key: random() }, say("Booking …")));
-      return this.#pay();
-    }
+    const { token, order, voucher } = this.sale;
     const key = random();
     if (order === "") {
       try {
-        const { data } = await requestJson(ORDERS, { method: "POST", body: { token, buyer: this.buyer, ...details }, headers: { "idempotency-key": key } });
+        const { data } = await requestJson(ORDERS, { method: "POST", body: { token, buyer: this.buyer, voucher, ...details }, headers: { "idempotency-key": key } });
         this.#become(ordered(this.sale, data, Date.now()));
       } catch (error) {
         if (isUnanswered(error)) return this.#say(say("The box office does not answer; your seats are held all the same. Try again."));
-        return this.#become(refused(this.sale, asProblem(error)));
+        const problem = asProblem(error);
+        // The seats stay held while the buyer corrects the form.
+        if (problem.type.includes("voucher-")) return this.#become({ ...discounted(this.sale, "", 0), sentence: refusal(problem) });
+        if (problem.status === 422) return this.#say(say("Check your name and e-mail address."));
+        return this.#become(refused(this.sale, problem));
       }
     }
     const url = `${ORDERS}/${this.sale.order}/payment`;
-    this.#become(asking(this.sale, "paying", { url, body: { card }, key: random() }, say("The provider is asked …")));
+    this.#become(asking(this.sale, "paying", { url, body: { card }, key: random() }, this.sale.price > 0 ? say("The provider is asked …") : say("Booking …")));
     return this.#pay();
   }
 
@@ -187,7 +216,7 @@ export class BoxOffice {
     if (sale.step === "choosing" || sale.step === "over") this.#storage.removeItem(this.#name);
     else this.#storage.setItem(this.#name, JSON.stringify(sale));
     clearTimeout(this.#ending);
-    if (sale.step === "held") this.#ending = setTimeout(() => this.#become(over(this.sale, LAPSED)), Math.max(sale.until - Date.now(), 0));
+    if (sale.step === "held") this.#ending = setTimeout(() => this.#lapse(), Math.max(sale.until - Date.now(), 0));
     this.#onChange(sale, before);
   }
 }

@@ -1,6 +1,7 @@
 // The sale beside the map: what is chosen, held, paid, and what was said of it.
 
 import { html, one, write } from "/assets/dom.js";
+import { BuyerForm } from "./buyer-form.js";
 import { clock, money } from "./money.js";
 import { say } from "./words.js";
 
@@ -19,6 +20,7 @@ export class SalePanel {
   #seats;
   #office;
   #listener;
+  #form;
   #isOpen = true;
   /** @type {ReturnType<typeof setInterval> | undefined} */
   #ticking;
@@ -36,6 +38,7 @@ export class SalePanel {
     this.#seats = seats;
     this.#office = office;
     this.#listener = listener;
+    this.#form = new BuyerForm(office);
   }
 
   /** Listens to the customer. */
@@ -45,7 +48,6 @@ export class SalePanel {
     one("#hold", HTMLButtonElement, this.#root).addEventListener("click", () => void this.#office.hold({ seats: [...this.#seats.chosen].map((position) => this.#plan.ids[position] ?? 0) }));
     one("#give-back", HTMLButtonElement, this.#root).addEventListener("click", () => void this.#office.giveBack());
     this.#root.querySelector("[data-again]")?.addEventListener("click", () => this.#office.startAgain());
-    this.#onSubmit(one("#pay", HTMLFormElement, this.#root), (values) => this.#office.pay(String(values.get("card")), this.#buyer(values)));
     const best = this.#root.querySelector("#best");
     if (best instanceof HTMLFormElement) {
       this.#onSubmit(best, (values) => {
@@ -112,14 +114,13 @@ export class SalePanel {
     for (const button of buttons) button.disabled = sale.step === "paying" || sale.step === "holding";
     const pay = one("#pay-now", HTMLButtonElement, this.#root);
     write(pay, sale.step === "paying" ? say("Paying …") : sale.price > 0 ? say("Pay {price}", { price: money(sale.price, sale.currency) }) : say("Book"));
-    // A hidden field that must be filled in would keep the form from being sent.
-    const buyer = one(".buyer", HTMLFieldSetElement, this.#root);
-    buyer.hidden = buyer.disabled = sale.price === 0 || sale.order !== "";
+    const standing = Array.from({ length: sale.quantity }, (_, nth) => say("Ticket {n}", { n: nth + 1 }));
+    this.#form.show(sale, [...own.map((position) => this.#plan.labelOf(position)), ...standing]);
     const isSimulated = sale.price > 0 && /** @type {HTMLElement} */ (this.#root).dataset.payments === "simulated";
     one(".cards", HTMLFieldSetElement, this.#root).hidden = !isSimulated;
     one(".simulated", HTMLElement, this.#root).hidden = !isSimulated;
     const receipt = one("#receipt", HTMLAnchorElement, this.#root);
-    receipt.href = `/frontrow/orders/${sale.order}`;
+    receipt.href = `/frontrow/orders/${sale.order}${location.search}`;
     one("#over-order", HTMLAnchorElement, this.#root).href = `/frontrow/orders/${sale.order}`;
     one("#over-more", HTMLElement, this.#root).hidden = sale.order === "";
     if (this.#isOpen) this.#showParts(sale.step);
@@ -195,8 +196,9 @@ export class SalePanel {
   #ownItems(sale, own) {
     const area = this.#plan.areas.find(({ id }) => id === sale.area);
     const items = own.map((position) => this.#item(position));
-    if (area !== undefined) items.push(html("li", {}, html("span", {}, `${sale.quantity} × ${area.name}`), html("span", { class: "figure" }, money(sale.price, sale.currency))));
-    if (own.length > 1 && sale.price > 0) items.push(html("li", { class: "basket-sum" }, html("span", {}, say("Together")), html("span", { class: "figure" }, money(sale.price, sale.currency))));
+    if (area !== undefined) items.push(html("li", {}, html("span", {}, `${sale.quantity} × ${area.name}`), html("span", { class: "figure" }, money(sale.price + sale.discount, sale.currency))));
+    if (sale.discount > 0) items.push(html("li", {}, html("span", {}, `${say("Voucher code")} ${sale.voucher}`), html("span", { class: "figure" }, `−${money(sale.discount, sale.currency)}`)));
+    if (sale.discount > 0 || (own.length > 1 && sale.price > 0)) items.push(html("li", { class: "basket-sum" }, html("span", {}, say("Together")), html("span", { class: "figure" }, money(sale.price, sale.currency))));
     return items;
   }
 
@@ -212,12 +214,6 @@ export class SalePanel {
     const name = html("span", { class: "basket-name" }, swatch, html("span", {}, this.#plan.labelOf(position), kind));
     const price = html("span", { class: "figure" }, tier?.price === null ? "" : money(tier?.price ?? 0, this.#plan.currency));
     return html("li", {}, name, price, ...(button === undefined ? [] : [button]));
-  }
-
-  /** @param {FormData} values */
-  #buyer(values) {
-    const { lang } = document.documentElement;
-    return { name: String(values.get("name") ?? ""), email: String(values.get("email") ?? ""), language: lang };
   }
 
   #sayCard() {

@@ -20,7 +20,9 @@ import { say } from "./words.js";
  * @property {number[]} seats ids
  * @property {number | null} area
  * @property {number} quantity
- * @property {number} price
+ * @property {number} price after the discount
+ * @property {string} voucher the accepted code, or ""
+ * @property {number} discount
  * @property {string | null} currency
  * @property {number} total_ms the hold's or the payment's whole time
  * @property {number} until Unix milliseconds by this browser's clock: decoration, the box office decides
@@ -37,6 +39,8 @@ export const NEW = {
   area: null,
   quantity: 0,
   price: 0,
+  voucher: "",
+  discount: 0,
   currency: null,
   total_ms: 0,
   until: 0,
@@ -51,6 +55,9 @@ const REFUSALS = /** @type {Record<string, string>} */ ({
   "none-together": say("There are not that many adjacent seats at this price. Try fewer seats, split seats, or another price."),
   busy: say("Others are faster just now. Try again."),
   "waiting-room": say("It is not your turn yet."),
+  "voucher-unknown": say("This voucher code is not valid for this performance."),
+  "voucher-expired": say("This voucher has expired."),
+  "voucher-used": say("This voucher has already been used."),
   "hold-lost": say("Your hold ended, and somebody else holds one of these seats now. Nothing was taken."),
 });
 
@@ -99,6 +106,17 @@ export function held(sale, hold, now) {
 }
 
 /**
+ * A voucher replaces the one before it. An empty code with no discount removes it.
+ * @param {Sale} sale
+ * @param {string} voucher
+ * @param {number} discount
+ * @returns {Sale}
+ */
+export function discounted(sale, voucher, discount) {
+  return { ...sale, voucher, discount, price: sale.price + sale.discount - discount };
+}
+
+/**
  * The order is made, which lengthened the hold.
  * @param {Sale} sale
  * @param {any} order
@@ -131,7 +149,7 @@ export function refused(sale, problem) {
  */
 export function paid(sale, status, problem, order) {
   if (status === 200 || status === 201) {
-    return { ...sale, step: "done", asked: null, sentence: say("Paid and confirmed. The seats are yours."), order: order?.id ?? sale.order };
+    return { ...sale, step: "done", asked: null, sentence: sale.price > 0 ? say("Paid and confirmed. The seats are yours.") : say("Confirmed."), order: order?.id ?? sale.order };
   }
   if (status === 202) return { ...sale, sentence: say("Not decided yet: the provider has not said whether the money is there. Asking again …") };
   if (status === 402) return { ...sale, step: "held", asked: null, sentence: say("The card was refused; nothing was taken. The seats are still held for you: try another card.") };

@@ -25,13 +25,21 @@ export class Chaos {
   #result = one("#chaos-result", HTMLElement);
   #problem = one("#chaos-problem", ProblemNote);
   #onAudit;
+  #offered;
   /** Counts strikes: what belongs to an earlier one is not shown any more. */
   #strike = 0;
 
   /** @param {(audit: any) => void} onAudit */
   constructor(onAudit) {
     this.#onAudit = onAudit;
-    void this.#offer();
+    this.#offered = this.#offer();
+  }
+
+  /** @param {string} name of a fault; ignored while another fault is running */
+  async start(name) {
+    await this.#offered;
+    this.#phase.scrollIntoView({ block: "center" });
+    for (const button of this.#bar.querySelectorAll("button")) if (button.dataset.fault === name) button.click();
   }
 
   async #offer() {
@@ -122,7 +130,7 @@ export class Chaos {
     const known = figuresOf(answer).filter(([, value]) => value !== MISSING);
     const tally = html("dl", { class: "tally chaos-tally" }, ...known.map(([name, value]) => html("div", {}, html("dt", {}, name), html("dd", {}, value))));
     const page = run === null ? "" : html("a", { href: `/frontrow/runs/${encodeURIComponent(run.run_id)}` }, "its page");
-    const counted = audit === null ? "the house could not be counted" : `the whole house, counted ${ago(toDate(audit.checked_at), new Date())}`;
+    const counted = audit === null ? "the events could not be checked" : `all events, checked ${ago(toDate(audit.checked_at), new Date())}`;
     const judged = html(
       "ul",
       { class: "judged" },

@@ -19,6 +19,7 @@ from plugins.frontrow.office.app.sell_pages import SellPages
 from plugins.frontrow.office.app.settings_pages import SettingsPages
 from plugins.frontrow.office.app.sign_in_pages import SignInPages
 from plugins.frontrow.office.app.texts import say
+from plugins.frontrow.office.app.voucher_pages import VoucherPages
 
 OFFICE: Final = "/frontrow/office"
 WEB: Final = Path(__file__).parents[4] / "web" / "frontrow" / "office"
@@ -45,6 +46,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     OrderPages(guard, ctx)
     GuestPages(guard, ctx)
     MoneyPages(guard, ctx)
+    VoucherPages(guard, ctx)
 
     @app.errorhandler(HttpProblem)
     async def refuse(problem: HttpProblem) -> ResponseReturnValue:

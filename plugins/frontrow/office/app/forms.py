@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from datetime import UTC, date, datetime
 from decimal import Decimal
-from typing import Final
+from typing import Final, TypeVar
 from zoneinfo import ZoneInfo
 
 from plugins.frontrow.core.money import read_amount
@@ -15,6 +15,8 @@ _DIGITS_MAX: Final = 12
 _CURRENCY: Final = re.compile(r"[A-Z]{3}")
 _EMAIL: Final = re.compile(r"[^@\s]+@[^@\s]+")
 _PER_CENT: Final = re.compile(r"[0-9]{1,2}(\.[0-9]{1,3})?")
+
+Choice = TypeVar("Choice", bound=str)
 
 
 class Form:
@@ -46,13 +48,13 @@ class Form:
             self.refuse(name, say("An e-mail address, such as ada@theatre.example."))
         return found
 
-    def choice(self, name: str, choices: Sequence[str]) -> str:
+    def choice(self, name: str, choices: Sequence[Choice]) -> Choice:
         """One of the choices; the first when it is none of them."""
         found = self.values.get(name, "")
         if found not in choices:
             self.refuse(name, say("Choose one of these."))
             return choices[0]
-        return found
+        return choices[choices.index(found)]
 
     def is_checked(self, name: str) -> bool:
         """Whether a box is ticked."""

@@ -14,7 +14,7 @@ from plugins.frontrow.accounts.accounts import COOKIE, COOKIE_PATH, SESSION_S, A
 from plugins.frontrow.office.app.texts import method_of, money, plain, say, when
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.texts import COOKIE as LANGUAGE_COOKIE
-from plugins.frontrow.texts import LANGUAGES
+from plugins.frontrow.texts import LANGUAGE_NAMES, LANGUAGES
 
 View = Callable[..., Awaitable[ResponseReturnValue]]
 OfficeOf = Callable[[], Office]
@@ -23,7 +23,6 @@ OfficeOf = Callable[[], Office]
 TOKEN_FIELD: Final = "form_token"
 TOKEN_HEADER: Final = "x-form-token"
 _YEAR_S: Final = 365 * 86_400
-LANGUAGE_NAMES: Final = {"en": "English", "de": "Deutsch", "fr": "Français", "es": "Español"}
 
 
 class Guard:

@@ -9,11 +9,13 @@ from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, PluginContext
 from plugins.frontrow.office.app.forms import Form
-from plugins.frontrow.office.app.guard import LANGUAGE_NAMES, Guard, account
+from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say, say_in, when_in
 from plugins.frontrow.office.invoices import WORDS, invoice_of, invoice_pdf
 from plugins.frontrow.office.order_changes import WrongChange
 from plugins.frontrow.office.order_search import FoundOrder, find_order, find_orders, seats_named
+from plugins.frontrow.orders.disputes import disputes_of
+from plugins.frontrow.texts import LANGUAGE_NAMES
 
 _PAGES_MAX: Final = 10_000
 _SET_BUYER: Final = """
@@ -54,8 +56,13 @@ class OrderPages:
         if invoice is None:
             return await self._refuse(order_id, say("Only a paid order has an invoice."))
         words = {word: say_in(found.language, word) for word in WORDS}
-        day, performed = when_in(found.language, invoice.issued_at), when_in(found.language, found.starts_at)
-        content = await trio.to_thread.run_sync(invoice_pdf, invoice, words, day, performed)
+        day, performed = (
+            when_in(found.language, invoice.issued_at.astimezone(found.created_at.tzinfo)),
+            when_in(found.language, found.starts_at),
+        )
+        content = await trio.to_thread.run_sync(
+            invoice_pdf, invoice, words, day, performed, self._ctx.config.ticket_fonts
+        )
         headers = {"content-disposition": f'attachment; filename="{invoice.number}.pdf"'}
         return Response(content, content_type="application/pdf", headers=headers)
 
@@ -77,7 +84,7 @@ class OrderPages:
         return self._saved(order_id)
 
     async def refund_order(self, order_id: UUID) -> ResponseReturnValue:
-        found = await self._found(order_id)
+        found = await self._undisputed(order_id)
         form = Form(await request.form)
         reason = form.text("why", chars_max=200) or say("by the box office")
         order, _ = await self._office().operators.refund(found.id, reason, account().name)
@@ -87,7 +94,7 @@ class OrderPages:
 
     async def change_places(self, order_id: UUID) -> ResponseReturnValue:
         """Give some places back, or exchange them for the seats that are named."""
-        found = await self._found(order_id)
+        found = await self._undisputed(order_id)
         values = await request.form
         form = Form(values)
         seats = [int(seat) for seat in values.getlist("seat") if seat.isascii() and seat.isdecimal()]
@@ -117,6 +124,11 @@ class OrderPages:
             abort(404)
         return found
 
+    async def _undisputed(self, order_id: UUID) -> FoundOrder:
+        if any(each.state == "open" for each in await disputes_of(self._ctx.postgres, str(order_id))):
+            raise HttpProblem(409, say("This payment is disputed. Wait until the dispute is closed."))
+        return await self._found(order_id)
+
     def _saved(self, order_id: UUID) -> ResponseReturnValue:
         return redirect(url_for("order", order_id=order_id, saved=1), 303)
 
@@ -129,6 +141,8 @@ class OrderPages:
             form=form,
             empty=Form({}),
             order=await self._found(order_id),
+            disputes=await disputes_of(self._ctx.postgres, str(order_id)),
+            mail=await self._office().mails.last_state(str(order_id)),
             ticket_languages=list(LANGUAGE_NAMES.items()),
             sold="sold" in request.args,
             saved=say("Saved.") if "saved" in request.args else "",

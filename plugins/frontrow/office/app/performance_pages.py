@@ -15,6 +15,7 @@ from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.overview import list_performances
 from plugins.frontrow.office.pictures import WrongPicture
 from plugins.frontrow.office.programme import WrongProgramme
+from plugins.frontrow.orders.disputes import open_disputes
 from plugins.frontrow.sale.performances import Performance
 
 PICTURE_BYTES_MAX: Final = 15 * 1024 * 1024
@@ -46,7 +47,13 @@ class PerformancePages:
         page = min(max(request.args.get("page", 0, type=int), 0), _PAGES_MAX)
         found, has_more = await list_performances(self._ctx.postgres, words=words, page=page, is_archived=is_archived)
         return await render_template(
-            "performances.html", performances=found, has_more=has_more, words=words, page=page, is_archived=is_archived
+            "performances.html",
+            disputes=await open_disputes(self._ctx.postgres) if account().may() else [],
+            performances=found,
+            has_more=has_more,
+            words=words,
+            page=page,
+            is_archived=is_archived,
         )
 
     async def new_performance(self) -> ResponseReturnValue:

@@ -12,10 +12,12 @@ from plugins.frontrow.core.desk import DESK_METHODS
 from plugins.frontrow.core.seating import BLOCKED, FREE, STATE_LETTERS
 from plugins.frontrow.core.tokens import SEATS_MAX
 from plugins.frontrow.office.app.forms import Form
-from plugins.frontrow.office.app.guard import LANGUAGE_NAMES, Guard, account
+from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.desk import DeskSale
+from plugins.frontrow.orders.vouchers import REFUSALS
 from plugins.frontrow.sale.live_seats import LiveSeats
+from plugins.frontrow.texts import LANGUAGE_NAMES, LANGUAGES
 
 MAP_AGE_MAX_S: Final = 0.5
 
@@ -67,19 +69,22 @@ class SellPages:
             form.refuse("places", say("One sale has at most {most} places.", most=SEATS_MAX))
         elif any(seat not in live.event.position_of for seat in seats):
             form.refuse("places", say("Choose at least one place."))
-        method = DESK_METHODS[DESK_METHODS.index(form.choice("method", DESK_METHODS))]
+        method = form.choice("method", DESK_METHODS)
         name, email = form.text("name"), form.email("email")
-        language = form.choice("language", list(LANGUAGE_NAMES))
+        language, voucher = form.choice("language", LANGUAGES), form.text("voucher")
         if not form.errors:
             area, quantity = wanted[0] if wanted else (0, 0)
-            sale = DeskSale(event_id, method, seats, area, quantity, name, email, language)
+            sale = DeskSale(event_id, method, seats, area, quantity, name, email, language, voucher)
             try:
                 order = await self._office().desk.sell(sale, account().name)
                 return redirect(url_for("order", order_id=order.id, sold=1), 303)
             except HttpProblem as problem:
-                if problem.status != 409:
+                if problem.type in REFUSALS:
+                    form.refuse("voucher", say(problem.detail))
+                elif problem.status == 409:
+                    form.refuse("places", say("Somebody else has one of these places now. Choose again."))
+                else:
                     raise
-                form.refuse("places", say("Somebody else has one of these places now. Choose again."))
         return await self._page(event_id, form, chosen=frozenset(seats)), 422
 
     async def _live(self, event_id: int) -> LiveSeats:

@@ -4,6 +4,7 @@ An order has a Checkout Session, whose PaymentIntent is captured by hand. Stripe
 ours, and card numbers never come here.
 """
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from plugins.frontrow.core.payment import Payment
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
 
 INTENTS: Final = "/v1/payment_intents"
 SESSIONS: Final = "/v1/checkout/sessions"
+DISPUTES: Final = "/v1/disputes"
 REFUNDS: Final = "/v1/refunds"
 
 _HUNDREDFOLD: Final = frozenset({"ISK", "UGX"})
@@ -50,8 +52,8 @@ class StripeProvider:
         form: dict[str, str | int] = {
             "mode": "payment",
             "client_reference_id": order_id,
-            "success_url": f"{self._public_url}/frontrow/orders/{order_id}?paid=1",
-            "cancel_url": f"{self._public_url}/frontrow/events/{event_id}",
+            "success_url": f"{self._public_url}/frontrow/orders/{order_id}?paid=1&lang={language}",
+            "cancel_url": f"{self._public_url}/frontrow/events/{event_id}?lang={language}",
             "locale": language,
             "line_items[0][quantity]": 1,
             "line_items[0][price_data][currency]": currency.lower(),
@@ -92,19 +94,32 @@ class StripeProvider:
     async def refund(self, payment_id: str, amount: int) -> Payment:
         payment = payment_of(intent := await self._intent(payment_id))
         if (missing := min(amount, payment.captured) - payment.refunded) > 0:
+            # The key names what is refunded so far: Stripe accepts only one of two refunds that start from there.
             form: dict[str, str | int] = {
                 "payment_intent": payment_id,
                 "amount": to_stripe(missing, intent["currency"]),
             }
-            await self._api.post(REFUNDS, f"refund-{payment_id}-{amount}", form)
+            await self._api.post(REFUNDS, f"refund-{payment_id}-{payment.refunded}", form)
             payment = payment_of(await self._intent(payment_id))
         return payment
 
     async def _session(self, session_id: str) -> dict[str, Any]:
-        return await self._api.get(f"{SESSIONS}/{session_id}", **{"expand[]": "payment_intent.latest_charge"})
+        session = await self._api.get(f"{SESSIONS}/{session_id}", **{"expand[]": "payment_intent.latest_charge"})
+        if session.get("payment_intent"):
+            await self._add_chargebacks(session["payment_intent"])
+        return session
 
     async def _intent(self, payment_id: str) -> dict[str, Any]:
-        return await self._api.get(f"{INTENTS}/{payment_id}", **{"expand[]": "latest_charge"})
+        intent = await self._api.get(f"{INTENTS}/{payment_id}", **{"expand[]": "latest_charge"})
+        await self._add_chargebacks(intent)
+        return intent
+
+    async def _add_chargebacks(self, intent: dict[str, Any]) -> None:
+        """Count lost disputes as refunded: the buyer has that money back, and must not get it twice."""
+        charge = intent.get("latest_charge")
+        if charge and charge.get("disputed"):
+            disputes = (await self._api.get(DISPUTES, payment_intent=intent["id"]))["data"]
+            charge["amount_refunded"] += sum(each["amount"] for each in disputes if each["status"] == "lost")
 
 
 def to_stripe(amount: int, currency: str) -> int:
@@ -121,7 +136,7 @@ def payment_of(intent: dict[str, Any]) -> Payment:
     """A PaymentIntent as a payment. What was refunded is known only when its `latest_charge` is expanded."""
     currency, charge = intent["currency"], intent.get("latest_charge")
     captured = from_stripe(intent["amount_received"], currency)
-    refunded = from_stripe(charge["amount_refunded"], currency) if isinstance(charge, dict) else 0
+    refunded = min(from_stripe(charge["amount_refunded"], currency), captured) if isinstance(charge, dict) else 0
     authorised = max(from_stripe(intent["amount_capturable"], currency), captured)
     state = {"requires_capture": "authorised", "succeeded": "captured", "canceled": "voided"}.get(intent["status"])
     if captured and refunded == captured:
@@ -131,8 +146,8 @@ def payment_of(intent: dict[str, Any]) -> Payment:
 
 
 def _payment(session: dict[str, Any], order_id: str, amount: int = 0) -> Payment:
-    """A Checkout Session as a payment. It has a PaymentIntent once the buyer has paid."""
+    """A Checkout Session as a payment. It has a PaymentIntent once the buyer has tried a card."""
     if isinstance(session.get("payment_intent"), dict):
-        return payment_of(session["payment_intent"])
+        return replace(payment_of(session["payment_intent"]), url=session.get("url") or "")
     state = "pending" if session["status"] == "open" else "declined"
     return Payment(session["id"], order_id, amount, state, 0, 0, 0, url=session.get("url") or "")

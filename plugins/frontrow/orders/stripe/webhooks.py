@@ -4,7 +4,9 @@ Reports come late, twice and in any order. They only bring news: sums never shri
 """
 
 import uuid
-from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
 import structlog
@@ -12,6 +14,9 @@ from pydantic_core import from_json
 
 from host.api import HttpProblem, Operation, Request, Response, Router, json_response
 from plugins.frontrow.core.signature import problem_of
+from plugins.frontrow.orders.checkout import Checkout
+from plugins.frontrow.orders.disputes import Dispute, save_dispute
+from plugins.frontrow.orders.external_refunds import book_external_refund
 from plugins.frontrow.orders.payment_reports import Report
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.provider import from_stripe, payment_of
@@ -23,6 +28,7 @@ if TYPE_CHECKING:
 REPORTS: Final = "/api/frontrow/payments/stripe"
 HEADER: Final = "stripe-signature"
 REPORT_BYTES_MAX: Final = 256 * 1024
+_CLOSED_WITHOUT_LOSS: Final = ("won", "warning_closed", "prevented")
 _OF_PAYMENT: Final = "SELECT id::text FROM frontrow.orders WHERE payment_id = %s"
 
 OPERATIONS: Final = (
@@ -40,21 +46,19 @@ OPERATIONS: Final = (
     ),
 )
 
-Accept = Callable[[Sequence[Report]], Awaitable[list[bool | Exception]]]
-
 
 class StripeWebhooks:
     """Takes Stripe's events. Without a `secret` there is no Stripe."""
 
     def __init__(
         self,
-        accept: Accept,
+        checkout: Checkout,
         postgres: "Postgres",
         secret: bytes | None,
         clock: WallClock,
         log: "structlog.stdlib.BoundLogger",
     ) -> None:
-        self._accept = accept
+        self._checkout = checkout
         self._postgres = postgres
         self._secret = secret
         self._clock = clock
@@ -74,39 +78,56 @@ class StripeWebhooks:
             event = from_json(body)
             kind, about = event["type"], event["data"]["object"]
             report = report_of(event["id"], kind, about)
+            dispute = _dispute(about) if kind.startswith("charge.dispute.") else None
         except (ValueError, KeyError, TypeError, AttributeError):
             raise HttpProblem(400, "this is no event of Stripe") from None
-        if kind.startswith("charge.dispute."):
-            await self._tell_of_dispute(kind, about)
+        if dispute is not None:
+            return json_response({"noted": await self._record_dispute(about.get("payment_intent"), dispute)})
         if report is None:
             return json_response({"noted": False})
-        (answer,) = await self._accept([report])
+        if report.refunded:
+            with suppress(NoOrder):
+                await book_external_refund(
+                    self._postgres, self._checkout, report.order_id, report.refunded, "refunded at Stripe"
+                )
+        (answer,) = await self._checkout.accept_reports([report])
         if isinstance(answer, Exception) and not isinstance(answer, NoOrder):
             raise answer
         return json_response({"noted": answer is True})
 
-    async def _tell_of_dispute(self, kind: str, dispute: dict[str, Any]) -> None:
-        """A bank takes money back by itself: somebody has to answer it in Stripe's dashboard."""
-        order = await self._postgres.fetch_value(_OF_PAYMENT, [dispute.get("payment_intent")])
-        amount, currency = dispute.get("amount"), dispute.get("currency")
-        reason, status = dispute.get("reason"), dispute.get("status")
-        self._log.warning(
-            "a buyer disputes a payment",
-            order=order,
-            kind=kind,
-            amount=amount,
-            currency=currency,
-            reason=reason,
-            status=status,
-        )
+    async def _record_dispute(self, payment_id: str | None, dispute: Dispute) -> bool:
+        """Store a dispute for the office, and book a lost one as a refund. False if the payment is not ours."""
+        order_id = await self._postgres.fetch_value(_OF_PAYMENT, [payment_id])
+        if order_id is None:
+            return False
+        await save_dispute(self._postgres, replace(dispute, order_id=order_id))
+        self._log.warning("a buyer disputes a payment", order=order_id, reason=dispute.reason, state=dispute.state)
+        if dispute.state == "lost" and (payment := await self._checkout.provider.find(order_id)):
+            await book_external_refund(self._postgres, self._checkout, order_id, payment.refunded, "dispute lost")
+        return True
+
+
+def _dispute(about: dict[str, Any]) -> Dispute:
+    """Stripe's dispute object, without its order yet (https://docs.stripe.com/api/disputes/object)."""
+    status, due_by = about["status"], (about.get("evidence_details") or {}).get("due_by")
+    return Dispute(
+        id=about["id"],
+        order_id="",
+        amount=from_stripe(about["amount"], about["currency"]),
+        currency=about["currency"].upper(),
+        reason=about["reason"],
+        state="lost" if status == "lost" else "won" if status in _CLOSED_WITHOUT_LOSS else "open",
+        due_by=datetime.fromtimestamp(due_by, UTC) if due_by else None,
+    )
 
 
 def report_of(event_id: str, kind: str, about: dict[str, Any]) -> Report | None:
     """An event as a report, None when it is not about the money of an order."""
-    order_id = (about.get("metadata") or {}).get("order_id")
-    if not order_id:
+    try:
+        order_id = str(uuid.UUID((about.get("metadata") or {}).get("order_id", "")))
+    except ValueError:
+        # Another shop uses the same Stripe account.
         return None
-    order_id = str(uuid.UUID(order_id))
     if about["object"] == "payment_intent":
         payment = payment_of(about)
         told = f"payment.{payment.state}"
@@ -114,7 +135,7 @@ def report_of(event_id: str, kind: str, about: dict[str, Any]) -> Report | None:
             event_id, told, payment.id, order_id, payment.amount, payment.authorised, payment.captured, payment.refunded
         )
     if about["object"] == "charge" and kind == "charge.refunded":
-        refunded = from_stripe(about["amount_refunded"], about["currency"])
+        refunded = from_stripe(min(about["amount_refunded"], about["amount_captured"]), about["currency"])
         captured = from_stripe(about["amount_captured"], about["currency"])
         payment_id = about["payment_intent"]
         return Report(event_id, "payment.refunded", payment_id, order_id, refunded, captured, captured, refunded)

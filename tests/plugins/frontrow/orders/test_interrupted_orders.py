@@ -9,7 +9,8 @@ import trio
 from host.api import OutcomeUnknown
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.orders.simulated.ledger import Entry, Ledger
-from plugins.frontrow.orders.store import STEP_MANY, OrderStore, Transition
+from plugins.frontrow.orders.statements import STEP_MANY
+from plugins.frontrow.orders.store import OrderStore, Transition
 from plugins.frontrow.sale.batched_claims import CLAIM_MANY
 from plugins.frontrow.seats.claims import Claim
 from tests.plugins.frontrow.conftest import open_front_row

@@ -1,9 +1,13 @@
 """Orders paid at a mock of Stripe, which speaks its documented wire format on loopback."""
 
+from contextlib import suppress
+
 import pytest
 import trio
 
 from plugins.frontrow.core.sale_invariants import COUNT_ALL
+from plugins.frontrow.orders.disputes import open_disputes
+from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.reconciliation import reconcile
 from plugins.frontrow.orders.stripe.provider import from_stripe, to_stripe
 from tests.plugins.frontrow.conftest import open_front_row
@@ -62,7 +66,7 @@ async def test_buyer_pays_at_stripe_and_the_card_is_charged_for_seats_that_are_t
     session = await go_to_pay(shop, order)
     assert await go_to_pay(shop, order) == session, "pressed twice, it is one payment"
     form = stripe.sessions[session]["form"]
-    assert form["success_url"] == f"https://tickets.example.org/frontrow/orders/{order['id']}?paid=1"
+    assert form["success_url"] == f"https://tickets.example.org/frontrow/orders/{order['id']}?paid=1&lang=en"
     assert (form["line_items[0][price_data][unit_amount]"], form["line_items[0][price_data][currency]"]) == (
         "10000",
         "eur",
@@ -149,8 +153,60 @@ async def test_only_events_that_stripe_signed_are_believed(shop, stripe):
     body, headers = stripe.signed({"id": "evt_1", "type": "x"})
     assert (await shop.client.post(REPORTS, content=body, headers=headers)).status_code == 400
     # An account may have other payments than those of this box office.
-    about = {"object": "payment_intent", "metadata": {}}
+    about = {"object": "payment_intent", "metadata": {"order_id": "1042"}}
     await report(shop, stripe, {"id": "evt_2", "type": "payment_intent.succeeded", "data": {"object": about}})
+
+
+async def bought(shop, stripe, *places):
+    order = await shop.order(*places)
+    stripe.pay(await go_to_pay(shop, order))
+    await report(shop, stripe, stripe.events[-1])
+    return await shop.until(order, "confirmed")
+
+
+async def test_buyer_whose_card_was_declined_can_return_to_stripes_page(shop, stripe):
+    order = await shop.order(0)
+    stripe.decline(session := await go_to_pay(shop, order))
+    assert await go_to_pay(shop, order) == session
+
+
+async def test_two_partial_refunds_at_once_do_not_add_up(shop, stripe):
+    payment_id, provider = (await bought(shop, stripe, 0))["payment_id"], shop.front_row.orders.checkout.provider
+
+    async def refund_until(total):
+        with suppress(Refused):
+            await provider.refund(payment_id, total)
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(refund_until, 1000)
+        nursery.start_soon(refund_until, 2000)
+    assert (await provider.refund(payment_id, 2000)).refunded == 2000
+
+
+async def test_refunds_in_stripes_dashboard_reach_the_order(shop, stripe):
+    order = await bought(shop, stripe, 0, 1)
+    stripe.refund(order["payment_id"], 1500)
+    await report(shop, stripe, stripe.events[-1], stripe.events[-1])
+    assert ((await shop.see(order))["price"], await shop.owner(0)) == (8500, order["id"])
+    await check_money(shop, stripe)
+    stripe.refund(order["payment_id"], 8500)
+    await report(shop, stripe, *reversed(stripe.events))
+    assert ((await shop.until(order, "refunded"))["refunded"], await shop.owner(0)) == (10000, None)
+    await check_money(shop, stripe)
+
+
+@pytest.mark.parametrize(("status", "state"), [("won", "confirmed"), ("lost", "refunded")])
+async def test_only_a_lost_dispute_cancels_the_tickets(shop, stripe, status, state):
+    order, postgres = await bought(shop, stripe, 0), shop.front_row.ctx.postgres
+    stripe.dispute(order["payment_id"])
+    await report(shop, stripe, stripe.events[-1])
+    assert [(each.order_id, each.amount) for each in await open_disputes(postgres)] == [(order["id"], 5000)]
+    stripe.close_dispute(status)
+    await report(shop, stripe, *reversed(stripe.events))
+    await shop.until(order, state)
+    assert await open_disputes(postgres) == []
+    assert stripe.intents[order["payment_id"]]["refunded"] == 0, "the buyer must not get the money twice"
+    await check_money(shop, stripe)
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import trio
 from host.services.migrations import migrate
 from host.services.postgres import Postgres
 from plugins import frontrow
-from plugins.frontrow.orders.store import FREE
+from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.sale.batched_claims import CLAIM_MANY, BatchedClaims
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.sale.venues import Venues

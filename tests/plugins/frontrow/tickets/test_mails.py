@@ -1,61 +1,19 @@
 """E-mails to buyers, taken by a real mail server on loopback: with TLS, a password, and refusals."""
 
-import email
-import socket
-import ssl
 from dataclasses import replace
 from datetime import timedelta
-from email import policy
 
 import pytest
-import trustme
-from aiosmtpd.controller import Controller
-from aiosmtpd.smtp import AuthResult
 
 from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.tickets.test_tickets import DATE, buy
 
 
-class MailServer:
-    """Keeps what it is sent. `refusals` are the replies to the next recipients."""
-
-    def __init__(self):
-        self.taken, self.refusals = [], []
-
-    async def handle_RCPT(self, server, session, envelope, address, options):
-        if self.refusals:
-            return self.refusals.pop(0)
-        envelope.rcpt_tos.append(address)
-        return "250 OK"
-
-    async def handle_DATA(self, server, session, envelope):
-        self.taken.append(email.message_from_bytes(envelope.content, policy=policy.default))
-        return "250 OK"
-
-
 @pytest.fixture
 def mail_server(monkeypatch, tmp_path):
-    authority = trustme.CA()
-    authority.cert_pem.write_to_path(tmp_path / "ca.pem")
-    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
-    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-    authority.issue_cert("localhost").configure_cert(context)
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    handler = MailServer()
-
-    def check(server, session, envelope, mechanism, login):
-        return AuthResult(success=(login.login, login.password) == (b"box", b"office"))
-
-    controller = Controller(
-        handler, "127.0.0.1", port, tls_context=context, require_starttls=True, authenticator=check, auth_required=True
-    )
-    controller.start()
-    handler.address = f"localhost:{port}"
-    yield handler
-    controller.stop()
+    yield from serve_mail(monkeypatch, tmp_path)
 
 
 @pytest.fixture
@@ -140,8 +98,26 @@ async def test_buyer_hears_of_another_date_another_seat_and_a_cancellation(shop,
     assert (changed["subject"], "seat 2" in changed.get_body(("plain",)).get_content()) == ("Your tickets: Gala", True)
     assert await office.mails.add("tickets", booking_id=order["id"]) == 1
     assert (await received(mail_server, 4))["subject"] == "Your tickets: Gala"
-    await office.programme.cancel(shop.event_id, "ill", "ada")
+    await office.programme.cancel(shop.event_id, "The tenor is ill.", "ada")
     await eventually(lambda: arrived(mail_server, "Cancelled: Gala"))
+    assert any("The tenor is ill." in mail.get_body(("plain",)).get_content() for mail in mail_server.taken)
+
+
+async def test_addresses_in_any_script_are_served_and_a_broken_one_stops_nothing(shop, mail_server):
+    for place, address in enumerate(("x@\N{SNOWMAN}_.example", "zoe@bühne.example", "山田@example.org")):
+        await buy(shop, place, name="Zoë\N{LINE SEPARATOR}Å", email=address)
+    await received(mail_server, 2)
+    assert set(mail_server.recipients) == {"zoe@xn--bhne-0ra.example", "山田@example.org"}
+
+
+async def test_refund_of_an_order_that_never_had_seats_stops_no_other_mail(shop, mail_server):
+    body = {"token": await shop.hold(0), "buyer": "ann", "method": "instant", "email": "late@example.org"}
+    late = (await shop.client.post("/api/frontrow/orders", json=body)).json()
+    await shop.client.delete(late["url"])
+    await shop.front_row.orders.checkout.provider.authorise(late["id"], late["price"], "EUR", "instant", "ok")
+    await shop.until(late, "refunded")
+    await buy(shop, 1, email="bob@example.org")
+    assert (await received(mail_server, 1))["to"] == "bob@example.org"
 
 
 async def arrived(server, subject):

@@ -1,0 +1,47 @@
+"""Stores disputes: payments that buyers contest at their banks."""
+
+from dataclasses import astuple, dataclass
+from datetime import datetime
+from typing import TYPE_CHECKING, Final, Literal
+
+if TYPE_CHECKING:
+    from host.api import Postgres
+
+LISTED_MAX: Final = 100
+
+_SAVE: Final = """
+INSERT INTO frontrow.disputes AS known (id, order_id, amount, currency, reason, state, due_by)
+VALUES (%s, %s, %s, %s, %s, %s, %s)
+ON CONFLICT (id) DO UPDATE SET state = excluded.state, amount = excluded.amount, due_by = excluded.due_by
+ WHERE known.state = 'open'
+"""
+_SELECT: Final = "SELECT id, order_id::text, amount, currency, reason, state, due_by FROM frontrow.disputes"
+
+
+@dataclass(frozen=True, slots=True)
+class Dispute:
+    """The organiser must answer an open dispute at the payment provider before `due_by`."""
+
+    id: str
+    order_id: str
+    amount: int
+    currency: str
+    reason: str
+    state: Literal["open", "won", "lost"]
+    due_by: datetime | None
+
+
+async def save_dispute(postgres: "Postgres", dispute: Dispute) -> None:
+    """Insert or update a dispute. A late webhook cannot reopen a closed one."""
+    await postgres.execute(_SAVE, astuple(dispute))
+
+
+async def open_disputes(postgres: "Postgres") -> list[Dispute]:
+    """The undecided disputes, most urgent first."""
+    rows = await postgres.fetch_all(f"{_SELECT} WHERE state = 'open' ORDER BY due_by LIMIT %s", [LISTED_MAX])
+    return [Dispute(*row) for row in rows]
+
+
+async def disputes_of(postgres: "Postgres", order_id: str) -> list[Dispute]:
+    """All disputes of an order."""
+    return [Dispute(*row) for row in await postgres.fetch_all(f"{_SELECT} WHERE order_id = %s", [order_id])]

@@ -1,0 +1,104 @@
+"""Checks and redeems vouchers: codes that lower the price of an order.
+
+An order takes one use of its voucher when it is created, under a lock on the voucher's row. The use is free again when
+the order is cancelled, refunded or not paid in time. No voucher pays for more orders than its limit.
+"""
+
+import unicodedata
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, Final
+
+from host.api import HttpProblem
+from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
+
+if TYPE_CHECKING:
+    from host.api import Postgres
+
+REFUSALS: Final = {
+    "voucher-unknown": "This voucher code is not valid for this performance.",
+    "voucher-expired": "This voucher has expired.",
+    "voucher-used": "This voucher has already been used.",
+}
+
+_FIND: Final = """
+SELECT voucher.id, percent, amount, uses_max,
+       last_day < (clock_timestamp() AT TIME ZONE coalesce(performance.time_zone, 'UTC'))::date
+  FROM frontrow.vouchers AS voucher
+  LEFT JOIN frontrow.performances AS performance ON performance.event_id = %(event)s
+ WHERE code = %(code)s AND is_active AND coalesce(currency = %(currency)s, true)
+   AND coalesce(voucher.event_id = %(event)s, true)
+   AND (voucher.series_id IS NULL OR voucher.series_id = performance.series_id)
+"""
+_USES: Final = """
+SELECT count(*) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state = 'expired')
+  FROM frontrow.voucher_uses JOIN frontrow.orders ON orders.id = order_id
+ WHERE voucher_id = %s AND state NOT IN ('cancelled', 'declined', 'voiding', 'voided', 'refunding', 'refunded')
+"""
+# A late payment revives an expired order, but not a cancelled one.
+_CANCEL_ONE_EXPIRED: Final = """
+UPDATE frontrow.orders
+   SET state = 'cancelled', steps = steps || frontrow.step('cancelled'), changed_at = clock_timestamp()
+ WHERE id = (SELECT id FROM frontrow.orders JOIN frontrow.voucher_uses ON order_id = orders.id
+              WHERE voucher_id = %s AND state = 'expired' ORDER BY pay_by LIMIT 1
+                FOR NO KEY UPDATE OF orders SKIP LOCKED)
+"""
+_USE: Final = "INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount) VALUES (%s, %s, %s)"
+
+
+def normalise(code: str) -> str:
+    """A code as it is stored: in capitals, without spaces and hyphens."""
+    return "".join(unicodedata.normalize("NFKC", code).upper().replace("-", "").split())
+
+
+class Vouchers:
+    """Safe for any number of tasks and hosts. Both methods raise `HttpProblem` 422 with a type of `REFUSALS`."""
+
+    def __init__(self, postgres: "Postgres") -> None:
+        self._postgres = postgres
+
+    async def discount(self, code: str, event_id: int, price: int, currency: str) -> int:
+        """How much a voucher would take off a price now. Reserves nothing."""
+        row = await self._postgres.fetch_one(_FIND, {"code": normalise(code), "event": event_id, "currency": currency})
+        voucher_id, uses_max, discount = _terms(row, price)
+        if uses_max is not None and await self._postgres.fetch_value(_USES, [voucher_id]) >= uses_max:
+            raise _refusal("voucher-used")
+        return discount
+
+    async def redeem(self, code: str, new: NewOrder) -> Order:
+        """Create an order at the lower price, or return the order that its hold already has."""
+        values = {"code": normalise(code), "event": new.hold.event_id, "currency": new.currency}
+        async with self._postgres.transaction() as connection:
+            row = await (await connection.execute(_FIND + " FOR NO KEY UPDATE OF voucher", values)).fetchone()
+            if order := await find_by_hold(connection, new.hold):
+                return order
+            voucher_id, uses_max, discount = _terms(row, new.price)
+            if uses_max is not None and not await _make_room(connection, voucher_id, uses_max):
+                raise _refusal("voucher-used")
+            price = new.price - discount
+            if order := await insert_order(
+                connection, replace(new, price=price, method=new.method if price else "free")
+            ):
+                await connection.execute(_USE, [order.id, voucher_id, discount])
+            order = order or await find_by_hold(connection, new.hold)
+        assert order is not None, "the insert only fails when the hold has an order"
+        return order
+
+
+async def _make_room(connection: Any, voucher_id: int, uses_max: int) -> bool:
+    """Whether one more order may use a locked voucher. It may take the place of an expired order."""
+    live, expired = await (await connection.execute(_USES, [voucher_id])).fetchone()
+    return bool(live + expired < uses_max or (await connection.execute(_CANCEL_ONE_EXPIRED, [voucher_id])).rowcount)
+
+
+def _terms(row: Any, price: int) -> tuple[int, int | None, int]:
+    """A voucher's id, its limit of uses and its discount on a price."""
+    if row is None:
+        raise _refusal("voucher-unknown")
+    voucher_id, percent, amount, uses_max, is_expired = row
+    if is_expired:
+        raise _refusal("voucher-expired")
+    return voucher_id, uses_max, min(amount, price) if percent is None else (price * percent + 50) // 100
+
+
+def _refusal(kind: str) -> HttpProblem:
+    return HttpProblem(422, REFUSALS[kind], type=kind, title="Voucher refused")

@@ -1,0 +1,58 @@
+"""A real SMTP server on loopback, with STARTTLS and a password."""
+
+import email
+import socket
+import ssl
+from email import policy
+
+import trustme
+from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import AuthResult
+
+
+class MailServer:
+    """Keeps what it is sent. `refusals` are the replies to the next recipients."""
+
+    def __init__(self):
+        self.taken, self.refusals, self.recipients = [], [], []
+
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if self.refusals:
+            return self.refusals.pop(0)
+        self.recipients.append(address)
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
+    async def handle_DATA(self, server, session, envelope):
+        self.taken.append(email.message_from_bytes(envelope.content, policy=policy.default))
+        return "250 OK"
+
+
+def serve_mail(monkeypatch, tmp_path):
+    authority = trustme.CA()
+    authority.cert_pem.write_to_path(tmp_path / "ca.pem")
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    authority.issue_cert("localhost").configure_cert(context)
+    with socket.socket() as free:
+        free.bind(("127.0.0.1", 0))
+        port = free.getsockname()[1]
+    handler = MailServer()
+
+    def check(server, session, envelope, mechanism, login):
+        return AuthResult(success=(login.login, login.password) == (b"box", b"office"))
+
+    controller = Controller(
+        handler,
+        "127.0.0.1",
+        port,
+        tls_context=context,
+        require_starttls=True,
+        authenticator=check,
+        auth_required=True,
+        ready_timeout=60,
+    )
+    controller.start()
+    handler.address = f"localhost:{port}"
+    yield handler
+    controller.stop()

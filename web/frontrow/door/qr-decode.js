@@ -1,0 +1,89 @@
+// Reads a ticket's QR code without a network, for browsers that have no BarcodeDetector.
+// It knows only the kind that `tickets/qr.py` prints: version 4, level M, bytes (ISO/IEC 18004).
+
+import { grids, SIZE } from "./qr-locate.js";
+
+/** Codewords in each of the two blocks. */
+const [DATA, CHECKS] = [32, 18];
+const BYTE_MODE = 4;
+/** @type {((x: number, y: number) => number)[]} a module is inverted where its mask gives 0 */
+const MASKS = [
+  (x, y) => (x + y) % 2,
+  (_, y) => y % 2,
+  (x) => x % 3,
+  (x, y) => (x + y) % 3,
+  (x, y) => (Math.floor(x / 3) + Math.floor(y / 2)) % 2,
+  (x, y) => ((x * y) % 2) + ((x * y) % 3),
+  (x, y) => (((x * y) % 2) + ((x * y) % 3)) % 2,
+  (x, y) => (((x + y) % 2) + ((x * y) % 3)) % 2,
+];
+
+// Arithmetic in GF(256). Polynomials have their lowest power first.
+const [EXP, LOG] = [new Uint8Array(255), new Uint8Array(256)];
+for (let n = 0, value = 1; n < 255; n++, value = (value << 1) ^ (value & 0x80 ? 0x11d : 0)) [EXP[n], LOG[value]] = [value, n];
+const power = (/** @type {number} */ n) => EXP[(n + 255) % 255] ?? 0;
+const times = (a = 0, b = 0) => (a && b ? power((LOG[a] ?? 0) + (LOG[b] ?? 0)) : 0);
+const over = (a = 0, b = 1) => times(a, power(-(LOG[b] ?? 0)));
+const evaluate = (/** @type {number[]} */ polynomial, /** @type {number} */ x) => polynomial.reduceRight((sum, each) => times(sum, x) ^ each, 0);
+
+/**
+ * @param {ArrayLike<number>} grey one value per pixel
+ * @param {number} width
+ * @returns {string} the code, or "" if the picture shows none
+ */
+export function readTicket(grey, width) {
+  for (const grid of grids(grey, width)) {
+    // Only the right mask passes the error check, so the format bits need not be read.
+    for (const mask of MASKS) {
+      const all = codewords((x, y) => grid(x, y) !== (mask(x, y) === 0));
+      const data = [0, 1].flatMap((block) => corrected(all.filter((_, nth) => nth % 2 === block)));
+      if (data.length !== 2 * DATA || (data[0] ?? 0) >> 4 !== BYTE_MODE) continue;
+      const [length, ...bytes] = data.map((byte, nth) => ((byte & 15) << 4) | ((data[nth + 1] ?? 0) >> 4));
+      return String.fromCharCode(...bytes.slice(0, length));
+    }
+  }
+  return "";
+}
+
+/**
+ * The bits run up and down in pairs of columns from the right, around the fixed patterns.
+ * @param {(x: number, y: number) => boolean} bitAt
+ */
+function codewords(bitAt) {
+  let bits = "";
+  for (let right = SIZE - 1, isUp = true; right > 0; right -= right === 8 ? 3 : 2, isUp = !isUp) {
+    for (let step = 0; step < SIZE; step++) {
+      const y = isUp ? SIZE - 1 - step : step;
+      for (const x of [right, right - 1]) {
+        const isFinder = (y < 9 && (x < 9 || x >= SIZE - 8)) || (x < 9 && y >= SIZE - 8);
+        const isAlignment = Math.abs(x - (SIZE - 7)) <= 2 && Math.abs(y - (SIZE - 7)) <= 2;
+        if (!isFinder && !isAlignment && y !== 6) bits += Number(bitAt(x, y));
+      }
+    }
+  }
+  return (bits.match(/.{8}/g) ?? []).map((byte) => parseInt(byte, 2));
+}
+
+/**
+ * Reed-Solomon: Berlekamp-Massey locates the errors, and Forney's formula gives their values.
+ * @param {number[]} block
+ * @returns {number[]} the data codewords, or none if the block is too damaged
+ */
+function corrected(block) {
+  const received = [...block].reverse();
+  const syndromesOf = (/** @type {number[]} */ word) => Array.from({ length: CHECKS }, (_, n) => evaluate(word, power(n)));
+  const syndromes = syndromesOf(received);
+  let [locator, previous, errors] = [[1], [1], 0];
+  const discrepancy = (/** @type {number} */ n) => locator.reduce((sum, each, nth) => sum ^ times(each, syndromes[n - nth]), 0);
+  for (let n = 0; n < CHECKS; n++) {
+    previous = [0, ...previous];
+    const delta = discrepancy(n);
+    const next = Array.from({ length: CHECKS + 1 }, (_, nth) => (locator[nth] ?? 0) ^ times(delta, previous[nth]));
+    if (delta !== 0 && 2 * errors <= n) [previous, errors] = [locator.map((each) => over(each, delta)), n + 1 - errors];
+    locator = next;
+  }
+  const evaluator = syndromes.map((_, n) => discrepancy(n));
+  const oddTerms = locator.map((each, nth) => (nth % 2 === 1 ? each : 0));
+  const mended = received.map((each, n) => (evaluate(locator, power(-n)) === 0 ? each ^ over(evaluate(evaluator, power(-n)), evaluate(oddTerms, power(-n))) : each));
+  return syndromesOf(mended).some(Boolean) ? [] : mended.reverse().slice(0, DATA);
+}
