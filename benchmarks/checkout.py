@@ -1,12 +1,13 @@
 """Whole purchases a second over HTTP: hold a seat, make the order, pay it, and read that it is confirmed.
 
-    python -m benchmarks.checkout [--seconds S] [--at-once N]
+    python -m benchmarks.checkout [--seconds S] [--at-once N] [--unnamed]
 
 The host is a process of its own (native engine) with the simulated payment provider, which it asks over HTTP as it
 would ask a real one, and so are Postgres and Redis. `--at-once` keep-alive clients, bare sockets in this process, each
 buy one seat after another of an arena of 20,000. Whoever is told "not decided yet" asks again. Prints one JSON object:
 `journeys_per_s`, the milliseconds that a journey took, the processor time that each server and this client spent on it,
-and what the database says was sold.
+and what the database says was sold. Each order has a name, an e-mail address and a ticket holder, unless `--unnamed`.
+No mail server is configured.
 """
 
 import argparse
@@ -30,13 +31,15 @@ from host.testing import host_process
 from plugins.frontrow.core.history import percentile
 
 ASK_AGAIN_S: Final = 0.005
+DETAILS: Final = {"name": "Zoë Ångström", "email": "zoe@example.org", "language": "de", "holders": ["山田 太郎"]}
 GET: Final = "GET {} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n"
 
 
 class Buyer:
     """One client: its socket, and the purchase that it is at."""
 
-    def __init__(self, sock: socket.socket, event_id: int, seats: Iterator[int]) -> None:
+    def __init__(self, sock: socket.socket, event_id: int, seats: Iterator[int], *, is_named: bool = True) -> None:
+        self._details = DETAILS if is_named else {}
         self.sock = sock
         self.asks_again_at: float | None = None
         self.waits_ms: list[float] = []
@@ -65,7 +68,7 @@ class Buyer:
         self._data = b""
         self.answered(status, body)
         if not self._order and status == 201 and "token" in body:
-            self._send("/api/frontrow/orders", {"token": body["token"], "buyer": self._buyer})
+            self._send("/api/frontrow/orders", {"token": body["token"], "buyer": self._buyer, **self._details})
         elif not self._order and status == 201:
             self._order = body["url"]
             self._send(f"{self._order}/payment", {"card": "ok"})
@@ -142,7 +145,7 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
         seats = httpx.get(f"{host.url}/api/frontrow/events/{event_id}/seats", timeout=60).json()["seats"]
         ids = iter([seat["id"] for seat in seats])
         port = int(host.url.rpartition(":")[2])
-        buyers = [Buyer(connect(port), event_id, ids) for _ in range(arguments.at_once)]
+        buyers = [Buyer(connect(port), event_id, ids, is_named=not arguments.unnamed) for _ in range(arguments.at_once)]
         buy(buyers, 1)
         for buyer in buyers:
             buyer.waits_ms.clear()
@@ -174,6 +177,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.checkout", description=__doc__)
     parser.add_argument("--seconds", type=float, default=8.0)
     parser.add_argument("--at-once", type=int, default=96)
+    parser.add_argument("--unnamed", action="store_true")
     arguments = parser.parse_args()
     with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
         print(json.dumps(measure(urls, arguments, Path(data_dir))))

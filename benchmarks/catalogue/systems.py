@@ -18,7 +18,7 @@ FRONTROW: Final = (
                 is_less_better=True,
                 beside=(Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True),),
                 most=10,
-                floor_times=6,
+                floor_times=5,
             ),
             Measure("p99", "p99_ms", "ms", is_less_better=True),
             count("seats sold twice", "oversold", 0),
@@ -55,12 +55,23 @@ FRONTROW: Final = (
         "checkout",
         "frontrow",
         "Whole purchases",
-        "Hold, order, pay and confirm over HTTP, 96 clients; the host, Postgres, Redis and they share the machine.",
+        "96 clients hold, order and pay named tickets over HTTP. They share the machine with the host and its servers.",
         (
             Measure("purchases", "journeys_per_s", "a second", least=1000),
             Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True),
         ),
         quick=("--seconds", "1"),
+    ),
+    Entry(
+        "visitors",
+        "frontrow",
+        "A crowd on one page",
+        "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment.",
+        (
+            Measure("until all have everything", "total_ms", "ms", is_less_better=True),
+            count("failed requests", "failed", 0),
+        ),
+        quick=("--visitors", "100", "--rounds", "1"),
     ),
     Entry(
         "live_map",
