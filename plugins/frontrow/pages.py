@@ -118,7 +118,7 @@ class SalePages:
         found = await find_order(self._front_row.orders, request.params["order_id"])
         language = language_of(request)
         if "paid" in request.query and found.state in ("held", "unpaid"):
-            await self._front_row.orders.checkout.look_soon(found.id)
+            await self._front_row.orders.checkout.check_payment_soon(found.id)
         order = order_document(found)
         event = await self._front_row.sale.venues.seat_map(found.event_id)
         booked = await self._front_row.tickets.tickets.of_booking(found.event_id, found.id, language)

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { createHash, createHmac, webcrypto } from "node:crypto";
 import { test } from "node:test";
 
-import { checkLottery } from "../../web/frontrow/house/lottery.js";
-import { asking, held, LAPSED, NEW, ordered, over, paid, refused, restored } from "../../web/frontrow/house/sale.js";
+import { checkLottery } from "../../web/frontrow/sale/lottery.js";
+import { asking, held, LAPSED, NEW, ordered, over, paid, refused, restored } from "../../web/frontrow/sale/sale.js";
 
 const NOW = 1_000_000;
 const HOLD = { token: "t", seats: [5, 6], price: 9000, currency: "EUR", ttl_ms: 300_000, protected: true };

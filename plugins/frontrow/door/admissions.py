@@ -108,7 +108,7 @@ class Change:
 
 
 @dataclass(frozen=True, slots=True)
-class News:
+class SyncResult:
     """What a phone has to know. `keeper_door` keeps the list; `is_silent` when it has no network.
 
     A phone that is the keeper may decide by itself once it has all changes.
@@ -165,7 +165,7 @@ class Admissions:
         admitted: Sequence[tuple[TicketPlace, datetime]],
         *,
         takes_over: bool = False,
-    ) -> News:
+    ) -> SyncResult:
         """Note whom a phone let in by itself, and that it knows all changes up to `after`; then tell it the next ones.
 
         Waits for changes when there are none, unless something was noted.
@@ -187,7 +187,7 @@ class Admissions:
         keeper, keeper_door, silence_s = await self._postgres.fetch_one(_KEEPER, [event_id]) or ("", "", 0.0)
         changes = tuple(Change(TicketPlace(row[0].bytes, *row[1:3]), *row[3:]) for row in rows)
         has_all = len(rows) < _CHANGES_MAX
-        return News(changes, keeper == device and has_all, keeper_door, silence_s > SILENT_S)
+        return SyncResult(changes, keeper == device and has_all, keeper_door, silence_s > SILENT_S)
 
     async def _changes(self, event_id: int, after: int) -> list[Any]:
         return await self._postgres.fetch_all(_CHANGES, [event_id, after, _CHANGES_MAX])

@@ -11,7 +11,7 @@ PICTURE_BYTES_MAX: Final = 256 * 1024
 PIXELS_MAX: Final = 2_000_000
 
 
-class WrongPicture(Exception):
+class InvalidPicture(Exception):
     """This is no JPEG picture, or a larger one than phones send."""
 
 
@@ -19,14 +19,14 @@ def code_in(picture: bytes) -> str:
     """The text of the QR code in a JPEG picture, "" when there is none. Takes milliseconds: call it in a thread.
 
     Raises:
-        WrongPicture: see there.
+        InvalidPicture: see there.
     """
     try:
         with Image.open(BytesIO(picture), formats=("JPEG",)) as image:
             if image.width * image.height > PIXELS_MAX:
-                raise WrongPicture(f"the picture has more than {PIXELS_MAX:,} pixels")
+                raise InvalidPicture(f"the picture has more than {PIXELS_MAX:,} pixels")
             grey = image.convert("L")
     except (UnidentifiedImageError, OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
-        raise WrongPicture("the body is no JPEG picture") from error
+        raise InvalidPicture("the body is no JPEG picture") from error
     found = zxingcpp.read_barcode(grey, formats=zxingcpp.BarcodeFormats(zxingcpp.BarcodeFormat.QRCode))
     return found.text if found else ""

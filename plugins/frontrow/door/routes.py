@@ -13,7 +13,7 @@ from plugins.frontrow import problems
 from plugins.frontrow.accounts.accounts import Accounts
 from plugins.frontrow.core.ticket_code import CHARS, BadCode, TicketPlace, decode, encode
 from plugins.frontrow.door.admissions import Admissions
-from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX, WrongPicture, code_in
+from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX, InvalidPicture, code_in
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.texts import date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.tickets import Tickets
@@ -176,7 +176,7 @@ class DoorRoutes:
         picture = await request.body(PICTURE_BYTES_MAX)
         try:
             return json_response({"code": await trio.to_thread.run_sync(code_in, picture)})
-        except WrongPicture as error:
+        except InvalidPicture as error:
             raise HttpProblem(422, str(error)) from None
 
     async def page(self, request: Request) -> dict[str, Any]:

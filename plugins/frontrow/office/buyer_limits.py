@@ -36,7 +36,7 @@ UPDATE frontrow.buyer_counts AS known SET places = (
 _FORGET: Final = "DELETE FROM frontrow.buyer_counts WHERE event_id = %(event)s"
 
 
-async def count_anew(postgres: "Postgres", event_id: int, *, has_limit: bool) -> None:
+async def recount_buyers(postgres: "Postgres", event_id: int, *, has_limit: bool) -> None:
     """Count what each buyer of an event has, or forget the counts when it has no limit any more."""
     await trio.sleep(CLAIMS_END_S)
     async with postgres.transaction() as connection:

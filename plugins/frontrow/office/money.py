@@ -41,7 +41,7 @@ _BEFORE_ALL: Final = "00000000-0000-0000-0000-000000000000"
 
 
 @dataclass(frozen=True, slots=True)
-class Booked:
+class JournalRow:
     """An entry with the words that an accountant needs. `at` and `starts_at` are times of the place."""
 
     at: datetime
@@ -103,7 +103,7 @@ class Category:
 
 async def journal(
     postgres: "Postgres", *, event_id: int | None = None, first: date | None = None, last: date | None = None
-) -> AsyncIterator[list[Booked]]:
+) -> AsyncIterator[list[JournalRow]]:
     """All entries of an event, or of the days from `first` to `last` as the calendars of the places have them.
 
     Some hundred orders at a time, so that any number takes little memory.
@@ -138,18 +138,18 @@ async def journal(
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
                     places = in_words(lines.get(order_id, ()))
-                    booked.append(Booked(at, entry, of_event, event, starts, buyer, places, method, currency))
+                    booked.append(JournalRow(at, entry, of_event, event, starts, buyer, places, method, currency))
         yield booked
 
 
-def summaries(booked: Iterable[Booked]) -> dict[str, Summary]:
+def summaries(booked: Iterable[JournalRow]) -> dict[str, Summary]:
     """The sums by currency."""
     found: dict[str, Summary] = {}
     add_to(found, booked)
     return found
 
 
-def add_to(found: dict[str, Summary], booked: Iterable[Booked]) -> None:
+def add_to(found: dict[str, Summary], booked: Iterable[JournalRow]) -> None:
     """Count more entries."""
     for each in booked:
         summary = found.setdefault(each.currency, Summary(each.currency))

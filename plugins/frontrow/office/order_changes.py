@@ -98,7 +98,7 @@ UPDATE frontrow.orders SET refunded = greatest(refunded, %s), changed_at = clock
 """
 
 
-class WrongChange(HostError):
+class InvalidChange(HostError):
     """The order cannot be changed like this."""
 
 
@@ -122,7 +122,7 @@ class OrderChanges:
         """Put some seats, or some places of an area, back on sale and refund them; how much goes back.
 
         Raises:
-            WrongChange: they are not the order's, or all that it has: refund the order then.
+            InvalidChange: they are not the order's, or all that it has: refund the order then.
         """
         lines = (await lines_of(self._postgres, [order_id])).get(order_id, [])
         # The places of an area are one line, without a seat.
@@ -131,7 +131,7 @@ class OrderChanges:
             event_id, buyer, owned, area, quantity, price = await _lock(connection, order_id, lines)
             is_some = 0 < places < quantity if area else 0 < len(given) == len(seats) and given < set(owned)
             if not is_some:
-                raise WrongChange("choose some of the order's places, and not all of them")
+                raise InvalidChange("choose some of the order's places, and not all of them")
             kept = [seat for seat in owned if seat not in given]
             owed = [
                 (price * places // quantity if area else line.price, line) for line in lines if line.seat_id in given
@@ -168,12 +168,12 @@ class OrderChanges:
         Dearer seats cost nothing more.
 
         Raises:
-            WrongChange: the old ones are not the order's, or there are not as many new ones.
+            InvalidChange: the old ones are not the order's, or there are not as many new ones.
             HttpProblem: 409, somebody else holds or owns a new one.
         """
         lines = {line.seat_id: line for line in (await lines_of(self._postgres, [order_id])).get(order_id, [])}
         if not old or len(old) != len(new) or not lines.keys() >= set(old) or lines.keys() & set(new):
-            raise WrongChange("choose as many free seats as the order gives back")
+            raise InvalidChange("choose as many free seats as the order gives back")
         event_id = int(
             await self._postgres.fetch_value("SELECT event_id FROM frontrow.orders WHERE id = %s", [order_id])
         )
@@ -194,7 +194,7 @@ class OrderChanges:
             both = sorted([*pairs, *pairs.values()])
             rows = await (await connection.execute(_LOCK_SEATS, [both, event_id, order_id])).fetchall()
             if len(rows) != len(both) or not set(owned) >= pairs.keys():
-                raise WrongChange("one of these seats was sold, or given back, meanwhile")
+                raise InvalidChange("one of these seats was sold, or given back, meanwhile")
             values = {"order": order_id, "event": event_id, "old": sorted(pairs), "new": sorted(pairs.values())}
             await connection.execute(KEEP_LINES_OF_ORDER, values)
             await connection.execute(_SET_PAID, [list(lines), [line.price for line in lines.values()], order_id])
@@ -250,8 +250,8 @@ async def _lock(connection: Any, order_id: str, lines: Collection[Line]) -> tupl
     """The order as nobody can change it until the end of the transaction. `lines` are as they were read before."""
     row = await (await connection.execute(_LOCK, [order_id])).fetchone()
     if row is None:
-        raise WrongChange("only a confirmed order can be changed")
+        raise InvalidChange("only a confirmed order can be changed")
     event_id, buyer, seats, area, quantity, price = row
     if sum(line.price for line in lines) != price:
-        raise WrongChange("somebody else has just changed it: look at it again")
+        raise InvalidChange("somebody else has just changed it: look at it again")
     return event_id, buyer, list(seats), area, quantity, price

@@ -18,7 +18,7 @@ SELECT id, paid_on, currency, amount, fee, reference FROM frontrow.payouts ORDER
 """
 _ADD: Final = "INSERT INTO frontrow.payouts (paid_on, currency, amount, fee, reference) VALUES (%s, %s, %s, %s, %s)"
 _REMOVE: Final = "DELETE FROM frontrow.payouts WHERE id = %s RETURNING currency, amount, fee"
-_TO_COME: Final = """
+_OUTSTANDING: Final = """
 SELECT currency, sum(amount)::bigint
   FROM (SELECT currency, captured - refunded AS amount FROM frontrow.orders WHERE method <> ALL(%s)
          UNION ALL SELECT currency, -amount - fee FROM frontrow.payouts) AS moved
@@ -49,9 +49,9 @@ class Payouts:
         """The latest `SHOWN_MAX`, the newest first."""
         return [Payout(*row) for row in await self._postgres.fetch_all(_LATEST, [SHOWN_MAX])]
 
-    async def to_come(self) -> dict[str, int]:
+    async def outstanding(self) -> dict[str, int]:
         """What the provider has taken, and neither refunded, kept nor paid out yet, by currency."""
-        return dict(await self._postgres.fetch_all(_TO_COME, [list(DESK_METHODS)]))
+        return dict(await self._postgres.fetch_all(_OUTSTANDING, [list(DESK_METHODS)]))
 
     async def add(self, payout: Payout, actor: str) -> None:
         """Write one down."""

@@ -14,22 +14,22 @@ SIDE_PX: Final = 1200
 QUALITY: Final = 80
 
 
-class WrongPicture(HostError):
+class InvalidPicture(HostError):
     """This is no picture that can be shown."""
 
 
-def for_pages(content: bytes) -> bytes:
+def to_webp(content: bytes) -> bytes:
     """A picture as WebP, upright, no side longer than `SIDE_PX`, and without what the camera wrote into it.
 
     Takes up to a second: call it in a thread.
 
     Raises:
-        WrongPicture: it is no JPEG, PNG or WebP, damaged, or larger than `PIXELS_MAX`.
+        InvalidPicture: it is no JPEG, PNG or WebP, damaged, or larger than `PIXELS_MAX`.
     """
     try:
         with Image.open(BytesIO(content), formats=FORMATS) as picture:
             if picture.width * picture.height > PIXELS_MAX:
-                raise WrongPicture("the picture has too many pixels")
+                raise InvalidPicture("the picture has too many pixels")
             picture.thumbnail((SIDE_PX, SIDE_PX))
             upright = ImageOps.exif_transpose(picture)
             file = BytesIO()
@@ -37,4 +37,4 @@ def for_pages(content: bytes) -> bytes:
             upright.convert("RGBA" if has_alpha else "RGB").save(file, "WEBP", quality=QUALITY, exif=b"", xmp=b"")
             return file.getvalue()
     except (UnidentifiedImageError, OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
-        raise WrongPicture("a picture is a JPEG, PNG or WebP file") from error
+        raise InvalidPicture("a picture is a JPEG, PNG or WebP file") from error

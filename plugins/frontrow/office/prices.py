@@ -74,7 +74,7 @@ _COPY: Final = (
 )
 
 
-class WrongPrices(HostError):
+class InvalidPrices(HostError):
     """This cannot be done to the prices."""
 
 
@@ -129,13 +129,13 @@ class Prices:
         """Add a category without seats; its code, which is made from its name.
 
         Raises:
-            WrongPrices: there are `TIERS_MAX` already.
+            InvalidPrices: there are `TIERS_MAX` already.
         """
         async with self._postgres.transaction() as connection:
             await connection.execute(_REVISE, [None, event_id])
             codes = {row[0] for row in await (await connection.execute(_TIERS, [event_id])).fetchall()}
             if len(codes) >= TIERS_MAX:
-                raise WrongPrices(f"a performance has at most {TIERS_MAX} categories")
+                raise InvalidPrices(f"a performance has at most {TIERS_MAX} categories")
             code = code_of(tier.name, codes)
             await connection.execute(_ADD, [event_id, code, tier.name, tier.price, tier.tax_rate])
             await connection.execute(_LOG, [actor, event_id, Jsonb({"added": code, "price": tier.price})])
@@ -167,7 +167,7 @@ class Prices:
             await connection.execute(KEEP_LINES_OF_EVENT, {"event": event_id})
             rows = await (await connection.execute(_TIERS, [event_id])).fetchall()
             if code not in {row[0] for row in rows}:
-                raise WrongPrices("there is no such category")
+                raise InvalidPrices("there is no such category")
             changed = (await connection.execute(sql, values)).rowcount
             await connection.execute(_LOG, [actor, event_id, Jsonb(what | {"category": code})])
         self._venues.forget(event_id)

@@ -13,8 +13,8 @@ import trio
 from psycopg.types.json import Jsonb
 
 from host.api import HostError
-from plugins.frontrow.office.buyer_limits import HAS_BOOKINGS, count_anew
-from plugins.frontrow.office.pictures import for_pages
+from plugins.frontrow.office.buyer_limits import HAS_BOOKINGS, recount_buyers
+from plugins.frontrow.office.pictures import to_webp
 from plugins.frontrow.office.prices import Prices
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.performances import Performance, Performances
@@ -89,7 +89,7 @@ SELECT event.id FROM frontrow.events AS event JOIN frontrow.performances AS know
 """
 
 
-class WrongProgramme(HostError):
+class InvalidProgramme(HostError):
     """This cannot be done to the performance."""
 
 
@@ -109,11 +109,11 @@ class Programme:
         """Make a draft in a venue, with the place, address and texts of the last performance there; its event's id.
 
         Raises:
-            WrongProgramme: there is no such venue.
+            InvalidProgramme: there is no such venue.
         """
         plan = await self._venues.plan(venue_id)
         if plan is None:
-            raise WrongProgramme("there is no such seat plan")
+            raise InvalidProgramme("there is no such seat plan")
         event_id = await self._venues.create_event(venue_id, plan, name)
         made = await self._performances.find(event_id)
         assert made is not None
@@ -136,7 +136,7 @@ class Programme:
         )
         plan = None if venue_id is None else await self._venues.plan(venue_id)
         if plan is None or performance.starts_at is None:
-            raise WrongProgramme("a performance needs a seat plan and a date to be repeated")
+            raise InvalidProgramme("a performance needs a seat plan and a date to be repeated")
         made = []
         for start in starts:
             later = start - performance.starts_at
@@ -160,7 +160,7 @@ class Programme:
         """Save what a performance is now; how many bookings are told that it was moved."""
         before = await self._performances.find(details.event_id)
         if before is None:
-            raise WrongProgramme("there is no such performance")
+            raise InvalidProgramme("there is no such performance")
         has_bookings = bool(await self._postgres.fetch_value(HAS_BOOKINGS, [details.event_id]))
         values = {name: getattr(details, name) for name in Performance.__slots__} | {"has_bookings": has_bookings}
         told = 0
@@ -176,7 +176,7 @@ class Programme:
         self._venues.forget(details.event_id)
         most = details.places_per_buyer_max
         if has_bookings and (most is None) != (before.places_per_buyer_max is None):
-            await count_anew(self._postgres, details.event_id, has_limit=most is not None)
+            await recount_buyers(self._postgres, details.event_id, has_limit=most is not None)
         return told
 
     async def cancel(self, event_id: int, reason: str, actor: str) -> int:
@@ -186,7 +186,7 @@ class Programme:
         """
         async with self._postgres.transaction() as connection:
             if (await connection.execute(_CLOSE, [event_id])).rowcount != 1:
-                raise WrongProgramme("there is no such performance")
+                raise InvalidProgramme("there is no such performance")
             if (await connection.execute(_CANCEL, {"event_id": event_id, "late_s": LATE_MONEY_S})).rowcount != 1:
                 return 0
             parameters = {"kind": "performance.cancelled", "told": Jsonb({"reason": reason}), "event_id": event_id}
@@ -203,11 +203,11 @@ class Programme:
             await connection.execute(_LOG, [actor, "archive", event_id, Jsonb({"archived": is_archived})])
 
     async def set_picture(self, event_id: int, content: bytes | None) -> None:
-        """Give a performance a picture, or take it away. Raises `WrongPicture`."""
+        """Give a performance a picture, or take it away. Raises `InvalidPicture`."""
         if content is None:
             await self._postgres.execute(_DROP_PICTURE, [event_id])
         else:
-            small = await trio.to_thread.run_sync(for_pages, content)
+            small = await trio.to_thread.run_sync(to_webp, content)
             await self._postgres.execute(_SET_PICTURE, ["image/webp", small, event_id])
         await self._postgres.execute(_PRUNE_PICTURES)
 

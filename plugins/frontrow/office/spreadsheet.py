@@ -8,7 +8,7 @@ import trio
 import xlsxwriter  # type: ignore[import-untyped]
 
 from plugins.frontrow.core.money import decimals_of
-from plugins.frontrow.office.money import Booked, Summary, add_to
+from plugins.frontrow.office.money import JournalRow, Summary, add_to
 
 MEDIA_TYPE: Final = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 HEADINGS: Final = (
@@ -31,7 +31,7 @@ WORDS: Final = ("Journal", "Sums", "Paid", "Refunded", "Balance", "Total", *(hea
 """What a translation has to have, besides the methods of payment."""
 
 
-async def workbook(pages: AsyncIterable[list[Booked]], words: dict[str, str]) -> bytes:
+async def workbook(pages: AsyncIterable[list[JournalRow]], words: dict[str, str]) -> bytes:
     """A sheet with all entries, and one with their sums by tax rate and by method. `words` translates headings."""
     file = BytesIO()
     book = xlsxwriter.Workbook(file, PLAIN)
@@ -78,7 +78,7 @@ class _Writer:
             self._sheet.set_column(column, column, width)
         self._sheet.freeze_panes(1, 0)
 
-    def add(self, booked: list[Booked]) -> None:
+    def add(self, booked: list[JournalRow]) -> None:
         """Write entries below those that are there."""
         for each in booked:
             sheet, row, entry = self._sheet, self._row, each.entry

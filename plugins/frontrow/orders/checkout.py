@@ -151,14 +151,14 @@ class Checkout:
             raise HttpProblem(402, str(refused), type="payment-declined", title="Payment declined") from None
         except OutcomeUnknown:
             self.tally.payments_unknown += 1
-            await self.look_soon(order.id)
+            await self.check_payment_soon(order.id)
             return order
         if not payment.has_money:
             # The provider says later, by a webhook.
             return replace(await self.store.find(order_id), pay_url=payment.url)
         return unless_declined(await self.advance(order, payment))
 
-    async def look_soon(self, order_id: str) -> None:
+    async def check_payment_soon(self, order_id: str) -> None:
         """Ask the provider about an order at once: its buyer comes back from paying."""
         await self._postgres.execute(_SOON, [order_id])
 
@@ -380,6 +380,6 @@ class Checkout:
             await self.advance(order, payment)
         elif order.state in FINAL:
             if payment is None or not payment.is_pending or order.tries >= LOOKS_MAX:
-                await self.store.rest(order)
+                await self.store.stop_polling(order)
         elif order.left_ms <= 0:
             await self._expire(order)

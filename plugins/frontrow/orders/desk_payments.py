@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 _PAID = "SELECT captured FROM frontrow.orders WHERE id = %s AND payment_id = %s"
 
 
-class WithDesk:
+class DeskPaymentProvider:
     """Answers for payments of the desk, and asks `provider` about all others."""
 
     def __init__(self, provider: PaymentProvider, postgres: "Postgres") -> None:

@@ -10,7 +10,7 @@ import trio
 
 from host.api import PluginContext, Router, TrioTransport
 from plugins.frontrow.orders.checkout import Checkout
-from plugins.frontrow.orders.desk_payments import WithDesk
+from plugins.frontrow.orders.desk_payments import DeskPaymentProvider
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.payments import HttpPaymentProvider, PaymentProvider
 from plugins.frontrow.orders.routes import OrderRoutes
@@ -53,7 +53,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         transport = TrioTransport()
         nursery.start_soon(_close_at_the_end, transport)
         online = HttpPaymentProvider(transport, url, settings.payment_timeout)
-    provider = WithDesk(online, ctx.postgres)
+    provider = DeskPaymentProvider(online, ctx.postgres)
     store = OrderStore(ctx.postgres)
     checkout = Checkout(sale.hold_service, store, provider, sale.venues, ctx.postgres, settings, ctx.log)
     await nursery.start(checkout.run)

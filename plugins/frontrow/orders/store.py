@@ -146,7 +146,7 @@ class OrderStore:
         """Orders that somebody has to look at now. Nobody else gets them for a while, which doubles with each time."""
         return [row[0] for row in await self._postgres.fetch_all(LEASE, [limit])]
 
-    async def rest(self, order: Order) -> None:
+    async def stop_polling(self, order: Order) -> None:
         """Nobody has to look at an order any more, if it still stands as it is here."""
         await self._postgres.execute(REST, [order.id, order.state])
 

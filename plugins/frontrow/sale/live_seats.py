@@ -98,7 +98,7 @@ class LiveSeatsCache:
             return
         places = tuple((event.position_of[seat], seat) for seat in seats if seat in event.position_of)
         if state == HELD and ttl_ms:
-            self._feed.say_held(event_id, places, ttl_ms)
+            self._feed.publish_held(event_id, places, ttl_ms)
         else:
             self._feed.publish(event_id, tuple(position for position, _ in places), state)
 

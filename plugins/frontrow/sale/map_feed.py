@@ -61,7 +61,7 @@ class MapFeed:
         """Let everybody know that places of an event's areas were sold, or came back. Never blocks."""
         self._areas_of.add(event_id)
 
-    def say_held(self, event_id: int, seats: tuple[tuple[int, int], ...], ttl_ms: int) -> None:
+    def publish_held(self, event_id: int, seats: tuple[tuple[int, int], ...], ttl_ms: int) -> None:
         """Let everybody know that seats, as (position, id), are held for so long, and later that they are not."""
         self.publish(event_id, tuple(position for position, _ in seats), HELD)
         if len(self._lapses) < LAPSES_MAX:

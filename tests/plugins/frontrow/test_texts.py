@@ -24,7 +24,7 @@ def test_every_sentence_of_the_sale_is_in_the_catalogue():
     web = Path(texts.__file__).parents[2] / "web" / "frontrow"
     said = [
         json.loads(sentence)
-        for file in (web / "event.html", *(web / "house").glob("*.js"), *(web / "door").glob("*.js"))
+        for file in (web / "event.html", *(web / "sale").glob("*.js"), *(web / "door").glob("*.js"))
         for sentence in re.findall(r'\bsay\(("(?:[^"\\]|\\.)*")', file.read_text("utf-8"))
     ]
     assert len(said) > 100

@@ -2,7 +2,7 @@
 
 import { one, html, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
-import { say } from "../house/words.js";
+import { say } from "../sale/words.js";
 import { readCodes } from "./camera.js";
 import { TicketList } from "./ticket-list.js";
 

@@ -96,7 +96,7 @@ class MoneyPages:
             last=last,
             summaries=await self._sums(first=first, last=last),
             payouts=await self._payouts.latest(),
-            to_come=await self._payouts.to_come(),
+            outstanding=await self._payouts.outstanding(),
         )
 
     async def _sums(

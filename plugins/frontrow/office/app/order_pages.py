@@ -12,7 +12,7 @@ from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say, say_in, when_in
 from plugins.frontrow.office.invoices import WORDS, invoice_of, invoice_pdf
-from plugins.frontrow.office.order_changes import WrongChange
+from plugins.frontrow.office.order_changes import InvalidChange
 from plugins.frontrow.office.order_search import FoundOrder, find_order, find_orders, seats_named
 from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.texts import LANGUAGE_NAMES
@@ -110,7 +110,7 @@ class OrderPages:
             else:
                 reason = form.text("reason", chars_max=200) or say("by the box office")
                 await changes.give_back(found.id, seats, places, reason, account().name)
-        except WrongChange as error:
+        except InvalidChange as error:
             return await self._refuse(order_id, say("Not possible: {reason}.", reason=str(error)))
         except HttpProblem as problem:
             if problem.status != 409:

@@ -13,8 +13,8 @@ from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say, when
 from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.overview import list_performances
-from plugins.frontrow.office.pictures import WrongPicture
-from plugins.frontrow.office.programme import WrongProgramme
+from plugins.frontrow.office.pictures import InvalidPicture
+from plugins.frontrow.office.programme import InvalidProgramme
 from plugins.frontrow.orders.disputes import open_disputes
 from plugins.frontrow.sale.performances import Performance
 
@@ -72,7 +72,7 @@ class PerformancePages:
                     venue_id or 0, name, starts_at, zone.key, account().name
                 )
                 return redirect(url_for("performance", event_id=event_id), 303)
-            except WrongProgramme:
+            except InvalidProgramme:
                 form.refuse("venue", say("Choose one of these."))
         return await self._new(form), 422
 
@@ -111,7 +111,7 @@ class PerformancePages:
         if not form.errors and (picture or form.is_checked("no_picture")):
             try:
                 await programme.set_picture(event_id, picture or None)
-            except WrongPicture:
+            except InvalidPicture:
                 form.refuse("picture", say("A picture is a JPEG, PNG or WebP file."))
         if form.errors:
             return await self._page(event_id, form), 422
@@ -137,7 +137,7 @@ class PerformancePages:
             return await self._refuse(event_id, say("Give at least one date and time, such as 2027-01-15 20:00."))
         try:
             await self._office().programme.repeat(found, starts, account().name)
-        except WrongProgramme:
+        except InvalidProgramme:
             return await self._refuse(event_id, say("Give this performance a date first."))
         return redirect(url_for("home", words=found.name), 303)
 

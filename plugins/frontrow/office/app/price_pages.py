@@ -6,7 +6,7 @@ from quart.typing import ResponseReturnValue
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say
-from plugins.frontrow.office.prices import Tier, WrongPrices
+from plugins.frontrow.office.prices import InvalidPrices, Tier
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.venue_plan import PRICE_MAX
 
@@ -51,7 +51,7 @@ class PricePages:
             try:
                 await self._office().prices.add(event_id, tier, account().name)
                 return self._saved(event_id)
-            except WrongPrices:
+            except InvalidPrices:
                 form.refuse("name", say("There are too many categories already."))
         return await self._page(event_id, Form({}), new=form), 422
 

@@ -7,7 +7,7 @@ import segno
 from PIL import Image
 
 from plugins.frontrow.door import pictures
-from plugins.frontrow.door.pictures import WrongPicture, code_in
+from plugins.frontrow.door.pictures import InvalidPicture, code_in
 
 
 def photo(code: str | None, turned: float = 0, kind: str = "jpeg") -> bytes:
@@ -34,11 +34,11 @@ def test_picture_without_a_code_has_none() -> None:
 
 @pytest.mark.parametrize("body", [b"", b"no picture", photo("x")[:900], photo("x", kind="png")], ids=range(4))
 def test_what_is_no_jpeg_is_refused(body: bytes) -> None:
-    with pytest.raises(WrongPicture, match="no JPEG"):
+    with pytest.raises(InvalidPicture, match="no JPEG"):
         code_in(body)
 
 
 def test_picture_that_would_fill_the_memory_is_refused_unread(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pictures, "PIXELS_MAX", 1000)
-    with pytest.raises(WrongPicture, match="1,000 pixels"):
+    with pytest.raises(InvalidPicture, match="1,000 pixels"):
         code_in(photo("x"))

@@ -98,7 +98,7 @@ async def test_events_that_come_twice_and_in_any_order_count_once(shop, stripe):
 async def test_buyer_who_comes_back_before_the_event_is_not_kept_waiting(shop, stripe):
     order = await shop.order(0)
     stripe.pay(await go_to_pay(shop, order))
-    await shop.front_row.orders.checkout.look_soon(order["id"])
+    await shop.front_row.orders.checkout.check_payment_soon(order["id"])
     await shop.until(order, "confirmed")
 
 

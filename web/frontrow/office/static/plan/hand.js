@@ -1,6 +1,6 @@
 // What a pointer, a wheel and the keys do on the canvas: select, move, draw rows, and look at another part of the plan.
 
-import { fitted, toPlan, zoomed } from "../../../house/view.js";
+import { fitted, toPlan, zoomed } from "../../../sale/view.js";
 import { distance, drawnRows } from "./layout.js";
 import { areaRadius, PlanPainter, SEAT_M } from "./painter.js";
 

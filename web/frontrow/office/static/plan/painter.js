@@ -1,13 +1,13 @@
 // Draws a seat plan while it is edited: seats by category, areas, the stage, and what is selected.
 
-import { inkOf, tierColour, word } from "../../../house/ink.js";
+import { inkOf, tierColour, word } from "../../../sale/ink.js";
 import { rowsOf } from "./draft.js";
 import { leftToRight } from "./layout.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("./draft.js").Seat} Seat */
 /** @typedef {import("./draft.js").Area} Area */
-/** @typedef {import("../../../house/view.js").View} View */
+/** @typedef {import("../../../sale/view.js").View} View */
 /** @typedef {{x: number, y: number}} Point */
 
 export const SEAT_M = 0.22;
@@ -19,7 +19,7 @@ const ROWS_PX = 5;
 export class PlanPainter {
   #canvas;
   #context;
-  /** @type {import("../../../house/ink.js").Ink} */
+  /** @type {import("../../../sale/ink.js").Ink} */
   #ink;
 
   /** @param {HTMLCanvasElement} canvas */

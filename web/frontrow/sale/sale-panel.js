@@ -7,7 +7,7 @@ import { say } from "./words.js";
 
 /** @typedef {import("./plan.js").Plan} Plan */
 /** @typedef {import("./seats.js").Seats} Seats */
-/** @typedef {import("./office.js").BoxOffice} BoxOffice */
+/** @typedef {import("./box-office.js").BoxOffice} BoxOffice */
 /** @typedef {import("./sale.js").Sale} Sale */
 
 const TICK_MS = 250;

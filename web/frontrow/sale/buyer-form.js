@@ -11,7 +11,7 @@ export class BuyerForm {
   /** The hold whose places have name fields now. */
   #token = "";
 
-  /** @param {import("./office.js").BoxOffice} office */
+  /** @param {import("./box-office.js").BoxOffice} office */
   constructor(office) {
     this.#office = office;
     one("#apply-voucher", HTMLButtonElement).addEventListener("click", () => void this.#applyVoucher());

@@ -39,7 +39,7 @@ async function start() {
   map.open(plan, seats, data.name);
 
   const sale = once(async () => {
-    const [{ BoxOffice }, { SalePanel }] = await Promise.all([import("./office.js"), import("./sale-panel.js")]);
+    const [{ BoxOffice }, { SalePanel }] = await Promise.all([import("./box-office.js"), import("./sale-panel.js")]);
     const office = new BoxOffice(eventId, localStorage, (now, before) => made.show(now, before));
     const made = new SalePanel(saleRoot, plan, seats, office, { onShow: (positions) => map.frame(positions), onChange: redraw });
     made.begin();
@@ -158,12 +158,12 @@ async function fail(error) {
 
 /**
  * Nothing can be held before it is this buyer's turn.
- * @param {import("./office.js").BoxOffice} office
+ * @param {import("./box-office.js").BoxOffice} office
  * @param {SalePanel} panel
  */
 async function enterBy(office, panel) {
   panel.close();
-  const { WaitingRoom } = await import("./room.js");
+  const { WaitingRoom } = await import("./waiting-room.js");
   const room = new WaitingRoom(one("#room", HTMLElement), eventId, office.buyer, localStorage, (ticket) => {
     office.ticket = ticket;
     panel.open();

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { clock, money, roughly } from "../../web/frontrow/house/money.js";
-import { Plan } from "../../web/frontrow/house/plan.js";
-import { BLOCKED, FREE, HELD, Seats, SOLD } from "../../web/frontrow/house/seats.js";
-import { around, boxOf, hull, isInside, PointGrid } from "../../web/frontrow/house/shapes.js";
-import { between, centred, fitted, kept, limitsOf, seen, toPlan, zoomed } from "../../web/frontrow/house/view.js";
+import { clock, money, roughly } from "../../web/frontrow/sale/money.js";
+import { Plan } from "../../web/frontrow/sale/plan.js";
+import { BLOCKED, FREE, HELD, Seats, SOLD } from "../../web/frontrow/sale/seats.js";
+import { around, boxOf, hull, isInside, PointGrid } from "../../web/frontrow/sale/shapes.js";
+import { between, centred, fitted, kept, limitsOf, seen, toPlan, zoomed } from "../../web/frontrow/sale/view.js";
 
 const SIZE = { width: 800, height: 600 };
 
