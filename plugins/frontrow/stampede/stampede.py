@@ -60,6 +60,7 @@ class Stampede:
         self._holds = office.holds
         self.holds_missing = 0
         self._leaving = leaving
+        self._undecided = 0
         self._wave_size = wave_size
         self._map = CrowdMap(len(new_run.seat_ids))
         self._requests: list[HoldRequest] = []
@@ -105,10 +106,11 @@ class Stampede:
         # A task takes its buyer when it first runs, so that they line up in the order of arrival however Trio starts
         # them.
         arrivals = iter(queue)
-        gate = Gate()
+        gate, exit_gate = Gate(), Gate()
+        self._undecided = len(queue)
         async with trio.open_nursery() as nursery:
             for spawned in range(len(queue)):
-                nursery.start_soon(self._buyer, arrivals, gate)
+                nursery.start_soon(self._buyer, arrivals, gate, exit_gate)
                 if spawned % SPAWN_BATCH == 0:
                     await trio.lowlevel.checkpoint()
             while len(gate) < len(queue):
@@ -123,12 +125,15 @@ class Stampede:
     async def _fire(self, gate: Gate) -> None:
         if not self.history.gun_ns:
             self.history.gun_ns = _now_ns()
+        await self._open(gate)
+
+    async def _open(self, gate: Gate) -> None:
         gate.release(self._wave_size)
         while gate:
             await trio.lowlevel.checkpoint()
             gate.release(self._wave_size)
 
-    async def _buyer(self, arrivals: Iterator[int], gate: Gate) -> None:
+    async def _buyer(self, arrivals: Iterator[int], gate: Gate, exit_gate: Gate) -> None:
         # All that can be looked up before the gun is: the lines after it run a thousand times in some milliseconds.
         buyer = next(arrivals)
         history, crowd_map, ask = self.history, self._map, self._holds.hold
@@ -158,6 +163,12 @@ class Stampede:
             request = self._holds.request(replace(request.hold, seats=(self.new_run.seat_ids[seat],)))
         outcomes[buyer] = heard
         decided_ns[buyer] = _now_ns()
+        # Ending a task costs more than parking it, so buyers leave only after the last verdict.
+        self._undecided -= 1
+        if self._undecided:
+            await exit_gate.wait()
+        else:
+            await self._open(exit_gate)
 
     async def _book(self, buyer: int, hold: Hold, seat: int, *, had_hold: bool) -> int:
         history = self.history
