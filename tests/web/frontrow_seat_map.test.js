@@ -208,3 +208,11 @@ test("sums and times are written as customers read them", () => {
   assert.equal(roughly(40), "about 40 s");
   assert.equal(roughly(600), "about 10 min");
 });
+
+test("seats keep their size when odd numbers are left of the aisle and even ones right", () => {
+  const map = house({ rows: 1, seats: 6 });
+  map.sections[0].rows[0].x_cm = [-100, 200, -250, 300, -350, 400];
+  const [row] = new Plan(map).rows;
+  assert.deepEqual(row.along, [4, 2, 0, 1, 3, 5]);
+  assert.equal(row.pitch_m, 0.5);
+});

@@ -156,7 +156,7 @@ export class HousePainter {
     const { x, y, half } = this.#plan;
     for (const { rows } of sections) {
       for (const row of rows) {
-        for (const [seat, way] of /** @type {const} */ ([[row.first, -1], [row.first + row.count - 1, 1]])) {
+        for (const [seat, way] of /** @type {const} */ ([[row.along[0] ?? 0, -1], [row.along.at(-1) ?? 0, 1]])) {
           const away = (2.1 * way * row.pitch_m) / Math.max(Math.hypot(half.x[seat] ?? 0, half.y[seat] ?? 0) * 2, 1e-6);
           const at = [((x[seat] ?? 0) + (half.x[seat] ?? 0) * away) * view.scale + view.x, ((y[seat] ?? 0) + (half.y[seat] ?? 0) * away) * view.scale + view.y];
           word(this.#context, row.label, at[0] ?? 0, at[1] ?? 0, { size: Math.min(Math.max(pitch * 0.5, 9), 14), colour: this.#ink.soft, font: this.#ink.font });

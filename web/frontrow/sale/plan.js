@@ -15,6 +15,7 @@ import { say } from "./words.js";
  * @property {number} tier place in `tiers`
  * @property {number} first position of its first seat; the others follow
  * @property {number} count
+ * @property {number[]} along its positions from one end to the other
  * @property {number} section place in `sections`
  * @property {number} pitch_m between neighbours
  */
@@ -152,7 +153,8 @@ export class Plan {
         this.#seats(begin, this.rows.length + own.length, row);
         position += row.ids.length;
         const tier = Math.max(0, this.tiers.findIndex(({ code }) => code === row.tier));
-        own.push({ label: row.label, tier, first: begin, count: position - begin, section: this.sections.length, pitch_m: this.#pitch(begin, position) });
+        const along = this.#along(begin, position);
+        own.push({ label: row.label, tier, first: begin, count: position - begin, along, section: this.sections.length, pitch_m: this.#pitch(along) });
       }
       this.rows.push(...own);
       this.#turn(own);
@@ -184,14 +186,30 @@ export class Plan {
   }
 
   /**
-   * The median distance between neighbours.
+   * Orders a row by where its seats are: a file may list 1 2 3 4 for a row that runs 3 1 | 2 4.
    * @param {number} from
    * @param {number} to
    */
-  #pitch(from, to) {
-    const gaps = [];
-    for (let seat = from + 1; seat < to; seat += 1) gaps.push(this.#distance(seat - 1, seat));
-    gaps.sort((a, b) => a - b);
+  #along(from, to) {
+    const listed = Array.from({ length: to - from }, (_, place) => from + place);
+    const end = listed.reduce((far, seat) => (this.#distance(from, seat) > this.#distance(from, far) ? seat : far), from);
+    const sorted = [...listed].sort((a, b) => this.#distance(end, b) - this.#distance(end, a));
+    const length = (/** @type {number[]} */ seats) => this.#gaps(seats).reduce((sum, gap) => sum + gap, 0);
+    // Sorting would scramble a horseshoe.
+    return length(sorted) < length(listed) ? sorted : listed;
+  }
+
+  /** @param {number[]} seats */
+  #gaps(seats) {
+    return seats.slice(1).map((seat, place) => this.#distance(seats[place] ?? seat, seat));
+  }
+
+  /**
+   * The median distance between neighbours.
+   * @param {number[]} along
+   */
+  #pitch(along) {
+    const gaps = this.#gaps(along).sort((a, b) => a - b);
     return gaps[gaps.length >> 1] || PITCH_M;
   }
 
@@ -202,12 +220,11 @@ export class Plan {
   #turn(rows) {
     for (const [place, row] of rows.entries()) {
       const next = rows[place + 1] ?? rows[place - 1];
-      const gap = next === undefined ? row.pitch_m : Math.abs(this.#distance(row.first, next.first)) || row.pitch_m;
+      const gap = next === undefined ? row.pitch_m : Math.abs(this.#distance(row.along[0] ?? 0, next.along[0] ?? 0)) || row.pitch_m;
       const half = (row.pitch_m * WIDTH_SHARE) / 2;
       const depth = Math.min(DEEPEST, Math.max((gap * 0.4) / half, 0.8));
-      const last = row.first + row.count - 1;
-      for (let seat = row.first; seat <= last; seat += 1) {
-        const [a, b] = [Math.max(seat - 1, row.first), Math.min(seat + 1, last)];
+      for (const [nth, seat] of row.along.entries()) {
+        const [a, b] = [row.along[nth - 1] ?? seat, row.along[nth + 1] ?? seat];
         const length = this.#distance(a, b);
         this.half.x[seat] = length > 0 ? (((this.x[b] ?? 0) - (this.x[a] ?? 0)) / length) * half : half;
         this.half.y[seat] = length > 0 ? (((this.y[b] ?? 0) - (this.y[a] ?? 0)) / length) * half : 0;
