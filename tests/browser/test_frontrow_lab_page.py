@@ -62,6 +62,7 @@ def test_bad_figures_are_marked_by_shape_word_and_colour(open_page: Open) -> Non
     expect(row.locator("verdict-mark")).to_have_text("Broke")
     expect(row.locator('[data-label="Sold twice"]')).to_have_attribute("data-bad", "broke")
     expect(row.locator('[data-label="Paid, no seat"]')).to_have_attribute("data-bad", "costs")
+    expect(row.locator(".outcome")).to_have_text("Sells seats twice")
     shape = row.locator('[data-label="Sold twice"]').evaluate("cell => getComputedStyle(cell, '::before').content")
     assert "✕" in shape
 

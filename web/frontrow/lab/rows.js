@@ -4,6 +4,9 @@ import { VerdictMark } from "/assets/components/verdict-mark.js";
 import { html } from "/assets/dom.js";
 import { count, MISSING, span } from "/assets/format.js";
 
+/** A sale needs one statement. Above this many, the losing buyers reach the database. `_lab.html` has the same number. */
+const STATEMENTS_MANY = 10;
+
 /**
  * What a figure is when it is not 0: a broken promise, a cost, or nothing to mind.
  * @param {"oversold" | "undersold" | "payments_wasted" | "deadlocks"} name
@@ -23,6 +26,14 @@ export function verdictOf({ oversold, undersold }) {
   return oversold > 0 || undersold > 0 ? "broke" : "holds";
 }
 
+/** @param {any} strategy its worst measured flaw, in words */
+function outcomeOf({ oversold, undersold, payments_wasted, statements_per_sale }) {
+  if (oversold > 0) return "Sells seats twice";
+  if (undersold > 0) return "Leaves seats unsold";
+  if (payments_wasted > 0) return "but some pay and get no seat";
+  return statements_per_sale > STATEMENTS_MANY ? "but floods the database" : "with little database load";
+}
+
 /**
  * @param {any} strategy
  * @returns {HTMLTableRowElement}
@@ -36,14 +47,14 @@ export function strategyRow(strategy) {
     "tr",
     { "data-strategy": strategy.name },
     html("th", { scope: "row" }, `${strategy.title} `, html("small", {}, strategy.idea)),
-    html("td", { "data-label": "Verdict" }, mark),
+    html("td", { "data-label": "Verdict" }, mark, html("small", { class: "outcome" }, outcomeOf(strategy))),
     cell("Sold twice", count(strategy.oversold), badness("oversold", strategy.oversold)),
     cell("Left over", count(strategy.undersold), badness("undersold", strategy.undersold)),
     cell("Winners p50", span(winners.p50_ms)),
     cell("Winners p99", span(winners.p99_ms)),
     cell("Losers p50", span(losers.p50_ms)),
     cell("Losers p99", span(losers.p99_ms)),
-    cell("Statements a sale", typeof perSale === "number" ? perSale.toFixed(1) : MISSING),
+    cell("SQL statements per sale", typeof perSale === "number" ? perSale.toFixed(1) : MISSING, perSale > STATEMENTS_MANY ? "costs" : undefined),
     cell("Paid, no seat", count(strategy.payments_wasted), badness("payments_wasted", strategy.payments_wasted)),
     cell("Deadlocks", count(strategy.deadlocks), badness("deadlocks", strategy.deadlocks)),
   );
