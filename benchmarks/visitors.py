@@ -9,6 +9,7 @@ the median time until the last visitor has everything, the host's processor time
 
 import argparse
 import json
+import resource
 import select
 import socket
 import tempfile
@@ -79,6 +80,9 @@ def main() -> None:
     parser.add_argument("--visitors", type=int, default=1000)
     parser.add_argument("--rounds", type=int, default=5)
     arguments = parser.parse_args()
+    # The host inherits the limit. The usual 1,024 open files are too few for it.
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(files_max, 65536), files_max))
     with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
         print(json.dumps(measure(urls, arguments, Path(data_dir))))
 

@@ -1,4 +1,4 @@
-"""FrontRow's metrics: what they are called, and how the counts of its parts get into them."""
+"""Declares and updates FrontRow's metrics."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -40,7 +40,7 @@ def metrics() -> Iterable[Metric]:
     yield Metric(
         "histogram",
         "stampede_seconds",
-        "From the gun to the last verdict",
+        "From the start to the last verdict",
         buckets=(0.005, 0.01, 0.02, 0.05, 0.1, 0.5, 1, 5, 30),
     )
 

@@ -1,4 +1,4 @@
-"""Work that waits for a service says so once, and once more when it goes on."""
+"""Logs an outage once when it starts and once when it ends."""
 
 import structlog
 

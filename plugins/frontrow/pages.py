@@ -1,4 +1,4 @@
-"""What the pages show before their scripts run."""
+"""Builds the template contexts of FrontRow's pages."""
 
 from collections.abc import Mapping
 from dataclasses import asdict

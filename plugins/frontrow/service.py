@@ -1,4 +1,4 @@
-"""FrontRow put together: each folder opens its part, and the host's hooks reach them through `Plugin`."""
+"""Connects FrontRow's parts. The host's hooks reach them through `Plugin`."""
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager

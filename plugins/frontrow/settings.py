@@ -1,4 +1,4 @@
-"""FrontRow's section of the configuration, `[plugins.frontrow]`. Every default is one to run with."""
+"""FrontRow's section of the configuration, `[plugins.frontrow]`."""
 
 from pathlib import Path
 from typing import Literal, Self
@@ -13,29 +13,27 @@ class Settings(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
-    samples: bool = Field(True, description="Put a theatre and an arena on sale in a new database, to look at.")
+    samples: bool = Field(True, description="Put a sample theatre and arena on sale in a new database.")
 
     hold_ttl: Duration = Field(300.0, gt=0, le=86_400, description="How long a customer's hold lasts.")
     checkout_margin: Duration = Field(
         15.0,
         gt=0,
         le=600,
-        description="A hold that is being booked lasts at least this long: no one else gets in between.",
+        description="Booking extends a hold to at least this long, so nobody else can take it.",
     )
-    sold_mark_ttl: Duration = Field(3600.0, gt=0, description="How long layer 1 remembers that a seat is sold.")
+    sold_mark_ttl: Duration = Field(3600.0, gt=0, description="How long Redis remembers that a seat is sold.")
     payment_ttl: Duration = Field(
-        300.0, gt=0, le=86_400, description="How long a buyer has to pay: a hold is lengthened by it once."
+        300.0, gt=0, le=86_400, description="How long a buyer has to pay. The order extends the hold by this once."
     )
     hold_total_max: Duration = Field(
         900.0,
         gt=0,
         description="The longest that seats may be held unpaid: hold_ttl and payment_ttl together.",
     )
-    payment_url: str = Field(
-        "", description="Where the payment provider is asked; empty runs a simulated one on loopback."
-    )
+    payment_url: str = Field("", description="The payment provider's URL. Empty runs a simulated provider on loopback.")
     payment_secret: Secret | None = Field(
-        None, description="What the payment provider signs its reports with; without it, one is made with the database."
+        None, description="The key that signs the provider's webhooks. By default it is generated."
     )
     payment_timeout: Duration = Field(5.0, gt=0, description="How long the payment provider may take to answer.")
 
@@ -43,23 +41,21 @@ class Settings(BaseModel):
         None, description="The secret key of a Stripe account (sk_live_…): buyers pay there, with real money."
     )
     stripe_webhook_secret: Secret | None = Field(
-        None, description="What Stripe signs its reports to /api/frontrow/payments/stripe with (whsec_…)."
+        None, description="The signing secret (whsec_…) of the webhook /api/frontrow/payments/stripe."
     )
-    stripe_url: str = Field(
-        "https://api.stripe.com", description="Where Stripe is asked; another address is for tests."
-    )
+    stripe_url: str = Field("https://api.stripe.com", description="The URL of Stripe's API. Change it only for tests.")
     public_url: str = Field(
         "",
         pattern=r"^(https?://[^\s/?#]+(/[^\s?#]*)?)?$",
-        description="The site's address as buyers reach it, such as https://tickets.example.org: for links.",
+        description="The site's public URL, such as https://tickets.example.org. Used in links.",
     )
     mail_server: str = Field(
         "",
         pattern=r"^([\w.\-\[\]:]+:\d{1,5})?$",
-        description="host:port of the mail server that takes tickets to buyers; empty sends no e-mails.",
+        description="host:port of the SMTP server. Empty sends no e-mails.",
     )
     mail_security: Literal["starttls", "tls", "none"] = Field(
-        "starttls", description="How the mail server is spoken to: port 587 is starttls, port 465 is tls."
+        "starttls", description="Encryption for SMTP: starttls for port 587, tls for port 465."
     )
     mail_username: str = Field("", description="The user name at the mail server, if it wants one.")
     mail_password: Secret | None = Field(None, description="The password at the mail server.")
@@ -69,22 +65,22 @@ class Settings(BaseModel):
     mail_timeout: Duration = Field(20.0, gt=0, le=300, description="How long the mail server may take for a step.")
     ticket_fonts: tuple[str, ...] = Field(
         (),
-        description="Font files (TTF, OTF) for names on printed tickets in Chinese, Japanese, Thai or Indian scripts.",
+        description="Extra font files (TTF, OTF) for tickets and invoices, tried before the installed fonts.",
     )
 
     kafka_brokers: str = Field(
         "",
         pattern=r"^([\w.\-\[\]:]+:\d{1,5}(,[\w.\-\[\]:]+:\d{1,5})*)?$",
-        description="Where events go instead of to a Redis stream: host:port,… of Kafka. Needs quartet-host[kafka].",
+        description="Kafka brokers (host:port,…) that get events instead of Redis. Needs quartet-host[kafka].",
     )
     kafka_topic: str = Field(
         "frontrow.events", pattern=r"^[a-zA-Z0-9._\-]{1,249}$", description="The topic; an event's key is its booking."
     )
     kafka_security_protocol: Literal["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] = Field(
-        "PLAINTEXT", description="How the brokers are spoken to: SSL is TLS, SASL is with a user name and a password."
+        "PLAINTEXT", description="The brokers' protocol. SSL uses TLS; SASL uses a user name and a password."
     )
     kafka_sasl_mechanism: Literal["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] = Field(
-        "SCRAM-SHA-512", description="How the password is proved to the brokers, with SASL."
+        "SCRAM-SHA-512", description="The SASL authentication mechanism."
     )
     kafka_username: str = Field("", description="The user name, with SASL.")
     kafka_password: Secret | None = Field(None, description="The password, with SASL.")
@@ -97,28 +93,36 @@ class Settings(BaseModel):
 
     idempotency_ttl: Duration = Field(86_400.0, gt=0, description="How long an Idempotency-Key is remembered.")
 
-    breaker_failures: int = Field(3, ge=1, description="Failed calls in a row after which layer 1 is left alone.")
-    breaker_pause: Duration = Field(0.25, gt=0, description="How long at first; doubles while it stays away.")
-    breaker_pause_max: Duration = Field(2.0, gt=0, description="The longest pause between two looks at layer 1.")
+    breaker_failures: int = Field(
+        3, ge=1, description="FrontRow stops calling Redis after this many failures in a row."
+    )
+    breaker_pause: Duration = Field(
+        0.25, gt=0, description="The first pause before Redis is tried again. It doubles after each failure."
+    )
+    breaker_pause_max: Duration = Field(2.0, gt=0, description="The longest pause before Redis is tried again.")
 
-    claims_max: int = Field(8, ge=1, le=100, description="Claims at one time in layer 2; the others wait in line.")
-    claims_waiting_max: int = Field(100_000, ge=1, description="Claims waiting in that line; more are answered 503.")
-    claim_timeout: Duration = Field(3.0, gt=0, description="One attempt at a claim, a lock's wait included.")
-    claim_patience: Duration = Field(10.0, gt=0, description="How long an unanswered claim is asked about again.")
+    claims_max: int = Field(
+        8, ge=1, le=100, description="Concurrent claims in Postgres. Further claims wait in a queue."
+    )
+    claims_waiting_max: int = Field(100_000, ge=1, description="The length of that queue. Further claims get 503.")
+    claim_timeout: Duration = Field(3.0, gt=0, description="The timeout of one claim, including waits for locks.")
+    claim_patience: Duration = Field(10.0, gt=0, description="How long FrontRow retries a claim that got no answer.")
 
-    buyers_max: int = Field(100_000, ge=1, le=100_000, description="Buyers in one stampede, and in all at one time.")
+    buyers_max: int = Field(100_000, ge=1, le=100_000, description="The most buyers in all running stampedes together.")
     seats_max: int = Field(1000, ge=1, le=1000, description="Seats in one stampede.")
     runs_at_once_max: int = Field(2, ge=1, le=16, description="Stampedes at one time; more are answered 429.")
-    run_timeout: Duration = Field(120.0, gt=0, description="The longest that a stampede may take, gun to last verdict.")
+    run_timeout: Duration = Field(120.0, gt=0, description="The longest that a stampede may take.")
     runs_kept: int = Field(200, ge=1, le=100_000, description="Runs kept with their history; older ones are deleted.")
     progress_interval: Duration = Field(0.05, gt=0, description="How often a watched stampede reports.")
     wave_size: int = Field(
-        128, ge=1, description="Buyers let through the gate between two looks at the network: both sides work at once."
+        128, ge=1, description="How many buyers start at a time. Redis answers one wave while the next one starts."
     )
     comparison_timeout: Duration = Field(
         20.0, gt=0, le=120, description="The longest that one strategy of a comparison may take."
     )
-    verify_interval: Duration = Field(0.5, gt=0, description="How often an undecided run is looked at again.")
+    verify_interval: Duration = Field(
+        0.5, gt=0, description="How often FrontRow tries again to verify an undecided run."
+    )
 
     @model_validator(mode="after")
     def _stripe_can_answer(self) -> Self:

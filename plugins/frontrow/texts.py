@@ -1,4 +1,4 @@
-"""What buyers read, in their language: the sentences of `texts.toml`, and sums and dates as CLDR writes them."""
+"""Translates the buyers' and the door's texts from `texts.toml`, and formats amounts and dates."""
 
 import re
 import tomllib

@@ -131,7 +131,7 @@ def test_refused_card_leaves_the_seats_and_another_may_be_tried(open_page: Open,
     page = visit(open_page, event_path(host_url, THEATRE), allowed=("status of 402",))
     hold(page)
     pay(page, "declined")
-    expect(said(page)).to_contain_text("nothing was taken")
+    expect(said(page)).to_contain_text("you were not charged")
     expect(page.locator("#countdown")).to_be_visible()
     pay(page, "twice")
     expect(said(page)).to_contain_text("Paid and confirmed.")
@@ -205,7 +205,7 @@ def test_seats_that_are_gone_are_told_with_what_becomes_of_the_money(open_page: 
     hold(page)
     answer_payment(page, 409, {"type": "seats-gone", "status": 409, "title": "Seats gone", "detail": "gone"})
     pay(page, "ok")
-    expect(said(page)).to_contain_text("Your money goes back.")
+    expect(said(page)).to_contain_text("Your payment is being refunded.")
     page.get_by_role("link", name="Order details").click()
     page.wait_for_url("**/frontrow/orders/*")
 
@@ -353,7 +353,7 @@ def test_waiting_room_keeps_a_place_over_a_reload_and_lets_in_when_it_is_ones_tu
     assert first["place"] == 1
     page = visit(open_page, f"/frontrow/events/{event_id}")
     expect(page.locator("#hold")).to_be_hidden()
-    page.get_by_role("button", name="Take a place").click()
+    page.get_by_role("button", name="Join the queue").click()
     expect(page.locator(".room-place")).to_have_text("1 before you")
     page.reload()
     ready(page)
@@ -372,7 +372,7 @@ def test_lottery_is_checked_by_the_browser_itself(open_page: Open, host_url: str
     for buyer in ("a", "b", "c"):
         httpx.post(queue, json={"buyer": buyer}).raise_for_status()
     page = visit(open_page, f"/frontrow/events/{event_id}")
-    page.get_by_role("button", name="Take a place").click()
+    page.get_by_role("button", name="Join the queue").click()
     expect(page.locator(".room-place")).to_have_text("Your turn")
     page.get_by_text("How the lottery is kept honest").click()
     page.get_by_role("button", name="Check the lottery").click()

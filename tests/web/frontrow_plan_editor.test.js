@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { csvOf, draftOfCsv } from "../../web/frontrow/office/static/plan/csv.js";
-import { Desk } from "../../web/frontrow/office/static/plan/desk.js";
+import { EditorState } from "../../web/frontrow/office/static/plan/editor-state.js";
 import { draftOf, emptyDraft, planOf } from "../../web/frontrow/office/static/plan/draft.js";
 import { bendOf, bendRow, drawnRows, leftToRight } from "../../web/frontrow/office/static/plan/layout.js";
 import { labels, numbers } from "../../web/frontrow/office/static/plan/numbering.js";
@@ -11,7 +11,7 @@ const STAGE = { x: 0, y: 0 };
 
 /** Two rows of four, drawn in front of a stage. */
 function drawn() {
-  const desk = new Desk();
+  const desk = new EditorState();
   const rows = drawnRows({ start: { x: -1, y: 5 }, end: { x: 1, y: 5 }, stage: STAGE, seat_m: 0.6, rows: 2, row_m: 1, bend: 0 });
   desk.addRows(rows, { section: "Parterre", tier: "standard" });
   return desk;

@@ -48,7 +48,7 @@ test("a payment that is good is done, and knows its order", () => {
 test("a refused card leaves hold and order, so that another card may be tried", () => {
   const sale = paid(paying, 402, problem("payment-declined"), null);
   assert.deepEqual([sale.step, sale.order, sale.token, sale.until], ["held", "o", "t", paying.until]);
-  assert.match(sale.sentence, /nothing was taken/);
+  assert.match(sale.sentence, /you were not charged/);
 });
 
 for (const [status, type] of [[202, ""], [409, "in-flight"], [0, ""], [503, ""], [429, ""]]) {

@@ -124,7 +124,7 @@ export class StampedePicture extends HTMLElement {
     const at_ms = Math.min(Math.max(t_ms, 0), this.#elapsed_ms);
     const part = this.#elapsed_ms > 0 ? at_ms / this.#elapsed_ms : 0;
     this.#scrubber.value = String(Math.round(part * SCRUB_STEPS));
-    this.#scrubber.setAttribute("aria-valuetext", `${at_ms.toFixed(2)} ms after the gun`);
+    this.#scrubber.setAttribute("aria-valuetext", `${at_ms.toFixed(2)} ms after the start`);
     this.dispatchEvent(new CustomEvent("moment", { detail: sampleAt(this.#points, at_ms) }));
   }
 

@@ -68,7 +68,7 @@ async function fire(wish) {
   showProblem(null);
   enable();
   outcome.hidden = true;
-  setPhase("running", `${wishWords(wish)}: the gun …`);
+  setPhase("running", `${wishWords(wish)}: starting …`);
   stage.scrollIntoView({ block: "nearest" });
   picture.gather(wish.buyers, wish.seats, wish.seed ?? 1);
   /** @type {any[]} */

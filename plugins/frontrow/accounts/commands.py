@@ -1,4 +1,4 @@
-"""`quartet frontrow account`: the first account of the office, and a way in when nobody remembers a password."""
+"""`quartet frontrow account` creates an office account or resets its password."""
 
 import getpass
 import sys

@@ -1,1 +1,1 @@
-"""What FrontRow decides, as functions of their arguments: no Trio, no I/O, no clock, no randomness."""
+"""FrontRow's pure logic: no Trio, no I/O, no clock, no randomness."""

@@ -1,4 +1,4 @@
-"""The best seats that are free: side by side, in one tier, nearest to the stage, and leaving nobody alone.
+"""Finds the best free seats: adjacent, in one tier, near the stage, and without leaving single gaps.
 
 First only blocks are looked at that leave no single free seat at either side, for nobody would buy it; when there is
 none, any block side by side; and only when the buyer does not mind to sit apart, the nearest seats of the tier.

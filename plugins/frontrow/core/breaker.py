@@ -1,4 +1,4 @@
-"""The breaker in front of layer 1: decides when Redis is asked, so that its absence costs one time-out and not each.
+"""The circuit breaker for Redis. It keeps an outage from costing every request a timeout.
 
 It does not flap per request: once open, nothing but its own probe can close it, and probes come one at a time, each
 after a pause that doubles while they fail. Answers of calls that were under way when it opened change nothing.

@@ -1,4 +1,4 @@
-"""The way of an order from its hold to its receipt, as a table: which event takes which state to which.
+"""The state machine of an order, as a table of transitions.
 
     held ──authorise──▶ authorised ──claim──▶ claimed ──capture──▶ captured ──confirm──▶ confirmed
       │ expire, cancel       │ seats gone       ▲ │ refused                                 │ refund

@@ -1,4 +1,4 @@
-"""The seat map as the crowd sees it: which seats somebody was told are taken.
+"""Tracks which seats the buyers of a stampede know to be taken.
 
 It only steers buyers away from seats that they cannot get; it decides no sale. An answer marks a seat taken, and
 a seat whose holder gave it back is free again.

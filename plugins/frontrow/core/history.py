@@ -1,4 +1,4 @@
-"""What each buyer of a run asked and heard, in flat arrays that the hot path writes without making an object.
+"""Records each buyer's request and answer in flat arrays, so the hot path allocates nothing.
 
 A buyer's `invoked` is when the first command left, `decided` when the last answer came, both in nanoseconds of one
 monotonic clock. Figures, timeline and the JSON lines that a run keeps for ever are computed from it afterwards.
@@ -57,7 +57,7 @@ class History:
         return self.buyers - self.invoked_ns.count(NOT_YET) + sum(self.retries)
 
     def elapsed_ms(self) -> float:
-        """From the gun to the last verdict, in milliseconds; 0 when nobody has heard anything."""
+        """From the start to the last verdict, in milliseconds; 0 when nobody has heard anything."""
         last_ns = max(self.decided_ns, default=NOT_YET)
         return (last_ns - self.gun_ns) / 1e6 if last_ns else 0.0
 

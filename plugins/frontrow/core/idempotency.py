@@ -1,4 +1,4 @@
-"""What a request with an Idempotency-Key gets, given what is remembered of that key.
+"""Decides how to answer a request with an Idempotency-Key.
 
 A key belongs to a buyer and a route. The first request of a key is carried out, a repetition gets the same answer, the
 same key on another request is refused, and while the first is under way the second is told to wait. An attempt whose

@@ -1,4 +1,4 @@
-"""What one buyer of a stampede has heard so far, as small integers that fit one byte of the history."""
+"""The outcomes of a stampede's buyer, as one-byte integers."""
 
 from typing import Final
 

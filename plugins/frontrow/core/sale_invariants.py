@@ -1,4 +1,4 @@
-"""What must be true of everything on public sale, at every moment: the statements, and the verdict over the counts.
+"""The invariants of the public sale, their SQL, and the verdict.
 
 Each is a count of what breaks it, by one SQL statement over one snapshot, and must be 0. Orders with money on its way
 are left out of the balance until they have arrived; how many have stood still for too long is counted by itself.

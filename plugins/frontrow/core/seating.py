@@ -1,4 +1,4 @@
-"""Seats as the search for the best ones sees them: rows as bits of an integer, and the state of each seat.
+"""Represents rows as bit masks for the search for the best seats.
 
 A row is the seats of one section, one row label and one price tier, in the order in which people sit beside each other.
 Seat `i` of it is bit `i`, and an aisle takes a bit of its own that is never free, so nobody sits together across it. A

@@ -1,4 +1,4 @@
-"""Sums of money divided without a cent lost."""
+"""Divides an amount of money without rounding losses."""
 
 from collections.abc import Sequence
 from itertools import accumulate, pairwise

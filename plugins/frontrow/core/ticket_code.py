@@ -1,4 +1,4 @@
-"""What a ticket's QR code says: which place of which booking it is, signed so that nobody can make one up.
+"""Encodes and verifies the signed text in a ticket's QR code.
 
 48 characters of URL-safe Base64. Whether the ticket is still good is not in it: that is asked at the door.
 """

@@ -13,7 +13,7 @@ _CHOICES: Final = 0x57495348
 
 @dataclass(frozen=True, slots=True)
 class SeatRequest:
-    """One buyer, who comes `at_ms` after the gun and wants these seats (positions), in that order, all or none."""
+    """One buyer, who comes `at_ms` after the start and wants these seats (positions), in that order, all or none."""
 
     buyer: int
     at_ms: float

@@ -1,4 +1,4 @@
-"""The waiting room: who is next, decided so that anybody can check it.
+"""Orders the waiting room by a lottery that anybody can verify.
 
 Whoever came before the opening takes part in a lottery. The seller commits to a seed by publishing its hash when the
 room is made, and publishes the seed at the opening, with a hash of all who entered: the order is that of HMAC(seed,

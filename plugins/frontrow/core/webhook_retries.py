@@ -1,4 +1,4 @@
-"""When a webhook that was not taken is sent again, and when nobody tries any more."""
+"""The retry schedule of failed webhooks."""
 
 from typing import Final
 

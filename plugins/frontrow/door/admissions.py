@@ -1,4 +1,4 @@
-"""Who is let in: each ticket once, at any number of doors, one of which may be without a network.
+"""Admits each ticket once, at any number of doors. One door may be offline.
 
 One phone of an event keeps the list. It decides by itself, network or not, and tells the server afterwards. Every other
 phone asks the server, which says yes only when the keeper has noted that ticket as used. A keeper that does not answer

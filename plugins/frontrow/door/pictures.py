@@ -1,4 +1,4 @@
-"""The code in a picture of a ticket, for phones whose browsers find none by themselves."""
+"""Reads the QR code in a photo when the phone could not."""
 
 from io import BytesIO
 from typing import Final

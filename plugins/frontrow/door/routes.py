@@ -1,4 +1,4 @@
-"""The door over HTTP, for accounts that may be there: tickets, admissions, and what phones tell each other."""
+"""The door's HTTP routes: ticket lists, admissions and synchronisation between phones."""
 
 import uuid
 from dataclasses import asdict
@@ -79,7 +79,7 @@ class CodeAnswer(BaseModel):
     code: str
 
 
-_AWAY: Final = "The database is away; asking again is safe"
+_AWAY: Final = "The database is unavailable; a retry is safe"
 _NOBODY: Final = "Nobody is signed in, or the account may not be at the door"
 OPERATIONS: Final = (
     Operation(

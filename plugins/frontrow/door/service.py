@@ -1,4 +1,4 @@
-"""The door, put together."""
+"""Builds the door's routes."""
 
 from host.api import PluginContext, Router
 from plugins.frontrow.accounts.accounts import Accounts

@@ -1,4 +1,4 @@
-"""The invariants across all events over HTTP: the newest counts, earlier ones, and a count now."""
+"""HTTP routes to run an audit and to read earlier ones."""
 
 from typing import Any, Final
 

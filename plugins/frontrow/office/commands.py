@@ -1,4 +1,4 @@
-"""What operators type: `quartet frontrow sale`, `block`, `refund`, `audit` and others."""
+"""The operators' commands: `quartet frontrow sale`, `block`, `refund`, `audit` and others."""
 
 import getpass
 import json
@@ -137,7 +137,7 @@ async def _sale(office: Office, given: Namespace) -> int:
 def _block_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("event", type=int)
     parser.add_argument("seats", type=int, nargs="+", help="ids of seats")
-    parser.add_argument("--release", action="store_true", help="give them free again")
+    parser.add_argument("--release", action="store_true", help="unblock the seats")
 
 
 async def _block(office: Office, given: Namespace) -> int:
@@ -205,23 +205,21 @@ async def _operations(office: Office, given: Namespace) -> int:
 
 
 _COMMANDS: Final = (
-    _OfficeCommand("events", "The events on sale.", _events, _nothing, "events"),
+    _OfficeCommand("events", "List the events on sale.", _events, _nothing, "events"),
     _OfficeCommand("import", "Import a venue's plan.", _import, _import_arguments, "import arena.json"),
     _OfficeCommand(
-        "put-on-sale", "Make an event in a venue.", _put_on_sale, _put_arguments, 'put-on-sale arena "Closing night"'
+        "put-on-sale", "Create an event in a venue.", _put_on_sale, _put_arguments, 'put-on-sale arena "Closing night"'
     ),
     _OfficeCommand("sale", "Open, pause or close a sale.", _sale, _sale_arguments, "sale 3 paused"),
-    _OfficeCommand("block", "Keep seats back, or give them free.", _block, _block_arguments, "block 3 1201 1202"),
-    _OfficeCommand(
-        "refund", "Give an order's money back.", _refund, _refund_arguments, "refund 6f1c… --reason 'the show is off'"
-    ),
-    _OfficeCommand("cancel", "Give up an unpaid order or a free booking.", _cancel, _cancel_arguments, "cancel 6f1c…"),
-    _OfficeCommand("orders", "All orders as CSV.", _orders, _orders_arguments, "orders --event 3 > orders.csv"),
+    _OfficeCommand("block", "Block or unblock seats.", _block, _block_arguments, "block 3 1201 1202"),
+    _OfficeCommand("refund", "Refund an order.", _refund, _refund_arguments, "refund 6f1c… --reason 'the show is off'"),
+    _OfficeCommand("cancel", "Cancel an unpaid order or a free booking.", _cancel, _cancel_arguments, "cancel 6f1c…"),
+    _OfficeCommand("orders", "Export orders as CSV.", _orders, _orders_arguments, "orders --event 3 > orders.csv"),
     _OfficeCommand(
         "reconcile", "Compare orders with the payment provider's books.", _reconcile, _orders_arguments, "reconcile"
     ),
     _OfficeCommand("audit", "Count the invariants across all events now.", _audit, _nothing, "audit"),
-    _OfficeCommand("operations", "What operators did.", _operations, _orders_arguments, "operations --event 3"),
+    _OfficeCommand("operations", "List what operators did.", _operations, _orders_arguments, "operations --event 3"),
 )
 
 

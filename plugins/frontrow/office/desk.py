@@ -1,4 +1,4 @@
-"""Selling at the desk, for cash, by card or free: also while the public sale is closed, and kept-back seats, too."""
+"""Sells at the desk for cash, by card or for free. It also sells blocked seats and ignores a closed sale."""
 
 import uuid
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The guests of a performance: a line for each ticket, for the door when everything fails, and for mailing lists."""
+"""Builds the guest list of a performance, with one line per ticket."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final

@@ -1,4 +1,4 @@
-"""What an event, or a span of days, brought in: the journal of its money, and its sums by method, tax and category.
+"""Reports the revenue of an event or a period by payment method, tax rate and category.
 
 Everything is worked out from the orders, so it agrees with them at any time.
 """

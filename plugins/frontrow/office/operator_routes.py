@@ -1,4 +1,4 @@
-"""Operators over HTTP. All of it is for administrators."""
+"""The operators' HTTP routes. All need an administrator."""
 
 import uuid
 from typing import Annotated, Final, Literal

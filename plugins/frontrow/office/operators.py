@@ -1,4 +1,4 @@
-"""What operators do: open, pause and close a sale, keep seats back, give money back, and take the orders with them.
+"""Operator actions: open, pause and close a sale, block seats, refund and export orders.
 
 Each leaves a line in the audit trail, in the transaction that did it; a refund's line is written before the money
 moves, so that no refund is without one.

@@ -1,4 +1,4 @@
-"""Changes of confirmed orders: some of the places given back, or exchanged for others; the rest stays as it is.
+"""Refunds or exchanges some of the places of a confirmed order.
 
 A change is one transaction, with rows locked in the order of a claim: orders, seats, areas, buyers. What the order paid
 too much by then is written down in it, and given back by `run`: as often as it takes, and once.

@@ -1,4 +1,4 @@
-"""Pictures of performances: taken as cameras make them, kept as small as pages need them."""
+"""Shrinks uploaded pictures for the public pages."""
 
 from io import BytesIO
 from typing import Final

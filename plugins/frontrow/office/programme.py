@@ -1,4 +1,4 @@
-"""The programme: performances are made, corrected, repeated, moved, cancelled and archived.
+"""Creates, corrects, repeats, moves, cancels and archives performances.
 
 Every change leaves a line in the audit trail, in its own transaction. When a performance with ticket holders is moved
 or called off, the same transaction leaves an event for each booking in the outbox.

@@ -1,4 +1,4 @@
-"""What operators use, put together: their changes, and the audit of the invariants."""
+"""Builds the parts of the office and starts their tasks."""
 
 from dataclasses import dataclass
 

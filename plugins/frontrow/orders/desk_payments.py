@@ -1,4 +1,4 @@
-"""The payment provider with the desk beside it: money that was taken by hand is given back by hand."""
+"""Wraps the payment provider, so that payments made at the desk never reach it."""
 
 from typing import TYPE_CHECKING
 

@@ -1,4 +1,4 @@
-"""What the payment provider reports by a webhook, as a step of the order that it is about."""
+"""Turns a payment webhook into a transition of its order."""
 
 from dataclasses import dataclass
 

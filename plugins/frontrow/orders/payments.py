@@ -1,4 +1,4 @@
-"""The payment provider as the checkout sees it, and the one that speaks HTTP.
+"""The interface of a payment provider, and its generic HTTP client.
 
 A provider keeps one payment for each order, and every call may be repeated: it answers with how the payment stands, and
 does nothing twice. A call without an answer is `OutcomeUnknown`: ask `find`, or call again.

@@ -1,4 +1,4 @@
-"""Reconciliation: every order beside what the payment provider has in its books, and where the two differ.
+"""Compares every order with the payment provider's records.
 
 Orders with something left to do are counted as under way: what they owe is on its way, and the invariants watch it.
 """

@@ -1,4 +1,4 @@
-"""Orders over HTTP: make one of a hold, pay it, ask about it, give it up; and what the payment provider reports."""
+"""HTTP routes to create, pay, read and cancel orders, and to receive payment webhooks."""
 
 import uuid
 from collections.abc import Awaitable, Callable, Mapping
@@ -42,7 +42,7 @@ REPORT_BYTES_MAX: Final = 64 * 1024
 EVENTS_MAX: Final = 200
 """Events in one report."""
 
-_AWAY: Final = "The database is away; asking again is safe"
+_AWAY: Final = "The database is unavailable; a retry is safe"
 _KEYED: Final = {400: "Malformed JSON or Idempotency-Key"}
 
 OPERATIONS: Final = (
@@ -349,7 +349,7 @@ def _paid(order: Order) -> Response:
     if was_confirmed:
         return json_response(document)
     if order.state in ("voiding", "voided", "refunding", "refunded"):
-        text = "the places are not to be had any more; the money goes back"
+        text = "the places are no longer available; the payment is refunded"
         if order.reason == box_office.LIMIT:
             text = "one buyer may not have so many places of this event; the money goes back"
         return problem_response(HttpProblem(409, text, type="seats-gone", title="Seats gone", order=document))

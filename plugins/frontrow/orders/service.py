@@ -1,4 +1,4 @@
-"""Orders put together: the checkout, the payment provider, and its reports."""
+"""Builds the checkout, the payment provider and their routes."""
 
 import hashlib
 import hmac

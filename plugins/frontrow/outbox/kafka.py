@@ -1,4 +1,4 @@
-"""The outbox to a topic of Kafka, in place of the Redis stream: for those who run Kafka already.
+"""Sends the outbox to a Kafka topic instead of the Redis stream.
 
 An event's key is its booking, so all events of a booking are in one partition, in order. The producer is idempotent and
 waits for all in-sync replicas; an event counts as sent when the brokers have said so. When they have not, none of its

@@ -1,4 +1,4 @@
-"""Events out, put together: the relay and the webhooks."""
+"""Starts the outbox relay and the webhooks."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
-"""Subscriptions over HTTP: who is told by webhook of what becomes of bookings. For administrators."""
+"""HTTP routes for administrators to manage webhook subscriptions."""
 
 from typing import Annotated, Final
 

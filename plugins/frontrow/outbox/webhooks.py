@@ -1,4 +1,4 @@
-"""Webhooks to subscribers: signed, in order for each booking, sent again with growing pauses until they are taken.
+"""Delivers signed webhooks in order per booking, and retries them with back-off.
 
 The relay writes what each subscriber is owed; here it is delivered. Of one booking a subscriber gets the next event
 only when the one before was taken or given up. A subscriber that answers 410 is disabled, one that fails for a day

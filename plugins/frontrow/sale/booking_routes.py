@@ -1,4 +1,4 @@
-"""One customer's way to a seat over HTTP: look, hold, give back, book, and ask about a booking."""
+"""HTTP routes to list, hold, release and book seats."""
 
 import uuid
 from datetime import UTC, datetime, timedelta

@@ -1,4 +1,4 @@
-"""Who may see an event: everybody once it is announced, an administrator alone while it is a draft."""
+"""Hides draft events from everybody but administrators."""
 
 from collections import OrderedDict
 from typing import TYPE_CHECKING, Final

@@ -1,4 +1,4 @@
-"""How the seats of an event stand, as this host knows it: good enough to look at, and to look for seats in.
+"""This host's copy of each event's seat states, for the map and for searches. It may be slightly stale.
 
 The truth is in Postgres and the holds are in Redis; here is a copy of both. What this host grants, refuses and sells is
 noted at once, and the whole is read again when it is older than `MAP_AGE_MAX_S`. A stale copy costs a buyer a second

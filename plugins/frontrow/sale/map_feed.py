@@ -1,4 +1,4 @@
-"""What becomes of seats, from every host to every host: a short stream in Redis for each event.
+"""Shares seat changes between hosts through one Redis stream per event.
 
 Hosts append what they grant, take back and sell, gathered for a moment; each entry says how seats stand, not how they
 changed, so reading one twice does no harm. Holds that lapse are looked at when their time is over. All of it is for

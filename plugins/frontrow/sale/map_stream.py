@@ -1,4 +1,4 @@
-"""The live map: one reader an event and host, and any number of watchers who are sent the same bytes.
+"""Streams the live map. Each host has one reader per event, and all watchers get the same bytes.
 
 What the reader sees becomes a frame with a version that only grows, encoded once. A watcher gets the whole map, then
 frames; one that comes back says which version it saw last, and gets what it missed. Nothing is queued for a slow one:

@@ -1,4 +1,4 @@
-"""Performances: what a ticket, an e-mail and the public list say of an event, and the organiser they are from."""
+"""Reads the date, place and organiser of events."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

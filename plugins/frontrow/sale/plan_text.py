@@ -1,4 +1,4 @@
-"""A plan and its seats as Postgres takes them: JSON. For threads, since a stadium takes half a second.
+"""Serialises a plan and its seats as JSON. Call it in a thread: a stadium takes half a second.
 
 The text is made in parts, because the encoder lets no other thread run before it has ended.
 """

@@ -1,4 +1,4 @@
-"""What is probably wrong in a venue's plan although it can be imported, such as two seats on one spot."""
+"""Finds likely mistakes in a valid plan, such as two seats on one spot."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence

@@ -1,4 +1,4 @@
-"""The public sale put together."""
+"""Builds the public sale and starts its tasks."""
 
 from dataclasses import dataclass
 from typing import Final

@@ -1,4 +1,4 @@
-"""Many small requests to the database as few statements: what arrives while one is under way leaves with the next.
+"""Batches database requests: those that arrive during one statement share the next.
 
 One request alone is sent at once, so nobody waits for company. Requests that share a key (the same seat, the same
 order) never share a statement: the second sees what became of the first.

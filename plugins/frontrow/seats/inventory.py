@@ -1,4 +1,4 @@
-"""Events and their seats: what is on sale, and the event that each run makes for itself."""
+"""Reads events, seats and bookings."""
 
 from collections import OrderedDict
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The two layers put together, with what all folders above them share."""
+"""Builds the two layers, which all other folders use."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
-"""The wall clock as this plugin sees it. Nothing is decided by it: Redis lets holds lapse, Postgres orders expire."""
+"""The plugin's wall clock. No expiry depends on it: Redis expires holds, and Postgres expires orders."""
 
 import time
 from collections.abc import Iterator

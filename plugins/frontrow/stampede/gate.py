@@ -1,4 +1,4 @@
-"""The gate of a stampede: tasks wait at it in line, and are let go in that order, as many at a time as one likes.
+"""A queue of parked tasks that are released in order, a chosen number at a time.
 
 `trio.lowlevel.ParkingLot` does the same with a dictionary that it keeps in order; a crowd of a thousand gets through
 this list in five sixths of the time, and the clock is running by then.

@@ -1,4 +1,4 @@
-"""Negative controls: each guard is taken out once, and a named check must turn red. A check that cannot fail is none.
+"""Negative controls: removes each guard in turn and expects a named check to fail.
 
 The statements are the ones that sell, with one line missing, against tables of the same migrations in a schema of
 their own, which is dropped afterwards; holds are under keys of their own in Redis. So the controls may run beside a

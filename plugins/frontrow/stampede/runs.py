@@ -1,4 +1,4 @@
-"""Stampedes from request to verdict: who may start one, what becomes of its result, and the runs left behind.
+"""Starts stampedes within their limits, stores their results, and verifies abandoned runs.
 
 A run belongs to the plugin, not to the request that started it: a visitor who leaves changes nothing. Its slot is
 bounded (`runs_at_once_max`, and `buyers_max` over all of them); beyond that the answer is 429. When the last verdict
@@ -62,7 +62,7 @@ class LiveRun:
     stampede: Stampede
     office: BoxOffice
     faults: list[dict[str, Any]] = field(default_factory=list)
-    """What was broken meanwhile, each with its time after the gun."""
+    """What was broken meanwhile, each with its time after the start."""
     document: dict[str, Any] | None = None
     evidence: "Evidence | None" = None
     finished: trio.Event = field(default_factory=trio.Event)

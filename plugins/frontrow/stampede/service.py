@@ -1,4 +1,4 @@
-"""Stampedes put together: runs, faults and comparisons of strategies."""
+"""Builds the services for runs, faults and strategy comparisons."""
 
 import uuid
 from collections.abc import Sequence
@@ -43,7 +43,7 @@ class Stampedes:
             Figure("booked", run.get("booked"), "", at),
             Figure("rejected", run.get("rejected"), "", at),
             Figure("oversold", run.get("oversold"), "", at),
-            Figure("gun to last verdict", run.get("elapsed_ms"), "ms", at),
+            Figure("start to last verdict", run.get("elapsed_ms"), "ms", at),
         ]
 
 

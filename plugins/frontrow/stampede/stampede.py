@@ -1,4 +1,4 @@
-"""The stampede: buyers parked at a gate, a gun, and one verdict each, through the box office that customers use.
+"""Runs a stampede: all buyers start at one moment ("the gun"), and each gets one verdict.
 
 Every buyer is a Trio task of its own. All are spawned and parked before the gun; the clock runs from the gun to the
 last verdict. A buyer asks for a hold on the seat that its seed made it want; turned away, it looks at the map and tries

@@ -1,4 +1,4 @@
-"""Counting for the invariants: the tables among themselves, and the tables against what the buyers were told."""
+"""Checks a run's tables against each other and against the answers that buyers got."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final

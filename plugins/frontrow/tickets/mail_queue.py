@@ -1,4 +1,4 @@
-"""E-mails on their way: leased from the database, handed to the mail server, and tried again until it takes them.
+"""Sends queued e-mails and retries them until the mail server accepts them.
 
 Any number of hosts may send. One that dies between the server's answer and the note of it sends that e-mail twice.
 """

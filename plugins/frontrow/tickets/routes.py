@@ -40,7 +40,7 @@ class TicketsAnswer(BaseModel):
     tickets: list[TicketAnswer]
 
 
-_AWAY: Final = "The database is away; asking again is safe"
+_AWAY: Final = "The database is unavailable; a retry is safe"
 _NO_TICKETS: Final = "No such order, or it has no tickets"
 _LANGUAGE: Final = {"name": "lang", "in": "query", "schema": {"type": "string", "enum": ["en", "de", "fr", "es"]}}
 OPERATIONS: Final = (

@@ -1,4 +1,4 @@
-"""Tickets put together: what they say, how they are printed, and the e-mails that bring them."""
+"""Builds the ticket routes and starts the e-mail queue."""
 
 from dataclasses import dataclass
 from email.message import EmailMessage

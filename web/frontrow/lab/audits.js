@@ -1,4 +1,4 @@
-// The invariants of the house, with when they were last counted; asked for anew while somebody looks.
+// The invariants of the venue, with when they were last counted; asked for anew while somebody looks.
 
 import { VerdictMark } from "/assets/components/verdict-mark.js";
 import { html, one } from "/assets/dom.js";

@@ -117,7 +117,7 @@ export class Chaos {
       },
       onState: () => {},
     });
-    if (strike === this.#strike) write(this.#phase, "All have their verdict. Everything is being counted …");
+    if (strike === this.#strike) write(this.#phase, "All have their verdict. Checking the invariants …");
   }
 
   /** @param {any} answer */

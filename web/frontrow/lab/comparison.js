@@ -78,7 +78,7 @@ export class Comparison {
       else if (known instanceof HTMLElement && known.dataset.stale === "yes") known.replaceWith(row);
     }
     const done = comparison.strategies.length;
-    if (comparison.state === "running") return write(this.#words, `${done} of ${STRATEGIES} have had their turn …`);
+    if (comparison.state === "running") return write(this.#words, `${done} of ${STRATEGIES} strategies are done …`);
     const about = `${count(comparison.buyers)} buyers for ${count(comparison.seats)} seats, ${comparison.party} each; a payment takes ${span(comparison.payment_ms)}. Seed ${comparison.seed}. `;
     const state = comparison.state === "done" ? "" : `It was ${comparison.state}. `;
     this.#words.replaceChildren(state + about, html("a", { href: `${URL}/${comparison.comparison_id}` }, "As JSON"));

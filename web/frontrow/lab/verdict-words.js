@@ -8,7 +8,7 @@ import { count, MISSING, span } from "../../assets/format.js";
  */
 export function struckWords({ struck, run }) {
   if (typeof struck.sold_when_killed === "number") return `The other host was killed when ${count(struck.sold_when_killed)} seats were sold. What its buyers heard died with it; the tables were counted.`;
-  const when = `It struck ${span(struck.at_ms)} after the gun`;
+  const when = `It struck ${span(struck.at_ms)} after the start`;
   if (struck.in_time === false) return `${when}, when all had their verdict: this run was faster. Try it with more buyers, or again.`;
   return run?.elapsed_ms > 0 ? `${when}; the last verdict came at ${span(run.elapsed_ms)}.` : `${when}.`;
 }

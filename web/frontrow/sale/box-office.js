@@ -89,7 +89,7 @@ export class BoxOffice {
    */
   async hold(what) {
     const body = { event_id: this.#eventId, ...what, buyer: this.buyer, ...this.#shownTicket() };
-    this.#become(asking(NEW, "holding", { url: HOLDS, body, key: random() }, say("Asking for them …")));
+    this.#become(asking(NEW, "holding", { url: HOLDS, body, key: random() }, say("Holding your seats …")));
     await this.#hold();
   }
 
@@ -100,7 +100,7 @@ export class BoxOffice {
   async best(wish) {
     const url = `/api/frontrow/events/${this.#eventId}/best-available`;
     const body = { ...wish, buyer: this.buyer, ...this.#shownTicket() };
-    this.#become(asking(NEW, "holding", { url, body, key: random() }, say("Looking for the best …")));
+    this.#become(asking(NEW, "holding", { url, body, key: random() }, say("Finding the best seats …")));
     await this.#hold();
   }
 
@@ -111,9 +111,9 @@ export class BoxOffice {
     try {
       await requestJson(url, { method: "DELETE" });
     } catch (error) {
-      if (!(error instanceof Problem) || error.status === 0 || error.status >= 500) return this.#say(say("They could not be given back now; they come free when the time is over."));
+      if (!(error instanceof Problem) || error.status === 0 || error.status >= 500) return this.#say(say("We could not release the seats. They become free when the hold expires."));
     }
-    this.#become({ ...NEW, sentence: say("Given back. Nothing was taken.") });
+    this.#become({ ...NEW, sentence: say("Seats released. You were not charged.") });
   }
 
   /**
@@ -128,7 +128,7 @@ export class BoxOffice {
       if (this.sale.token === token && this.sale.order === "") this.#become(discounted(this.sale, voucher, discount));
       return "";
     } catch (error) {
-      return isUnanswered(error) ? say("The box office does not answer; your seats are held all the same. Try again.") : refusal(asProblem(error));
+      return isUnanswered(error) ? say("The box office does not answer; your seats are still held. Try again.") : refusal(asProblem(error));
     }
   }
 
@@ -145,7 +145,7 @@ export class BoxOffice {
         const { data } = await requestJson(ORDERS, { method: "POST", body: { token, buyer: this.buyer, voucher, ...details }, headers: { "idempotency-key": key } });
         this.#become(ordered(this.sale, data, Date.now()));
       } catch (error) {
-        if (isUnanswered(error)) return this.#say(say("The box office does not answer; your seats are held all the same. Try again."));
+        if (isUnanswered(error)) return this.#say(say("The box office does not answer; your seats are still held. Try again."));
         const problem = asProblem(error);
         // The seats stay held while the buyer corrects the form.
         if (problem.type.includes("voucher-")) return this.#become({ ...discounted(this.sale, "", 0), sentence: refusal(problem) });
@@ -154,7 +154,7 @@ export class BoxOffice {
       }
     }
     const url = `${ORDERS}/${this.sale.order}/payment`;
-    this.#become(asking(this.sale, "paying", { url, body: { card }, key: random() }, this.sale.price > 0 ? say("The provider is asked …") : say("Booking …")));
+    this.#become(asking(this.sale, "paying", { url, body: { card }, key: random() }, this.sale.price > 0 ? say("Contacting the payment provider …") : say("Booking …")));
     return this.#pay();
   }
 

@@ -1,4 +1,4 @@
-// Draws a waiting room's lottery again from what the house published, and says whether it was drawn that way.
+// Draws a waiting room's lottery again from what the venue published, and says whether it was drawn that way.
 
 /**
  * @typedef {object} Draw what `/queue/lottery` answers

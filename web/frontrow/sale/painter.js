@@ -1,4 +1,4 @@
-// Draws a part of a house on a canvas: sections from far away, seats from near, and only what is in sight.
+// Draws a part of a venue on a canvas: sections from far away, seats from near, and only what is in sight.
 
 import { count } from "/assets/format.js";
 import { inkOf, tierColour, word } from "./ink.js";

@@ -1,4 +1,4 @@
-// A house's seat map as numbers: where each seat is, of which row, section and price, and what is at a point. Pure.
+// A venue's seat map as numbers: where each seat is, of which row, section and price, and what is at a point. Pure.
 //
 // Seats are named by their position, as in the server's letters of `/state`; their ids are for the box office alone.
 
@@ -30,7 +30,7 @@ import { say } from "./words.js";
  * @property {Box} box
  */
 
-/** Where a house says nothing of its rows. */
+/** Where a venue says nothing of its rows. */
 const PITCH_M = 0.5;
 /** A seat is so much narrower than its neighbour is away, and at most so many times as deep as wide. */
 const WIDTH_SHARE = 0.8;

@@ -79,7 +79,7 @@ export class SalePanel {
     if (!["choosing", "over"].includes(this.#office.sale.step) || !this.#isOpen) return;
     const refusal = this.#seats.toggle(position);
     const name = this.#plan.labelOf(position);
-    const done = this.#seats.chosen.has(position) ? say("chosen.") : say("not chosen any more.");
+    const done = this.#seats.chosen.has(position) ? say("chosen.") : say("deselected.");
     this.#say(`${name}: ${refusal || done}`);
     this.#listChosen();
   }
@@ -185,7 +185,7 @@ export class SalePanel {
     const isHolding = this.#office.sale.step === "holding";
     hold.disabled = chosen.length === 0 || isHolding;
     const price = this.#plan.currency === null ? "" : ` · ${money(this.#seats.price, this.#plan.currency)}`;
-    const wanted = chosen.length === 0 ? say("Hold them") : chosen.length === 1 ? say("Hold 1 seat") : say("Hold {n} seats", { n: chosen.length });
+    const wanted = chosen.length === 0 ? say("Hold seats") : chosen.length === 1 ? say("Hold 1 seat") : say("Hold {n} seats", { n: chosen.length });
     write(hold, isHolding ? say("Holding …") : `${wanted}${price}`);
   }
 
@@ -198,7 +198,7 @@ export class SalePanel {
     const items = own.map((position) => this.#item(position));
     if (area !== undefined) items.push(html("li", {}, html("span", {}, `${sale.quantity} × ${area.name}`), html("span", { class: "figure" }, money(sale.price + sale.discount, sale.currency))));
     if (sale.discount > 0) items.push(html("li", {}, html("span", {}, `${say("Voucher code")} ${sale.voucher}`), html("span", { class: "figure" }, `−${money(sale.discount, sale.currency)}`)));
-    if (sale.discount > 0 || (own.length > 1 && sale.price > 0)) items.push(html("li", { class: "basket-sum" }, html("span", {}, say("Together")), html("span", { class: "figure" }, money(sale.price, sale.currency))));
+    if (sale.discount > 0 || (own.length > 1 && sale.price > 0)) items.push(html("li", { class: "basket-sum" }, html("span", {}, say("Total")), html("span", { class: "figure" }, money(sale.price, sale.currency))));
     return items;
   }
 

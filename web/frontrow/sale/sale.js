@@ -49,16 +49,16 @@ export const NEW = {
 
 const REFUSALS = /** @type {Record<string, string>} */ ({
   sold: say("Somebody else was faster: it is sold. Choose others."),
-  held: say("Somebody else holds one of these. They come back if it is not paid."),
+  held: say("Somebody else holds one of these. It becomes free again if they do not pay."),
   blocked: say("One of these is not for sale. Choose others."),
   "not-on-sale": say("This sale is not open now."),
   "none-together": say("There are not that many adjacent seats at this price. Try fewer seats, split seats, or another price."),
-  busy: say("Others are faster just now. Try again."),
+  busy: say("Many people are buying right now. Try again."),
   "waiting-room": say("It is not your turn yet."),
   "voucher-unknown": say("This voucher code is not valid for this performance."),
   "voucher-expired": say("This voucher has expired."),
   "voucher-used": say("This voucher has already been used."),
-  "hold-lost": say("Your hold ended, and somebody else holds one of these seats now. Nothing was taken."),
+  "hold-lost": say("Your hold ended, and somebody else holds one of these seats now. You were not charged."),
 });
 
 /** @param {string} type a problem's */
@@ -97,7 +97,7 @@ export function asking(sale, step, asked, sentence) {
  */
 export function held(sale, hold, now) {
   const apart = hold.how === "apart" ? ` ${say("They are not all side by side: no others were left.")}` : "";
-  const unprotected = hold.protected === false ? ` ${say("Redis is away, so nothing keeps others out: whoever pays first has them.")}` : "";
+  const unprotected = hold.protected === false ? ` ${say("Holds are not guaranteed right now: whoever pays first gets the seats.")}` : "";
   const { token, seats, price, currency } = hold;
   const [area, quantity] = [hold.area ?? null, hold.quantity ?? 0];
   const kept = seats.length + quantity === 1 ? say("Held for you; nobody else can take it.") : say("Held for you; nobody else can take them.");
@@ -151,13 +151,13 @@ export function paid(sale, status, problem, order) {
   if (status === 200 || status === 201) {
     return { ...sale, step: "done", asked: null, sentence: sale.price > 0 ? say("Paid and confirmed. The seats are yours.") : say("Confirmed."), order: order?.id ?? sale.order };
   }
-  if (status === 202) return { ...sale, sentence: say("Not decided yet: the provider has not said whether the money is there. Asking again …") };
-  if (status === 402) return { ...sale, step: "held", asked: null, sentence: say("The card was refused; nothing was taken. The seats are still held for you: try another card.") };
+  if (status === 202) return { ...sale, sentence: say("Not decided yet: waiting for the payment provider …") };
+  if (status === 402) return { ...sale, step: "held", asked: null, sentence: say("The card was refused; you were not charged. The seats are still held for you: try another card.") };
   const type = short(problem?.type ?? "");
   if (status === 409 && type === "in-flight") return { ...sale, sentence: say("The first request is still under way. Asking again …") };
-  if (status === 409 && type === "seats-gone") return over(sale, say("Somebody else has one of these seats now. Your money goes back."));
-  if (status === 409 && type === "expired") return over(sale, say("The time to pay was over. Nothing was taken, and the seats are on sale again."));
-  if (status === 409 && type === "cancelled") return over(sale, say("The order was given up. Nothing was taken."));
+  if (status === 409 && type === "seats-gone") return over(sale, say("Somebody else has one of these seats now. Your payment is being refunded."));
+  if (status === 409 && type === "expired") return over(sale, say("The time to pay was over. You were not charged, and the seats are on sale again."));
+  if (status === 409 && type === "cancelled") return over(sale, say("The order was cancelled. You were not charged."));
   if (status === 0 || status === 429 || status >= 500) {
     return { ...sale, sentence: say("No answer yet, so nobody knows whether it was paid. Asking again with the same key: it is never paid twice.") };
   }
@@ -191,4 +191,4 @@ export function restored(kept, now) {
   return sale;
 }
 
-export const LAPSED = say("Your time is over: the seats are on sale again. Nothing was taken.");
+export const LAPSED = say("Your time is over: the seats are on sale again. You were not charged.");

@@ -1,4 +1,4 @@
-// <seat-map>: a house to look around in and choose seats from, by hand, wheel, fingers and keys.
+// <seat-map>: a venue to look around in and choose seats from, by hand, wheel, fingers and keys.
 
 import { html } from "/assets/dom.js";
 import { listen } from "./gestures.js";
@@ -171,7 +171,7 @@ export class SeatMap extends HTMLElement {
       { class: "map-controls" },
       button(say("Zoom in"), "+", () => this.#glideTo(zoomed(this.#view, STEP, middle(), this.#limits))),
       button(say("Zoom out"), "−", () => this.#glideTo(zoomed(this.#view, 1 / STEP, middle(), this.#limits))),
-      button(say("The whole house"), "⤢", () => this.#goHome()),
+      button(say("Zoom to fit"), "⤢", () => this.#goHome()),
     );
   }
 

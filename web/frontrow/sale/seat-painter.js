@@ -1,4 +1,4 @@
-// Draws the seats of a house: dots from far away, from near each as the chair that it is.
+// Draws the seats of a venue: dots from far away, from near each as the chair that it is.
 
 import { tierColour } from "./ink.js";
 import { BLOCKED, HELD, SOLD } from "./seats.js";

@@ -1,4 +1,4 @@
-// How the seats of a house stand, and which of them a customer wants or has. Pure.
+// How the seats of a venue stand, and which of them a customer wants or has. Pure.
 
 import { say } from "./words.js";
 

@@ -20,7 +20,7 @@ export class WaitingRoom {
   #onTurn;
   #place = html("p", { class: "room-place figure", role: "status" });
   #words = html("p", { class: "room-words" });
-  #button = html("button", { type: "button", class: "button button-primary" }, say("Take a place"));
+  #button = html("button", { type: "button", class: "button button-primary" }, say("Join the queue"));
   #check = html("button", { type: "button", class: "button button-small" }, say("Check the lottery"));
   #findings = html("ul", { class: "room-findings" });
   /** @type {{ticket: string, seed_sha256: string}} */
@@ -48,13 +48,13 @@ export class WaitingRoom {
     const { data: room } = await requestJson(this.#url);
     const opens = moment(toDate(room.opens_at));
     const how = room.open
-      ? say("It is open: who comes now stands behind those who were here before, first come, first served.")
+      ? say("The queue is open. New arrivals join at the end.")
       : say("It opens on {time}. Everybody who is in by then takes part in a lottery for the first places; coming earlier is no advantage.", { time: opens });
     const about = html(
       "details",
       { class: "room-about small" },
       html("summary", {}, say("How the lottery is kept honest")),
-      html("p", {}, say("Before the opening the house publishes the hash of a secret seed. At the opening it publishes the seed and the hash of all tickets. The order is that of HMAC-SHA256(seed, ticket), so nobody can choose who is first after seeing who came. Your browser can work it out again:")),
+      html("p", {}, say("Before the opening the organiser publishes the hash of a secret seed. At the opening it publishes the seed and the hash of all tickets. The order is that of HMAC-SHA256(seed, ticket), so nobody can choose who is first after seeing who came. Your browser can work it out again:")),
       html("p", { class: "figure room-hash" }, `${say("seed’s hash")} ${room.seed_sha256}`),
       this.#check,
       this.#findings,
@@ -75,7 +75,7 @@ export class WaitingRoom {
       this.#storage.setItem(this.#name, JSON.stringify(this.#kept));
       this.#follow();
     } catch {
-      write(this.#words, say("The room does not answer now. Try again."));
+      write(this.#words, say("The waiting room does not answer. Try again."));
       this.#button.disabled = false;
     }
   }

@@ -1,4 +1,4 @@
-"""A form that was sent: its values read one by one, and what is wrong with them in words."""
+"""Parses and validates the fields of a submitted form."""
 
 import re
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Who may see which page of the office, and whether a form was sent by the page that it belongs to."""
+"""Checks roles and CSRF tokens for the office's pages."""
 
 import hashlib
 import hmac

@@ -1,4 +1,4 @@
-"""Orders in the office: found, looked at, corrected, refunded in whole or in part, and exchanged."""
+"""Pages to find, correct, refund and exchange orders."""
 
 from typing import Final
 from uuid import UUID

@@ -1,4 +1,4 @@
-"""The performances: their list, a new one, and all that an organiser can change of one but its prices."""
+"""Pages to list, create and edit performances."""
 
 from dataclasses import replace
 from typing import Final
@@ -200,8 +200,8 @@ def _check_times(form: Form, details: Performance) -> None:
                 form.refuse("starts_at", say("Fill this in."))
         return
     if details.doors_at is not None and details.doors_at > details.starts_at:
-        form.refuse("doors_at", say("The doors open before the start, {start}.", start=when(details.starts_at)))
+        form.refuse("doors_at", say("The doors must open before the start, {start}.", start=when(details.starts_at)))
     if details.ends_at is not None and details.ends_at <= details.starts_at:
-        form.refuse("ends_at", say("The end is after the start, {start}.", start=when(details.starts_at)))
+        form.refuse("ends_at", say("The end must be after the start, {start}.", start=when(details.starts_at)))
     if details.sale_starts_at and details.sale_ends_at and details.sale_ends_at <= details.sale_starts_at:
-        form.refuse("sale_ends_at", say("The sale ends after it has started."))
+        form.refuse("sale_ends_at", say("The sale must end after it starts."))

@@ -1,4 +1,4 @@
-"""The words of the office's pages, in the language of whoever reads them.
+"""Translates the office's pages.
 
 The English sentence is the key; `texts.toml` has the others.
 """

@@ -1,1 +1,1 @@
-"""A payment provider that is none: it moves no money, says so wherever it is seen, and can be told to misbehave."""
+"""A simulated payment provider. It moves no money and can fail on request."""

@@ -1,4 +1,4 @@
-"""Requests to Stripe's API: forms out, JSON back, and its errors as ours.
+"""Calls Stripe's API and translates its errors.
 
 https://docs.stripe.com/api. Every request that changes something carries an Idempotency-Key, so it may be sent again.
 """

@@ -1,4 +1,4 @@
-"""What Stripe reports, signed, as steps of orders (https://docs.stripe.com/webhooks).
+"""Verifies Stripe's webhooks and applies them to orders (https://docs.stripe.com/webhooks).
 
 Reports come late, twice and in any order. They only bring news: sums never shrink, and each event counts once.
 """

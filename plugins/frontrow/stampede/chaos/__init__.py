@@ -1,1 +1,1 @@
-"""Breaking what FrontRow stands on in the middle of a stampede: `faults` does it, `trials` strikes and judges."""
+"""Fault injection during a stampede: `faults` defines the faults, and `trials` runs and judges them."""

@@ -78,14 +78,14 @@ class Strategy:
 
 
 STRATEGIES: Final = (
-    Strategy("naive", "Read, then write", "Look whether it is free, take the money, write the owner."),
+    Strategy("naive", "Read, then write", "Check that the seat is free, take the money, write the owner."),
     Strategy("row_lock", "Row lock", "SELECT … FOR UPDATE, held across the payment."),
-    Strategy("optimistic", "Optimistic version", "Pay first, write only if nothing has changed since the look."),
+    Strategy("optimistic", "Optimistic version", "Pay first, write only if nothing has changed meanwhile."),
     Strategy("advisory_lock", "Advisory lock", "One lock for the whole sale, held across the payment."),
     Strategy("redis_only", "Redis only", "SET NX decides, the database writes it down."),
-    Strategy("redis_only_flushed", "Redis only, flushed", "The same, and Redis loses its memory half-way.", True),
+    Strategy("redis_only_flushed", "Redis only, flushed", "The same, but Redis is emptied halfway.", True),
     Strategy("two_layers", "Two layers", "SET NX decides who waits, a conditional UPDATE decides who owns."),
-    Strategy("two_layers_flushed", "Two layers, flushed", "The same, and Redis loses its memory half-way.", True),
+    Strategy("two_layers_flushed", "Two layers, flushed", "The same, but Redis is emptied halfway.", True),
 )
 _ON_SCRATCH: Final[dict[str, Seller]] = {
     "naive": sellers.naive,

@@ -8,7 +8,7 @@ from plugins.frontrow.core.history import History, percentile, sample, spread, t
 
 
 def history_of(*verdicts):
-    """A history whose gun was at 1 ms; each verdict is (outcome, ms after the gun)."""
+    """A history whose gun was at 1 ms; each verdict is (outcome, ms after the start)."""
     history = History(len(verdicts))
     history.gun_ns = 1_000_000
     for buyer, (value, at_ms) in enumerate(verdicts):

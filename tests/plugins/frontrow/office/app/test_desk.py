@@ -92,7 +92,7 @@ async def test_orders_are_found_by_name_mail_and_seat(organiser, shop):
         text = await organiser.see(f"/orders?words={words}")
         assert ("Zoë Müller" in text, "Иван" in text) == (True, False), words
     assert "Иван Петров" in await organiser.see(f"/orders?performance={shop.event_id}&words=b-2")
-    assert "No order has these words." in await organiser.see("/orders?words=nobody")
+    assert "No order matches your search." in await organiser.see("/orders?words=nobody")
 
 
 async def test_part_of_an_order_is_refunded_and_the_rest_stays(organiser, shop):

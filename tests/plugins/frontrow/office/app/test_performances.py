@@ -156,7 +156,7 @@ async def test_past_performances_are_in_the_archive(organiser, shop):
     assert "Odéon" not in await organiser.see("/")
     assert "Odéon" in await organiser.see("/?archive=1")
     assert "Odéon" in await organiser.see("/?archive=1&words=gala")
-    assert "No performance has these words." in await organiser.see("/?archive=1&words=opera")
+    assert "No performance matches your search." in await organiser.see("/?archive=1&words=opera")
 
 
 async def test_corrected_price_counts_for_new_orders_alone(organiser, shop):

@@ -1,9 +1,9 @@
 // The editor of seat plans put together: what its buttons do, files, and saving.
 
 import { csvOf, draftOfCsv } from "./csv.js";
-import { Desk } from "./desk.js";
+import { EditorState } from "./editor-state.js";
 import { draftOf, planOf } from "./draft.js";
-import { Hand } from "./hand.js";
+import { CanvasInput } from "./canvas-input.js";
 import { drawnRows } from "./layout.js";
 import { numberIn, Panel, part } from "./panel.js";
 
@@ -13,9 +13,9 @@ const AREA_M = 3;
 
 const editor = part("plan-editor");
 const words = editor.dataset;
-const desk = new Desk();
+const desk = new EditorState();
 const panel = new Panel(desk, words);
-const hand = new Hand(part("plan-canvas"), desk, rowOptions);
+const hand = new CanvasInput(part("plan-canvas"), desk, rowOptions);
 
 /** @type {Record<string, () => unknown>} */
 const actions = {

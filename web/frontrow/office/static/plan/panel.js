@@ -3,7 +3,7 @@
 import { codeFor } from "./draft.js";
 import { bendOf } from "./layout.js";
 
-/** @typedef {import("./desk.js").Desk} Desk */
+/** @typedef {import("./editor-state.js").EditorState} EditorState */
 /** @typedef {import("./draft.js").Tier} Tier */
 
 /**
@@ -30,7 +30,7 @@ export class Panel {
   #shownTiers = "";
 
   /**
-   * @param {Desk} desk
+   * @param {EditorState} desk
    * @param {DOMStringMap} words
    */
   constructor(desk, words) {

@@ -1,4 +1,4 @@
-// The draft on the desk: what is selected, every change of it, and the way back from each.
+// The state of the plan editor: the draft, the selection, and undo.
 
 import { emptyDraft, groups, rowsOf } from "./draft.js";
 import { bendRow, leftOfMiddle, leftToRight, openAisles, turn } from "./layout.js";
@@ -11,7 +11,7 @@ import { labels, numbers } from "./numbering.js";
 
 const STEPS_MAX = 50;
 
-export class Desk extends EventTarget {
+export class EditorState extends EventTarget {
   /** @type {Draft} */
   draft = emptyDraft();
   /** @type {Set<Seat>} */

@@ -4,7 +4,7 @@ import { fitted, toPlan, zoomed } from "../../../sale/view.js";
 import { distance, drawnRows } from "./layout.js";
 import { areaRadius, PlanPainter, SEAT_M } from "./painter.js";
 
-/** @typedef {import("./desk.js").Desk} Desk */
+/** @typedef {import("./editor-state.js").EditorState} EditorState */
 /** @typedef {import("./draft.js").Seat} Seat */
 /** @typedef {{x: number, y: number}} Point */
 /** @typedef {{seat_m: number, rows: number, row_m: number, bend: number, section: string, tier: string}} RowOptions */
@@ -16,7 +16,7 @@ const MARGIN_M = 2;
 /** @type {Record<string, [number, number]>} */
 const ARROWS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
 
-export class Hand {
+export class CanvasInput {
   tool = "select";
   #desk;
   #canvas;
@@ -34,7 +34,7 @@ export class Hand {
 
   /**
    * @param {HTMLCanvasElement} canvas
-   * @param {Desk} desk
+   * @param {EditorState} desk
    * @param {() => RowOptions} rowOptions what the panel says about rows that are drawn
    */
   constructor(canvas, desk, rowOptions) {
