@@ -239,7 +239,7 @@ def test_what_one_browser_holds_another_sees_held_and_then_free(open_page: Open,
     expect(said(other)).to_contain_text("held by somebody")
     expect(other.locator("#basket li")).to_have_count(0)
     page.get_by_role("button", name="Release seats").click()
-    expect(said(page)).to_contain_text("Given back")
+    expect(said(page)).to_contain_text("Seats released")
     expect(cell).to_have_attribute("data-state", "f")
 
 
@@ -336,7 +336,7 @@ def test_box_office_fits_a_phone(open_page: Open, host_url: str, name: str) -> N
     expect(page.locator("#countdown")).to_be_visible()
     assert page.evaluate("document.documentElement.scrollWidth") <= 360
     page.get_by_role("button", name="Release seats").click()
-    expect(said(page)).to_contain_text("Given back")
+    expect(said(page)).to_contain_text("Seats released")
 
 
 def make_room(url: str, event_id: int, **room: float) -> None:

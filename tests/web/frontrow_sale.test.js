@@ -23,7 +23,7 @@ test("a hold has its time from when it was granted, an order from when it was ma
 });
 
 test("a hold without layer 1, or apart, says so", () => {
-  assert.match(held(holding, { ...HOLD, protected: false }, NOW).sentence, /Redis is away/);
+  assert.match(held(holding, { ...HOLD, protected: false }, NOW).sentence, /not guaranteed/);
   assert.match(held(holding, { ...HOLD, how: "apart" }, NOW).sentence, /not all side by side/);
 });
 
@@ -60,7 +60,7 @@ for (const [status, type] of [[202, ""], [409, "in-flight"], [0, ""], [503, ""],
   });
 }
 
-for (const [type, words] of [["seats-gone", /money goes back/], ["expired", /time to pay/], ["cancelled", /given up/]]) {
+for (const [type, words] of [["seats-gone", /being refunded/], ["expired", /time to pay/], ["cancelled", /cancelled/]]) {
   test(`an order that ends otherwise (${type}) says what becomes of the money`, () => {
     const sale = paid(paying, 409, problem(type), null);
     assert.deepEqual([sale.step, sale.order, sale.seats], ["over", "o", []]);

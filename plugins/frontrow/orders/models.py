@@ -45,10 +45,10 @@ class OrderRequest(BuyerDetails):
 
 
 class QuoteRequest(StrictBody):
-    """A hold, and a voucher to try on it."""
+    """A hold, and optionally a voucher to try on it."""
 
     token: str = Field(min_length=1, max_length=200)
-    voucher: VoucherCode
+    voucher: VoucherCode = ""
 
 
 class QuoteAnswer(BaseModel):

@@ -182,7 +182,9 @@ class OrderRoutes:
         wanted = await request.json(QuoteRequest)
         hold = self._hold(wanted.token)
         price, currency = await self._checkout.price(hold)
-        discount = await self._checkout.vouchers.discount(wanted.voucher, hold.event_id, price, currency)
+        discount = 0
+        if wanted.voucher:
+            discount = await self._checkout.vouchers.discount(wanted.voucher, hold.event_id, price, currency)
         return json_response({"price": price - discount, "discount": discount, "currency": currency})
 
     async def make(self, request: Request) -> Response:
