@@ -243,6 +243,7 @@ class _Trial:
         self._sales = 0
         self._sales_to_flush: int | None = None
         self._flushed_at_ms: float | None = None
+        self._is_flush_untested = False
 
     async def run(self, terms: Terms, trace: Sequence[SeatRequest]) -> dict[str, Any]:
         """Everybody comes at their time, asks, and hears; those who still wait at the end of the time are unserved."""
@@ -261,6 +262,10 @@ class _Trial:
                     for request in asking:
                         nursery.start_soon(self._buyer, sell, counter, request)
                 asking = still_possible(trace, self._turned_away(), set(await self._sales_of_seats()))
+                if not asking and self._is_flush_untested:
+                    # On a slow machine everybody has asked before the flush. The last rejected buyer then asks again.
+                    rejected = self._turned_away()
+                    asking = [request for request in trace if request.buyer in rejected][-1:]
                 if not asking:
                     break
         elapsed_ms = (trio.current_time() - self._gun_s) * 1e3
@@ -293,6 +298,7 @@ class _Trial:
         self._verdicts[request.buyer] = UNSERVED
         comes_s = self._gun_s + request.at_ms / 1e3
         await trio.sleep_until(comes_s)
+        self._is_flush_untested = False
         try:
             self._verdicts[request.buyer] = await sell(counter, request)
         except sql_error.DeadlockDetected:
@@ -309,6 +315,7 @@ class _Trial:
         self._sales += 1
         if self._sales == self._sales_to_flush:
             await self._forget_holds()
+            self._is_flush_untested = True
             self._flushed_at_ms = round((trio.current_time() - self._gun_s) * 1e3, 3)
 
     async def _forget_holds(self) -> None:

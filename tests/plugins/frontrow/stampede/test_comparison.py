@@ -56,6 +56,11 @@ async def test_one_seat_is_sold_many_times_by_the_naive_and_once_by_the_two_laye
         assert each["undersold"] == 0 or each["gave_up"]
 
 
+async def test_flush_is_tested_even_when_everybody_asked_before_it(front_row):
+    found = await compare(front_row, Terms(seed=3, buyers=3, seats=1, party=1, payment_ms=20, spread_ms=0))
+    assert (found["redis_only_flushed"]["oversold"], found["two_layers_flushed"]["oversold"]) == (1, 0)
+
+
 async def test_pairs_are_sold_once_and_nothing_is_left_that_somebody_wanted(front_row):
     found = await compare(front_row, PAIRS)
     for name in ("two_layers", "two_layers_flushed"):

@@ -68,7 +68,12 @@ async def test_mistakes_are_named_and_nothing_is_saved(organiser):
     wrong = details(name="", doors_at="2031-01-15T21:00", places_per_buyer_max="0", time_zone="Mars/Base")
     text = await organiser.send(f"/performances/{event_id}", **wrong)
     assert organiser.page.status_code == 422
-    for fault in ("Fill this in.", "The doors open before the start", "A whole number from 1", "Choose a time zone"):
+    for fault in (
+        "Fill this in.",
+        "The doors must open before the start",
+        "A whole number from 1",
+        "Choose a time zone",
+    ):
         assert fault in text
     assert "Gala" in await organiser.see(f"/performances/{event_id}")
 
