@@ -75,7 +75,9 @@ def smaller(route: Route) -> None:
 
 def test_fault_strikes_a_live_stampede_and_everything_is_counted_after(open_page: Open) -> None:
     page = open_page("/frontrow").page
-    page.route("**/api/frontrow/chaos", lambda route: smaller(route) if route.request.method == "POST" else None)
+    page.route(
+        "**/api/frontrow/chaos", lambda route: smaller(route) if route.request.method == "POST" else route.continue_()
+    )
     page.get_by_role("button", name="With lost answers").click()
     result = page.locator("#chaos-result")
     expect(result).to_be_visible(timeout=LONG_MS)
