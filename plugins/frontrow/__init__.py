@@ -97,7 +97,11 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         chaos_routes.OPERATIONS,
         body_bytes_max=BODY_BYTES_MAX,
         request_timeout_s=slow_s,
+        workers="one",
     )
+    # Runs and comparisons under way are in the memory of one worker.
+    for path in (run_routes.RUNS, comparison_routes.COMPARISONS):
+        yield Mount(path, state.router, body_bytes_max=BODY_BYTES_MAX, workers="one")
     yield Mount("/api/frontrow", state.router, operations, body_bytes_max=BODY_BYTES_MAX)
     yield Mount(event_routes.VENUES, state.router, body_bytes_max=event_routes.PLAN_BYTES_MAX)
     yield Mount(
@@ -106,6 +110,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         run_routes.OPERATIONS[:1],
         body_bytes_max=BODY_BYTES_MAX,
         request_timeout_s=slow_s,
+        workers="one",
     )
     yield mount_app(
         office_app.OFFICE,

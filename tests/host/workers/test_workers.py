@@ -1,25 +1,23 @@
 """A host of two workers with all built-in plugins: one site, also while workers are killed and replaced."""
 
+import json
 import os
 import signal
-from collections.abc import AsyncIterator, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
+from collections.abc import Iterator
+from contextlib import AsyncExitStack
 from pathlib import Path
 from urllib.parse import urlsplit
 
-import httpx
 import pytest
 import trio
 
-from host.api import PoolLimits, TrioTransport
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
+from tests.host.workers.kit import PATIENCE_S, client_of, kill, new_client, only, whole
 from tests.plugins.liveboard.conftest import Client, stroke
 
 PATHS = ("/", "/frontrow", "/api/frontrow/events", "/liveboard", "/api/liveboard/rooms", "/gateway", "/v1/models")
 LAB_PATHS = ("/raft-lab", "/api/raft/state")
-PATIENCE_S = 120
-UP = {"ready", "degraded"}
 
 # Runs in every worker, and knows the others.
 CENSUS = """
@@ -61,57 +59,6 @@ def host(
             postgres_url=module_postgres_url, redis_url=redis_server_url, data_dir=folder, sets=sets
         ) as host:
             yield host
-
-
-def new_client(host: HostProcess) -> httpx.AsyncClient:
-    """A client that keeps one connection, and so one worker."""
-    transport = TrioTransport(limits=PoolLimits(connections_max=1, connections_per_origin_max=1))
-    return httpx.AsyncClient(base_url=host.url, transport=transport, timeout=PATIENCE_S)
-
-
-async def whole(host: HostProcess) -> dict[int, int]:
-    """The process ids of the workers by number, once there are two and all plugins are up."""
-    with trio.fail_after(PATIENCE_S):
-        while True:
-            async with new_client(host) as http:
-                found = (await http.get("/-/plugins.json")).json()["host"]
-            if len(found["workers"]) == 2 and all(
-                plugin["state"] in UP for plugin in found["plugins"] if plugin["enabled"]
-            ):
-                return {worker["worker"]: worker["pid"] for worker in found["workers"]}
-            await trio.sleep(0.1)
-
-
-@contextmanager
-def only(pid: int, pids: dict[int, int]) -> Iterator[None]:
-    """Hold the other workers, so that each new connection is taken by this one."""
-    others = [other for other in pids.values() if other != pid]
-    for other in others:
-        os.kill(other, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        for other in others:
-            os.kill(other, signal.SIGCONT)
-
-
-@asynccontextmanager
-async def client_of(host: HostProcess, pid: int, pids: dict[int, int]) -> AsyncIterator[httpx.AsyncClient]:
-    """A client of one worker."""
-    async with new_client(host) as http:
-        with only(pid, pids):
-            assert (await http.get("/livez")).status_code == 200
-        yield http
-
-
-async def kill(pid: int) -> None:
-    """Kill a process, and wait for its end."""
-    ended = os.pidfd_open(pid)
-    try:
-        os.kill(pid, signal.SIGKILL)
-        await trio.lowlevel.wait_readable(ended)
-    finally:
-        os.close(ended)
 
 
 async def test_each_worker_serves_the_whole_site(host: HostProcess) -> None:
@@ -173,6 +120,18 @@ async def test_a_board_is_one_board_and_a_run_is_kept_whichever_worker_is_asked(
         assert (await there.get(f"/api/frontrow/runs/{run['run_id']}")).json()["booked"] == 1
 
 
+async def test_a_stampede_under_way_can_be_followed_at_the_other_worker(host: HostProcess) -> None:
+    pids = await whole(host)
+    first, second = pids.values()
+    async with client_of(host, first, pids) as one, client_of(host, second, pids) as other:
+        for here, there in ((one, other), (other, one)):
+            wanted = {"buyers": 3000, "seats": 100}
+            started = await here.post("/api/frontrow/stampede", json=wanted, headers={"Prefer": "respond-async"})
+            events = (await there.get(started.json()["events_url"])).text
+            result = json.loads(events.partition("event: result")[2].partition("data: ")[2].partition("\n")[0])
+            assert (result["verdict"], result["booked"]) == ("holds", 100)
+
+
 async def test_a_killed_worker_loses_nothing_and_the_other_goes_on(host: HostProcess) -> None:
     drawn = Client("drawn")
     async with drawn.connected(host.url, "kept"):
@@ -191,7 +150,7 @@ async def test_a_killed_worker_loses_nothing_and_the_other_goes_on(host: HostPro
             )
         await kill(pids[lab["workers"][0]])
         async with new_client(host) as http:
-            for path in ("/readyz", "/livez", *PATHS, f"/api/frontrow/runs/{run}"):
+            for path in ("/readyz", "/livez", *PATHS, *LAB_PATHS, f"/api/frontrow/runs/{run}"):
                 assert (await http.get(path)).status_code == 200, path
         newcomer = Client("newcomer")
         async with newcomer.connected(host.url, "kept"):
@@ -206,7 +165,7 @@ async def test_new_workers_take_over_without_a_refused_connection(host: HostProc
     host.signal(signal.SIGUSR2)
     with trio.fail_after(2 * PATIENCE_S):
         while set(before.values()) & set((await whole(host)).values()):
-            for path in ("/readyz", *PATHS):
+            for path in ("/readyz", *PATHS, *LAB_PATHS):
                 async with new_client(host) as http:
                     assert (await http.get(path)).status_code == 200, path
 
