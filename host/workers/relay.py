@@ -77,6 +77,11 @@ async def pass_on(path: str, scope: Scope, receive: Receive, send: Send, *, is_r
                     message["headers"] = [
                         pair for pair in message.get("headers", ()) if not pair[0].startswith(own_headers)
                     ]
+                    # The engines send the head with the first part of the body. Until then a 503 is still possible.
+                    head, message = message, await frames.receive()
+                    await send(head)
+                    if message["type"] == _ANSWERED:
+                        return
                 has_begun = True
                 await send(message)
         except ChannelClosed:

@@ -3,10 +3,11 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
 import trio
 import trio.testing
 
-from host.api import Message, Receive, Scope, Send
+from host.api import Message, Receive, Scope, Send, ServiceUnavailable
 from host.workers.frames import Frames
 from host.workers.link import ASK_TIMEOUT_S, Assignment, WorkerLink
 from host.workers.relay import pass_on, serve_relayed
@@ -46,6 +47,23 @@ async def test_a_client_that_leaves_cancels_the_handler(tmp_path: Path) -> None:
             await pass_on(link.path_of(1), {"type": "http", "headers": []}, receive, leave)
         assert await error.receive() is trio.Cancelled
         nursery.cancel_scope.cancel()
+
+
+async def test_a_worker_that_ends_between_head_and_body_is_unavailable(tmp_path: Path) -> None:
+    link = WorkerLink(Assignment(1, 2, str(tmp_path), "", 0, "first"))
+
+    async def answer_half(stream: trio.SocketStream) -> None:
+        frames = Frames(stream)
+        await frames.receive()
+        await frames.send({"type": "http.response.start", "status": 200, "headers": []})
+
+    sent, unread = trio.open_memory_channel[Message](1)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(trio.serve_listeners, answer_half, [link.listener()])
+        with pytest.raises(ServiceUnavailable):
+            await pass_on(link.path_of(1), {"type": "http", "headers": []}, trio.sleep_forever, sent.send)
+        nursery.cancel_scope.cancel()
+    assert unread.statistics().current_buffer_used == 0
 
 
 async def test_a_cancelled_send_leaves_the_channel_usable() -> None:
