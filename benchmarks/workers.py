@@ -23,7 +23,9 @@ from benchmarks.servers import cpu_seconds
 from host.testing import HostProcess, host_process
 
 CONNECTIONS_PER_WORKER = 32
-REQUEST = post("/v1/chat/completions", b'{"model":"demo","messages":[{"role":"user","content":"hello"}]}')
+REQUEST = post(
+    "/v1/chat/completions", b'{"model":"demo","temperature":0,"messages":[{"role":"user","content":"hello"}]}'
+)
 GATEWAY = ("use_postgres=true", "use_redis=true", "providers_from_environment=false")
 
 
@@ -45,13 +47,13 @@ def verdicts_of(host: HostProcess) -> dict[str, str]:
     return {plugin: answer.json().get("verdict", answer.text) for plugin, answer in answers.items()}
 
 
-def one_round(host: HostProcess, workers: int, seconds: float) -> Round:
-    """Load the host for so many seconds."""
+def one_round(host: HostProcess, workers: int, seconds: float, mark: bytes = b"x-quartet-cache: hit") -> Round:
+    """Load the host for so many seconds. Each answer must contain `mark`."""
     state = httpx.get(f"{host.url}/-/plugins.json", timeout=60).json()["host"]
     pids = {host.pid, *(worker["pid"] for worker in state.get("workers", ()))}
     before = {pid: cpu_seconds(pid) for pid in pids}
     port = int(host.url.rpartition(":")[2])
-    count, took_s = many_at_once(port, REQUEST, CONNECTIONS_PER_WORKER * workers, seconds, b"200 OK")
+    count, took_s = many_at_once(port, REQUEST, CONNECTIONS_PER_WORKER * workers, seconds, mark)
     used_s = [cpu_seconds(pid) - before[pid] for pid in pids]
     return Round(count / sum(used_s), count / took_s, max(used_s) / sum(used_s))
 
@@ -70,7 +72,7 @@ def main() -> None:
         with tempfile.TemporaryDirectory() as folder, host_process(data_dir=Path(folder), sets=sets) as host:
             proofs[workers] = verdicts_of(host)
             print(f"{workers} workers: {proofs[workers]}", flush=True)
-            one_round(host, workers, 1)
+            one_round(host, workers, 2, b"200 OK")
             for _ in range(options.rounds):
                 found = one_round(host, workers, options.seconds)
                 print(
