@@ -16,7 +16,7 @@ EXCEPTIONS = {
     ("host/http/hypercorn/connection.py", "hypercorn.protocol.ProtocolWrapper.protocol._flush"),
     ("host/http/hypercorn/websocket.py", "hypercorn.protocol.ws_stream.WSStream._send_wsproto_event"),
     # Documented, in spite of the underscore.
-    ("tests/plugins/gateway/test_sdks.py", "openai.OpenAI.chat.completions.create._request_id"),
+    ("tests/plugins/gateway/clients/test_sdks.py", "openai.OpenAI.chat.completions.create._request_id"),
 }
 """This list only gets shorter: nothing may be added, and what is not used any more must go."""
 

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from host.api import Card, Command, HealthCheck, Metric, Mount, Page, PluginContext, PluginInfo, Service, Task, hookimpl
-from plugins.gateway.proxies import proxy_of
-from plugins.gateway.settings import Settings
+from plugins.gateway.config.settings import Settings
+from plugins.gateway.providers.proxies import proxy_of
 
 if TYPE_CHECKING:
     from plugins.gateway.service import Gateway
@@ -45,7 +45,7 @@ def _notes(config: Settings) -> Iterable[str]:
     budgets = [name for name, key in config.virtual_keys.items() if key.budget_usd is not None or key.team in paying]
     if budgets:
         # Read only for those who have one: it takes as long as all else that checks a configuration.
-        from plugins.gateway.targets import Targets
+        from plugins.gateway.providers.targets import Targets
 
         targets = Targets(config, ())
         unpriced = [offer.name for offer in targets.offers({}) if not targets.is_priced(offer)]
@@ -70,7 +70,7 @@ def quartet_info() -> PluginInfo:
 @hookimpl
 def quartet_metrics() -> Iterable[Metric]:
     """Counters, histograms and gauges of requests, upstreams, tokens and the cache."""
-    from plugins.gateway.telemetry import metrics
+    from plugins.gateway.telemetry.counters import metrics
 
     return metrics()
 
@@ -87,9 +87,9 @@ def quartet_setup(ctx: PluginContext) -> "Gateway":
 @hookimpl
 def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Page]:
     """The API of OpenAI's clients, and the gateway's own."""
-    from plugins.gateway.admin_routes import BASE, OPERATIONS
+    from plugins.gateway.admin.routes import BASE, OPERATIONS
+    from plugins.gateway.api.operations import MCP_OPERATION, V1
     from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
-    from plugins.gateway.operations import MCP_OPERATION, V1
     from plugins.gateway.request_log.routes import OPERATIONS as LOG_OPERATIONS
 
     slow_s = state.settings.clocks.total + 30
@@ -149,7 +149,7 @@ def quartet_tasks(ctx: PluginContext, state: "Gateway") -> Iterable[Task]:
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
     """`quartet gateway keys` and `quartet gateway teams`."""
-    from plugins.gateway.commands import KEYS, TEAMS
+    from plugins.gateway.admin.commands import KEYS, TEAMS
 
     return (KEYS, TEAMS)
 

@@ -9,36 +9,36 @@ from typing import TYPE_CHECKING, Any, Final
 import trio
 
 from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport
-from plugins.gateway.admin_routes import AdminRoutes
-from plugins.gateway.admission import Admission
+from plugins.gateway.admin.proof import Proof
+from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.admin.stats import Stats
+from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
+from plugins.gateway.api.generation import generation
+from plugins.gateway.api.keyed_routes import KeyedRoutes
+from plugins.gateway.api.response_routes import Responses
+from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.batch.service import Batches
+from plugins.gateway.cache.semantic import SemanticCache
+from plugins.gateway.cache.store import Store
+from plugins.gateway.clock import now_ms
+from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.dialects.table import Dialect
-from plugins.gateway.disconnect_watcher import DisconnectWatcher
-from plugins.gateway.generation import generation
-from plugins.gateway.keyed_routes import KeyedRoutes
-from plugins.gateway.keys import KeyManager
-from plugins.gateway.limits import OwnLimits, SharedLimits
-from plugins.gateway.pipeline import now_ms
-from plugins.gateway.proof import Proof
-from plugins.gateway.proxies import proxy_of
-from plugins.gateway.realtime import Realtime
-from plugins.gateway.realtime_upstream import SessionOpener, connect_directly
+from plugins.gateway.keys.admission import Admission
+from plugins.gateway.keys.limits import OwnLimits, SharedLimits
+from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.providers.proxies import proxy_of
+from plugins.gateway.realtime.endpoint import Realtime
+from plugins.gateway.realtime.opener import SessionOpener, connect_directly
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.request_log.routes import RequestLogRoutes
-from plugins.gateway.response_store import ResponseStore
-from plugins.gateway.responses import Responses
-from plugins.gateway.semantic import SemanticCache
-from plugins.gateway.settings import Settings
+from plugins.gateway.responses.store import ResponseStore
 from plugins.gateway.shared_redis import SharedRedis
-from plugins.gateway.shared_state import SharedState
 from plugins.gateway.simulated.server import SimulatedProvider
-from plugins.gateway.stats import Stats
-from plugins.gateway.store import Store
-from plugins.gateway.telemetry import Telemetry
+from plugins.gateway.telemetry.counters import Telemetry
 
 if TYPE_CHECKING:
-    from plugins.gateway.mcp_endpoint import McpEndpoint
-    from plugins.gateway.spans import Spans
+    from plugins.gateway.api.spans import Spans
+    from plugins.gateway.mcp.endpoint import McpEndpoint
 
 METRICS_INTERVAL_S: Final = 1.0
 IDLE_MAX: Final = 256
@@ -240,7 +240,7 @@ def _spans(settings: Settings, dialect_of: Callable[[str], str]) -> "Spans | Non
     if not settings.traces.endpoint:
         return None
     # OpenTelemetry is large, and loaded only where it is wanted.
-    from plugins.gateway.spans import Spans
+    from plugins.gateway.api.spans import Spans
 
     return Spans(settings.traces, dialect_of)
 
@@ -250,7 +250,7 @@ def _mcp(settings: Settings) -> "McpEndpoint | None":
         return None
     # The SDK is an extra, and loaded only where it is wanted.
     try:
-        from plugins.gateway.mcp_endpoint import McpEndpoint
+        from plugins.gateway.mcp.endpoint import McpEndpoint
     except ImportError:
         raise HostError("plugins.gateway.tool_servers needs MCP's SDK: pip install 'quartet-host[mcp]'") from None
     return McpEndpoint(settings.tool_servers, settings.body_bytes_max)

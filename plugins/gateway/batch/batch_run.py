@@ -13,11 +13,11 @@ import structlog
 import trio
 
 from host.api import OutcomeUnknown, ServiceUnavailable
+from plugins.gateway.batch.internal_requests import Answer
 from plugins.gateway.batch.lines import Line, answered, read_lines, unanswered
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
 from plugins.gateway.batch.store import BatchStore
-from plugins.gateway.inside import Answer
-from plugins.gateway.settings import BatchSettings
+from plugins.gateway.config.settings import BatchSettings
 
 ATTEMPTS_MAX: Final = 5
 """At a line whose upstreams fail. Limits that refill are waited for until the batch expires."""

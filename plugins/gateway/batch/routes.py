@@ -8,16 +8,16 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import Operation, Request, Response, json_response
-from plugins.gateway.admission import Key
+from plugins.gateway.api.forms import parts_of
+from plugins.gateway.api.keyed_routes import KeyedRoutes
+from plugins.gateway.api.operations import ERRORS
+from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 from plugins.gateway.batch.records import Batch, File, new_id
 from plugins.gateway.batch.store import BatchStore
+from plugins.gateway.config.settings import BatchSettings
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.forms import parts_of
-from plugins.gateway.keyed_routes import KeyedRoutes
-from plugins.gateway.operations import ERRORS
-from plugins.gateway.parsed_request import ENDPOINT_OF_PATH
-from plugins.gateway.settings import BatchSettings
-from plugins.gateway.upstream import RELAYED
+from plugins.gateway.keys.admission import Key
+from plugins.gateway.upstream.attempt import RELAYED
 
 FILES: Final = "/v1/files"
 BATCHES: Final = "/v1/batches"

@@ -11,7 +11,7 @@ from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.gateway.batch.batch_run import Ask, BatchRun
 from plugins.gateway.batch.records import Batch
 from plugins.gateway.batch.store import BatchStore
-from plugins.gateway.settings import BatchSettings
+from plugins.gateway.config.settings import BatchSettings
 
 LEASE_S: Final = 15.0
 """How long a batch stays with a host that is no longer heard of."""

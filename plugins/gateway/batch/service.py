@@ -1,15 +1,15 @@
 """Files and batches put together, for one run of the gateway."""
 
 from host.api import ASGIApp, PluginContext
-from plugins.gateway import inside
+from plugins.gateway.api.keyed_routes import KeyedRoutes
+from plugins.gateway.batch import internal_requests
+from plugins.gateway.batch.internal_requests import Answer
 from plugins.gateway.batch.memory_store import MemoryBatchStore
 from plugins.gateway.batch.postgres_store import PostgresBatchStore
 from plugins.gateway.batch.routes import BatchRoutes
 from plugins.gateway.batch.runner import Runner
 from plugins.gateway.batch.store import BatchStore
-from plugins.gateway.inside import Answer
-from plugins.gateway.keyed_routes import KeyedRoutes
-from plugins.gateway.settings import Settings
+from plugins.gateway.config.settings import Settings
 
 
 class Batches:
@@ -20,7 +20,7 @@ class Batches:
         self.store: BatchStore = PostgresBatchStore(ctx.postgres) if settings.use_postgres else MemoryBatchStore()
 
         async def ask(path: str, body: bytes, tenant: str, request_id: str) -> Answer:
-            return await inside.ask(app, path, body, tenant=tenant, request_id=request_id)
+            return await internal_requests.ask(app, path, body, tenant=tenant, request_id=request_id)
 
         self.runner = Runner(self.store, ask, settings.batches, ctx.draining)
         BatchRoutes(keyed, self.store, settings.batches, self.runner.wake)

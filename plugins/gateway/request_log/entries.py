@@ -5,7 +5,7 @@ from typing import Annotated, Any, Final, Literal, NamedTuple
 from pydantic import BaseModel, ConfigDict, Field
 
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.telemetry import Record
+from plugins.gateway.telemetry.counters import Record
 
 Outcome = Literal["", "answered", "failed", "left"]
 LIMIT_MAX: Final = 200

@@ -12,10 +12,10 @@ import structlog
 import trio
 
 from host.api import Message, OutcomeUnknown, Send, ServiceUnavailable
+from plugins.gateway.config.settings import RequestLogSettings
 from plugins.gateway.request_log.entries import Logged, Noted, Search
 from plugins.gateway.request_log.table import delete_old, fetch_one, fetch_some, insert
-from plugins.gateway.settings import RequestLogSettings
-from plugins.gateway.telemetry import Record
+from plugins.gateway.telemetry.counters import Record
 
 if TYPE_CHECKING:
     from host.api import Postgres

@@ -10,7 +10,7 @@ from urllib.parse import unquote
 
 from plugins.gateway.core.accepted import accepted_by
 from plugins.gateway.core.usage import estimate_tokens
-from plugins.gateway.published_prices import published_window
+from plugins.gateway.providers.published_prices import published_window
 
 SMALL_BYTES: Final = 16 * 1024
 """A request up to this size fits into every model."""

@@ -215,7 +215,7 @@ AUTHENTICATING = (
     "host/secret.py",
     "plugins/frontrow/core/signature.py",
     "plugins/frontrow/core/tokens.py",
-    "plugins/gateway/keys.py",
+    "plugins/gateway/keys/manager.py",
     "plugins/liveboard/access.py",
 )
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from host.secret import Secret
+from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
-from plugins.gateway.settings import Settings
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.recorded import open_recorded
 from tests.web.test_node import ROOT, find_node

@@ -1,6 +1,6 @@
 """What watchers are told of requests under way, and that nothing is kept for nobody."""
 
-from plugins.gateway.live import STEPS_MAX, Live
+from plugins.gateway.telemetry.live import STEPS_MAX, Live
 
 
 async def test_watchers_each_get_every_step_once() -> None:

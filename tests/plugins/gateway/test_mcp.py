@@ -15,8 +15,8 @@ import trio
 from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 
+from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.kit import House, open_house
-from tests.plugins.gateway.test_keys import make
 
 PEER = [sys.executable, "-m", "tests.plugins.gateway.mcp_peer"]
 ROOT = Path(__file__).parents[3]

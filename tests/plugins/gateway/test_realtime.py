@@ -20,9 +20,9 @@ from trio_websocket import (
 from websockets.exceptions import ConnectionClosed as WebsocketClosed
 from websockets.sync.client import connect
 
+from tests.plugins.gateway.api.test_lifetimes import until
+from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.kit import House, open_house
-from tests.plugins.gateway.test_keys import make
-from tests.plugins.gateway.test_lifetimes import until
 
 KEY_PROTOCOL = "openai-insecure-api-key."
 

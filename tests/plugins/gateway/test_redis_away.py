@@ -11,9 +11,9 @@ import pytest
 import trio
 
 from tests.host.services.redis_kit import OwnRedis, own_redis
+from tests.plugins.gateway.keys.test_keys import make
+from tests.plugins.gateway.keys.test_limits import outcome, shared_host
 from tests.plugins.gateway.kit import House
-from tests.plugins.gateway.test_keys import make
-from tests.plugins.gateway.test_limits import outcome, shared_host
 
 PATIENCE_S = 30
 Outage = tuple[Callable[[OwnRedis], Any], Callable[[OwnRedis], Any]]

@@ -9,9 +9,9 @@ import httpx
 import trio
 
 from host.testing import host_process
-from plugins.gateway.settings import Settings
+from plugins.gateway.config.settings import Settings
+from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
-from tests.plugins.gateway.test_lifetimes import until
 
 
 def changed(house: House, **more: Any) -> Settings:

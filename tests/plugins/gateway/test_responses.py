@@ -10,8 +10,8 @@ import trio
 from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.openai import ResponsesCodec
-from plugins.gateway.response_state import recall
-from plugins.gateway.response_store import ResponseStore
+from plugins.gateway.responses.state import recall
+from plugins.gateway.responses.store import ResponseStore
 from tests.plugins.gateway.kit import House, events_of, open_house
 
 MODELS = [f"{provider}/echo" for provider in ("simulated", "simulated-b", "simulated-c", "simulated-d")]

@@ -11,9 +11,9 @@ import trio
 from pydantic_core import to_json
 
 from plugins.gateway.simulated.faults import Fault
+from tests.plugins.gateway.api.test_lifetimes import until
+from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.kit import House, open_house
-from tests.plugins.gateway.test_keys import make
-from tests.plugins.gateway.test_lifetimes import until
 
 CHAT = "/v1/chat/completions"
 

@@ -14,9 +14,9 @@ from pydantic_core import from_json, to_json
 
 from host.testing import host_process, started_host
 from tests.host.http.client.peers import Listening, read_request, serving
+from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.batch.test_batches import CHAT, as_file, line, upload
 from tests.plugins.gateway.kit import open_house
-from tests.plugins.gateway.test_lifetimes import until
 
 LINES = 12
 ANSWERED = 5

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from plugins.gateway.simulated.faults import Fault
+from tests.plugins.gateway.keys.test_keys import ask, make
 from tests.plugins.gateway.kit import House, open_house
-from tests.plugins.gateway.test_keys import ask, make
 
 LOG = "/api/gateway/requests"
 

@@ -1,0 +1,1 @@
+"""The dashboard, the failover proof, and the administration API with its commands."""

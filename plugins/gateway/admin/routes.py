@@ -1,0 +1,230 @@
+"""`/api/gateway`: what the dashboard shows, the controls that break the simulated providers, and the virtual keys."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import trio
+
+from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from plugins.gateway.admin.proof import Proof, ProofRequest
+from plugins.gateway.admin.stats import Stats
+from plugins.gateway.cache.store import Store
+from plugins.gateway.config.settings import TeamSettings
+from plugins.gateway.keys.manager import KeyManager, NewKey
+from plugins.gateway.keys.teams import NAME
+from plugins.gateway.simulated.faults import Fault
+from plugins.gateway.simulated.server import SimulatedProvider
+
+BASE: Final = "/api/gateway"
+EVENTS_INTERVAL_S: Final = 0.5
+STEPS_PER_STATS: Final = 5
+"""What happens to requests is told so many times as often: it is watched as it happens."""
+_OFF: Final = "The simulated providers are off"
+_NO_PROVIDER: Final = "No such simulated provider"
+
+OPERATIONS: Final = (
+    Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The figures of now"}),
+    Operation(
+        "GET",
+        f"{BASE}/events",
+        "The same as it changes: events “stats”, “requests” with what has finished since, “steps” of those under way",
+        responses={200: "text/event-stream"},
+    ),
+    Operation(
+        "POST",
+        f"{BASE}/proof",
+        "Kill a provider in the middle of traffic and count the errors that clients see",
+        request=ProofRequest,
+        responses={200: "The result, with its verdict", 409: _OFF, 429: "Another proof is under way"},
+    ),
+    Operation(
+        "POST",
+        f"{BASE}/simulated/{{name}}/fault",
+        "Give a simulated provider a fault",
+        request=Fault,
+        responses={200: "The fault", 404: _NO_PROVIDER},
+        admin=True,
+    ),
+    Operation("POST", f"{BASE}/heal", "Make all simulated providers healthy", responses={200: "Healed"}, admin=True),
+    Operation("POST", f"{BASE}/cache/clear", "Forget all cached answers", responses={200: "How many"}, admin=True),
+    Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"}, admin=True),
+    Operation(
+        "POST",
+        f"{BASE}/keys",
+        "Make a virtual key; its text is shown this once",
+        request=NewKey,
+        responses={201: "The key", 409: "There is one of that name"},
+        admin=True,
+    ),
+    Operation(
+        "DELETE",
+        f"{BASE}/keys/{{name}}",
+        "Revoke a virtual key",
+        responses={204: "Revoked", 404: "No such key"},
+        admin=True,
+    ),
+    Operation("GET", f"{BASE}/teams", "The teams and what they have used", responses={200: "Teams"}, admin=True),
+    Operation(
+        "PUT",
+        f"{BASE}/teams/{{name}}",
+        "Make a team, or give it other limits",
+        request=TeamSettings,
+        responses={200: "The teams", 409: "It is in the configuration"},
+        admin=True,
+    ),
+    Operation(
+        "DELETE",
+        f"{BASE}/teams/{{name}}",
+        "Delete a team that has no keys",
+        responses={204: "Deleted", 404: "No such team", 409: "It has keys"},
+        admin=True,
+    ),
+    Operation("GET", f"{BASE}/usage", "Tokens and money by key, team and model", responses={200: "Usage"}, admin=True),
+)
+
+
+class AdminRoutes:
+    """The handlers, over one run of the gateway."""
+
+    def __init__(
+        self,
+        ctx: PluginContext,
+        stats: Stats,
+        store: Store,
+        proof: Proof,
+        keys: KeyManager,
+        simulated: dict[str, SimulatedProvider],
+    ) -> None:
+        self._ctx = ctx
+        self._stats = stats
+        self._store = store
+        self._proof = proof
+        self._keys = keys
+        self._simulated = simulated
+        self.router = Router()
+        add = self.router.add
+        add("GET", f"{BASE}/stats", self.stats)
+        add("GET", f"{BASE}/events", self.events)
+        add("POST", f"{BASE}/proof", self.prove)
+        add("POST", f"{BASE}/simulated/{{name}}/fault", self.break_it)
+        add("POST", f"{BASE}/heal", self.heal)
+        add("POST", f"{BASE}/cache/clear", self.clear_cache)
+        add("GET", f"{BASE}/keys", self.list_keys)
+        add("POST", f"{BASE}/keys", self.make_key)
+        add("DELETE", f"{BASE}/keys/{{name}}", self.revoke_key)
+        add("GET", f"{BASE}/teams", self.list_teams)
+        add("PUT", f"{BASE}/teams/{{name}}", self.put_team)
+        add("DELETE", f"{BASE}/teams/{{name}}", self.delete_team)
+        add("GET", f"{BASE}/usage", self.usage)
+
+    async def stats(self, request: Request) -> Response:
+        """The figures of now."""
+        document = self._stats.document(is_admin=self.is_admin(request))
+        return json_response(document, headers={"Cache-Control": "no-store"})
+
+    async def page(self, params: Mapping[str, str]) -> Mapping[str, Any]:
+        """What the page shows before its script runs."""
+        return {"gateway": self._stats.document()}
+
+    async def keys_page(self, request: Request) -> Mapping[str, Any]:
+        """What the page of keys and teams shows."""
+        if not self.is_admin(request):
+            return {"is_admin": False}
+        return {"is_admin": True, "teams": self._keys.teams.listed(), "keys": self._keys.listed()}
+
+    async def events(self, request: Request) -> None:
+        """The figures as they change. A slow reader gets fewer of them: nothing is queued."""
+        telemetry, is_admin = self._stats.telemetry, self.is_admin(request)
+        seen = telemetry.sequence
+        with telemetry.live.watch() as watcher:
+            async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
+                while True:
+                    await stream.send(self._stats.document(with_latest=False, is_admin=is_admin), event="stats")
+                    records, seen = self._stats.since(seen, is_admin=is_admin)
+                    if records:
+                        await stream.send(records, event="requests")
+                    for _ in range(STEPS_PER_STATS):
+                        steps, dropped = watcher.take()
+                        if steps:
+                            await stream.send({"steps": steps, "dropped": dropped}, event="steps")
+                        await trio.sleep(EVENTS_INTERVAL_S / STEPS_PER_STATS)
+
+    def is_admin(self, request: Request) -> bool:
+        """Whether an administrator asks."""
+        try:
+            self._ctx.require_admin(request.scope)
+        except HttpProblem:
+            return False
+        return True
+
+    async def prove(self, request: Request) -> Response:
+        """Run the proof."""
+        return json_response(await self._proof.run(await request.json(ProofRequest)))
+
+    async def break_it(self, request: Request) -> Response:
+        """Give a simulated provider a fault."""
+        self._ctx.require_admin(request.scope)
+        provider = self._simulated.get(request.params["name"])
+        if provider is None:
+            raise HttpProblem(404, _NO_PROVIDER)
+        fault = await request.json(Fault)
+        if fault.kind == "none":
+            provider.heal()
+        else:
+            provider.break_with(fault)
+        self._ctx.log.info("a simulated provider was told to fail", provider=provider.name, fault=fault.kind)
+        return json_response(fault)
+
+    async def heal(self, request: Request) -> Response:
+        """Make all simulated providers healthy."""
+        self._ctx.require_admin(request.scope)
+        for provider in self._simulated.values():
+            provider.heal()
+        return json_response({"healed": sorted(self._simulated)})
+
+    async def clear_cache(self, request: Request) -> Response:
+        """Forget what is cached in memory; a shared cache is left to its other hosts."""
+        self._ctx.require_admin(request.scope)
+        return json_response({"forgotten": self._store.memory.clear()})
+
+    async def list_keys(self, request: Request) -> Response:
+        """The keys, never their texts."""
+        self._ctx.require_admin(request.scope)
+        return json_response({"keys": self._keys.listed()}, headers={"Cache-Control": "no-store"})
+
+    async def make_key(self, request: Request) -> Response:
+        """Make a key."""
+        self._ctx.require_admin(request.scope)
+        text = await self._keys.make(wanted := await request.json(NewKey))
+        return json_response({"name": wanted.name, "key": text}, 201, {"Cache-Control": "no-store"})
+
+    async def revoke_key(self, request: Request) -> Response:
+        """Revoke a key."""
+        self._ctx.require_admin(request.scope)
+        await self._keys.revoke(request.params["name"])
+        return Response(204)
+
+    async def list_teams(self, request: Request) -> Response:
+        """The teams."""
+        self._ctx.require_admin(request.scope)
+        return json_response({"teams": self._keys.teams.listed()}, headers={"Cache-Control": "no-store"})
+
+    async def put_team(self, request: Request) -> Response:
+        """Make or change a team."""
+        self._ctx.require_admin(request.scope)
+        name = request.params["name"]
+        if NAME.fullmatch(name) is None:
+            raise HttpProblem(422, "the name of a team has letters, digits and ._- and at most 64 of them")
+        await self._keys.teams.put(name, await request.json(TeamSettings))
+        return await self.list_teams(request)
+
+    async def delete_team(self, request: Request) -> Response:
+        """Delete a team."""
+        self._ctx.require_admin(request.scope)
+        await self._keys.teams.delete(request.params["name"])
+        return Response(204)
+
+    async def usage(self, request: Request) -> Response:
+        """The ledger, summed up."""
+        self._ctx.require_admin(request.scope)
+        return json_response(await self._keys.usage(), headers={"Cache-Control": "no-store"})

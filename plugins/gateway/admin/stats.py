@@ -1,0 +1,153 @@
+"""The document behind the dashboard: what the gateway did, does, and is made of, read off the running parts."""
+
+import time
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+import trio
+
+from plugins.gateway.api.generation import Generation
+from plugins.gateway.cache.store import Store
+from plugins.gateway.clock import now_ms
+from plugins.gateway.core.usage import NANO
+from plugins.gateway.providers.targets import Target
+from plugins.gateway.simulated.faults import DESCRIPTIONS
+from plugins.gateway.simulated.server import SimulatedProvider
+from plugins.gateway.telemetry.counters import Telemetry
+
+TARGETS_SHOWN: Final = 32
+LATEST_SHOWN: Final = 50
+MODELS_SHOWN: Final = 200
+"""Some providers have many hundreds; all are in `/v1/models`."""
+
+
+class Stats:
+    """Makes the document. Costs a fraction of a millisecond."""
+
+    def __init__(
+        self,
+        telemetry: Telemetry,
+        store: Store,
+        simulated: Mapping[str, SimulatedProvider],
+        current: Callable[[], Generation],
+    ) -> None:
+        self.telemetry = telemetry
+        self._store = store
+        self._simulated = simulated
+        self._current = current
+        self._began = time.time()
+
+    def document(self, *, with_latest: bool = True, is_admin: bool = False) -> dict[str, Any]:
+        """The figures of now. Only an administrator sees names of keys, and of the real models that are offered."""
+        telemetry, memory = self.telemetry, self._store.memory
+        now, current = now_ms(), self._current()
+        retry_budget = current.pipeline.retry_budget
+        document = {
+            "at": time.time(),
+            "started_at": self._began,
+            "offers_simulated": current.targets.offers_simulated,
+            "in_flight": telemetry.in_flight,
+            "flights": current.api.flights,
+            "requests": self._requests(),
+            "latency_ms": telemetry.percentiles_ms(),
+            "tokens": _by_kind(telemetry),
+            "cost_usd": sum(telemetry.cost.values()) / NANO,
+            "saved_tokens": telemetry.totals["saved_tokens_total"],
+            "saved_usd": telemetry.totals["saved_nano_usd"] / NANO,
+            "fallbacks": telemetry.totals["fallbacks_total"],
+            "hedges": telemetry.totals["hedges_total"],
+            "retries": retry_budget.spent_count,
+            "retries_refused": retry_budget.refused_count,
+            "cache": {
+                "entries": len(memory),
+                "bytes": memory.bytes_used,
+                "bytes_max": memory.bytes_max,
+                "evicted": memory.evicted_count,
+                "expired": memory.expired_count,
+            },
+            "seconds": [
+                {"second": second, "requests": requests, "hits": hits, "errors": errors}
+                for second, requests, hits, errors in telemetry.seconds
+                if now // 1000 - second <= len(telemetry.seconds)
+            ],
+            "targets": [_target(target, now) for target in current.targets.known()[-TARGETS_SHOWN:]],
+            "simulated": [_simulated(provider) for provider in self._simulated.values()],
+            "faults": DESCRIPTIONS,
+            "models": [
+                {"id": offer.name, "owned_by": offer.owner}
+                for offer in current.targets.offers(current.api.found_models)
+                if is_admin or offer.is_simulated
+            ][:MODELS_SHOWN],
+        }
+        if with_latest:
+            document["latest"] = self._latest(LATEST_SHOWN, is_admin)
+        return document
+
+    def since(self, sequence: int, *, is_admin: bool) -> tuple[list[dict[str, Any]], int]:
+        """The requests that finished after that number, the newest at most, and the number to ask with next."""
+        count = min(self.telemetry.sequence - sequence, LATEST_SHOWN)
+        return self._latest(count, is_admin) if count > 0 else [], self.telemetry.sequence
+
+    def _latest(self, count: int, is_admin: bool) -> list[dict[str, Any]]:
+        records = list(self.telemetry.latest)[-count:]
+        return [(record if is_admin else record._replace(key="", team=""))._asdict() for record in records]
+
+    def _requests(self) -> dict[str, Any]:
+        by_cache = dict.fromkeys(("hit", "miss", "coalesced", "bypass"), 0)
+        errors = total = answered = 0
+        for (_, cache, status), count in self.telemetry.requests.items():
+            total += count
+            if status == 200:
+                answered += count
+                by_cache[cache] += count
+            elif status >= 500:
+                errors += count
+        served = by_cache["hit"] + by_cache["coalesced"]
+        return {
+            "total": total,
+            "answered": answered,
+            "errors": errors,
+            "disconnects": self.telemetry.totals["client_disconnects_total"],
+            "by_cache": by_cache,
+            "hit_rate": served / answered if answered else None,
+        }
+
+
+def _by_kind(telemetry: Telemetry) -> dict[str, int]:
+    made = {"input": 0, "output": 0}
+    for (_, kind), count in telemetry.tokens.items():
+        made[kind] += count
+    return made
+
+
+def _target(target: Target, now: int) -> dict[str, Any]:
+    p50, p95 = target.first_token.percentiles([0.5, 0.95], now)
+    return {
+        "name": target.name,
+        "provider": target.provider.name,
+        "model": target.model,
+        "dialect": target.provider.dialect,
+        "simulated": target.provider.is_simulated,
+        "state": target.breaker.state,
+        "opened": target.breaker.opened_count,
+        "closed_for_ms": target.breaker.wait_ms(now),
+        "in_flight": target.in_flight,
+        "requests": target.requests,
+        "failures": target.failures,
+        "last_failure": target.last_failure,
+        "latency_ms": round(target.latency.value_ms, 2),
+        "first_token_p50_ms": None if p50 is None else round(p50 / 1000, 2),
+        "first_token_p95_ms": None if p95 is None else round(p95 / 1000, 2),
+    }
+
+
+def _simulated(provider: SimulatedProvider) -> dict[str, Any]:
+    fault = provider.present_fault()
+    return {
+        "name": provider.name,
+        "dialect": provider.dialect,
+        "fault": fault.kind,
+        "fault_left_s": max(0.0, round(provider.fault_until - trio.current_time(), 1)) if fault.kind != "none" else 0,
+        "requests": provider.tally.requests,
+        "open_requests": provider.tally.open_requests,
+    }

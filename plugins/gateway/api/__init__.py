@@ -1,0 +1,1 @@
+"""`/v1`: reads the requests of clients and sends the answers."""

@@ -1,0 +1,69 @@
+"""Routes under `/v1` that ask no model: for keys, with errors in the shape that OpenAI's clients read."""
+
+from collections.abc import Awaitable, Callable
+
+from host.api import ClientDisconnected, Receive, Request, Response, Router, Scope, Send, problem_from
+from plugins.gateway.api.sending import send_error
+from plugins.gateway.clock import now_ms
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.keys.limits import OwnLimits
+
+Handler = Callable[[Request, Key], Awaitable[Response | None]]
+"""Returns None when it has sent its answer itself."""
+
+
+class KeyedRoutes:
+    """An ASGI app. Each request is charged to its key; an open gateway serves its administrator alone."""
+
+    def __init__(self, admission: Admission, limits: OwnLimits) -> None:
+        self._admission = admission
+        self._limits = limits
+        self._router = Router()
+        self._handlers: dict[str, Handler] = {}
+
+    def add(self, method: str, template: str, handler: Handler) -> None:
+        """Add a route, as to a `Router`."""
+
+        async def serve(request: Request) -> Response | None:
+            if any("\0" in text for text in (*request.params.values(), *request.query.values())):
+                # Postgres takes none in a text.
+                raise ApiError(400, None, "the URL must not have NUL characters")
+            return await handler(request, await self._admit(request))
+
+        self._router.add(method, template, serve)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Serve one request."""
+        method, path = scope["method"], scope["path"]
+        try:
+            handler, params, methods = self._router.match(method, path)
+            if handler is None and methods:
+                raise ApiError(405, "method_not_allowed", f"{path} does not take {method}")
+            if handler is None:
+                raise ApiError(404, "unknown_url", f"Unknown request URL: {method} {path}")
+            answer = await handler(Request(scope, receive, send, params))
+            if answer is not None:
+                await answer.send(send, head=method == "HEAD")
+        except ApiError as error:
+            await send_error(send, error, "", scope.get("quartet.request_id") or "")
+        except ClientDisconnected:
+            raise
+        except Exception as error:
+            problem = problem_from(error)
+            if problem is None:
+                raise
+            wait_s = 1.0 if problem.status == 503 else None
+            # OpenAI's API has no 422.
+            status = 400 if problem.status == 422 else problem.status
+            refused = ApiError(status, None, problem.detail or problem.title, retry_after_s=wait_s)
+            await send_error(send, refused, "", scope.get("quartet.request_id") or "")
+
+    async def _admit(self, request: Request) -> Key:
+        headers = dict(request.scope["headers"])
+        key = self._admission.identify(headers)
+        if key.is_open and not self._admission.may_spend(request.scope, headers):
+            raise ApiError(401, "key_required", "This needs a key of the gateway, or its administrator")
+        if key.has_limits:
+            await self._limits.charge(key, now_ms())
+        return key

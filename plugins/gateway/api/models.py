@@ -1,0 +1,40 @@
+"""`/v1/models`: what can be asked for, by whoever asks."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from pydantic_core import to_json
+
+from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.providers.targets import Offer, Targets
+
+
+def models_document(
+    targets: Targets, offers: Iterable[Offer], admission: Admission, key: Key, exchange: Exchange
+) -> bytes:
+    """The list of those that this request may ask for."""
+    spends = not key.is_open or admission.may_spend(exchange.scope, exchange.headers)
+    data: list[dict[str, Any]] = []
+    for offer in offers:
+        # A key for "gpt-4o" may use it by this name, and not as "openai/gpt-4o".
+        names = (offer.name, offer.name.partition("/")[2])
+        name = next((name for name in names if name and key.may_use(name)), None)
+        if name is not None and (spends or offer.is_simulated) and (not key.has_budget or targets.is_priced(offer)):
+            data.append(_model(name, offer.owner))
+    return to_json({"object": "list", "data": data})
+
+
+def model_document(
+    targets: Targets, offers: Iterable[Offer], admission: Admission, key: Key, exchange: Exchange, name: str
+) -> bytes:
+    """One model. Raises `ApiError` when nobody serves it, or this request may not ask for it."""
+    route = targets.resolve(name)
+    admission.check(key, name, route, exchange.scope, exchange.headers)
+    owner = next((offer.owner for offer in offers if offer.name == name), None)
+    return to_json(_model(name, owner or route.members[0].target.provider.name))
+
+
+def _model(name: str, owner: str) -> dict[str, Any]:
+    # The creation of a model behind a gateway is nobody's knowledge; the member must be there all the same.
+    return {"id": name, "object": "model", "created": 0, "owned_by": owner}

@@ -1,0 +1,171 @@
+"""What a request asks for: its endpoint, its body, its meaning, and what it wants of the cache."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+import orjson
+
+from plugins.gateway.config.settings import CacheSettings
+from plugins.gateway.core.cache_key import cache_key
+from plugins.gateway.core.counting import COUNTED
+from plugins.gateway.core.dialects.relayed import PATHS
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.providers.targets import Route
+from plugins.gateway.upstream.attempt import RELAYED
+
+ENDPOINT_OF_PATH: Final[Mapping[str, str]] = {
+    "/v1/chat/completions": "chat",
+    "/v1/completions": "completions",
+    "/v1/embeddings": "embeddings",
+    "/v1/responses": "responses",
+    "/v1/messages": "messages",
+    "/v1/moderations": "moderations",
+    "/v1/rerank": "rerank",
+    "/v2/rerank": "rerank",
+    **{f"/v1/{name}": name for name in COUNTED},
+    **{f"/v1{path}": path[1:] for path in PATHS},
+}
+"""The endpoints that are asked for answers, by their paths."""
+FORWARDED: Final = (b"anthropic-beta", b"openai-beta")
+"""Headers of the client that change the answer: sent on, and part of what makes two requests equal."""
+_VARIANTS: Final = (*FORWARDED, b"x-quartet-route")
+_VARIANT_NAMES: Final = frozenset(_VARIANTS)
+_NO_VARIANT: Final = b"\0" * (len(_VARIANTS) - 1)
+_REQUIRED: Final[Mapping[str, str]] = {
+    "chat": "messages",
+    "completions": "prompt",
+    "embeddings": "input",
+    "messages": "messages",
+    "messages/count_tokens": "messages",
+    "moderations": "input",
+    "rerank": "documents",
+}
+_TYPES: Final[Mapping[str, tuple[type, str]]] = {
+    "include": (list, "an array"),
+    "messages": (list, "an array"),
+    "metadata": (dict, "an object"),
+    "previous_response_id": (str, "a string"),
+    "tools": (list, "an array"),
+}
+"""The types of members that mean the same to every endpoint which has them. All of them may be null."""
+_WITH_STATE: Final = ("background", "previous_response_id", "conversation")
+_WITHOUT_SAMPLING: Final = frozenset({"embeddings", "moderations", "rerank"})
+_STREAMED: Final = frozenset({"chat", "completions", "responses", "messages"})
+
+
+@dataclass(frozen=True, slots=True)
+class ParsedRequest:
+    """What a request turned out to mean. `model` is the name that it used; `key` None: it must not be cached."""
+
+    model: str
+    route: Route
+    stream: bool
+    include_usage: bool
+    key: bytes | None
+
+
+@dataclass(slots=True)
+class Controls:
+    """What the request's Cache-Control asks for (RFC 9111 §5.2.1)."""
+
+    no_store: bool = False
+    no_cache: bool = False
+    only_if_cached: bool = False
+    age_ms_max: int | None = None
+
+    @property
+    def wants_repeats(self) -> bool:
+        """Whether its client says that an earlier answer will do."""
+        return self.only_if_cached or bool(self.age_ms_max)
+
+
+_NO_CONTROLS: Final = Controls()
+
+
+def parse_body(raw: bytes) -> dict[str, Any]:
+    """The JSON object of a request. Raises `ApiError` 400 for anything else, and for members of a wrong type."""
+    try:
+        body = orjson.loads(raw)
+    except ValueError as error:
+        message = f"We could not parse the JSON body of your request: {str(error)[:200]}"
+        raise ApiError(400, None, message) from None
+    if not isinstance(body, dict):
+        raise ApiError(400, None, "the body of a request is a JSON object")
+    for name, (kind, expected) in _TYPES.items():
+        if not isinstance(body.get(name), kind | None):
+            raise ApiError(400, "invalid_type", f"Invalid type for '{name}': expected {expected}.", param=name)
+    return body
+
+
+def model_asked(endpoint: str, body: Mapping[str, Any], headers: Mapping[bytes, bytes]) -> str:
+    """The model's name, by the header or else by the body.
+
+    Raises:
+        ApiError: 400, it is missing, or what the endpoint cannot do without.
+    """
+    name = headers.get(b"x-quartet-route", b"").decode("latin-1") or body.get("model")
+    if not isinstance(name, str) or not name:
+        raise ApiError(400, "missing_required_parameter", "you must provide a model parameter", param="model")
+    needed = _REQUIRED.get(endpoint)
+    if needed and body.get(needed) is None:
+        message = f"Missing required parameter: '{needed}'."
+        raise ApiError(400, "missing_required_parameter", message, param=needed)
+    return name
+
+
+def variant_of(headers: Mapping[bytes, bytes], controls: Controls) -> bytes:
+    """What of a request's headers changes its meaning."""
+    if controls.wants_repeats:
+        return b"repeated\0" + variant_of(headers, _NO_CONTROLS)
+    if _VARIANT_NAMES.isdisjoint(headers):
+        return _NO_VARIANT
+    return b"\0".join(headers.get(name, b"") for name in _VARIANTS)
+
+
+def understand(
+    endpoint: str,
+    tenant: str,
+    model: str,
+    route: Route,
+    body: Mapping[str, Any],
+    headers: Mapping[bytes, bytes],
+    cache: CacheSettings | None,
+    *,
+    wants_repeats: bool = False,
+) -> ParsedRequest:
+    """What a request that can be answered means. `cache` None: it is not to be looked up there, nor kept."""
+    stream = body.get("stream") is True and endpoint in _STREAMED
+    options = body.get("stream_options")
+    include_usage = stream and isinstance(options, dict) and options.get("include_usage") is True
+    key: bytes | None = None
+    if cache is not None and cache.enabled and route.cache and _is_cacheable(endpoint, body, cache, wants_repeats):
+        meant = {name.decode(): headers[name].decode("latin-1") for name in FORWARDED if name in headers}
+        key = cache_key(tenant=tenant, endpoint=endpoint, route=route.meaning, body=body, headers=meant)
+    return ParsedRequest(model, route, stream, include_usage, key)
+
+
+def controls_of(headers: Mapping[bytes, bytes]) -> Controls:
+    """The request's Cache-Control."""
+    value = headers.get(b"cache-control")
+    if value is None:
+        return _NO_CONTROLS
+    words = [word.strip().lower() for word in value.split(b",")]
+    controls = Controls(b"no-store" in words, b"no-cache" in words, b"only-if-cached" in words)
+    for word in words:
+        name, _, number = word.partition(b"=")
+        if name == b"max-age" and number.isdigit():
+            controls.age_ms_max = min(int(number), 10**9) * 1000
+    return controls
+
+
+def _is_cacheable(endpoint: str, body: Mapping[str, Any], cache: CacheSettings, wants_repeats: bool) -> bool:
+    """Whether a client expects that an equal request has the same answer: a model that draws its words at random may
+    say something else each time, and with a conversation behind it the same words are another question."""
+    if endpoint in RELAYED or endpoint in COUNTED or any(body.get(name) for name in _WITH_STATE):
+        return False
+    temperature = body.get("temperature")
+    if isinstance(temperature, int | float) and temperature > cache.temperature_max:
+        return False
+    is_fixed = endpoint in _WITHOUT_SAMPLING or temperature == 0 or body.get("seed") is not None
+    return is_fixed or wants_repeats or cache.sampled

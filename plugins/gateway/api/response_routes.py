@@ -1,0 +1,112 @@
+"""`/v1/responses/{id}`: responses that are there already, or on their way."""
+
+import time
+from dataclasses import replace
+from typing import Any, Final
+from urllib.parse import parse_qsl
+
+from pydantic_core import from_json, to_json
+
+from plugins.gateway.api.background_responses import UNDER_WAY, Background, failed
+from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.api.sending import send_whole
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.responses.store import ResponseStore
+
+PATH: Final = "/v1/responses/"
+PAGE_MAX: Final = 100
+
+
+class Responses:
+    """Answers for responses by their ids. One for a run of the plugin."""
+
+    def __init__(self, store: ResponseStore, total_s: float) -> None:
+        self.store = store
+        self.background = Background(store)
+        self._total_s = total_s
+
+    async def serve(self, exchange: Exchange, tenant: str) -> None:
+        """Serve a request below `PATH`. Raises `ApiError`."""
+        method, path = exchange.scope["method"], exchange.scope["path"]
+        wanted, _, action = path.removeprefix(PATH).partition("/")
+        document: dict[str, Any]
+        if (method, action) == ("DELETE", ""):
+            if not await self.store.delete(tenant, wanted):
+                raise _not_found(wanted)
+            self.background.stop(wanted)
+            document = {"id": wanted, "object": "response", "deleted": True}
+        else:
+            found = await self.store.get(tenant, wanted)
+            if found is None:
+                raise _not_found(wanted)
+            document = self._present(from_json(found.document))
+            if (method, action) == ("GET", "input_items"):
+                document = _page(from_json(found.input), wanted, exchange.scope["query_string"])
+            elif (method, action) == ("POST", "cancel"):
+                document = await self._cancel(tenant, document)
+            elif (method, action) != ("GET", ""):
+                raise ApiError(405, "method_not_allowed", f"{path} does not take {method}")
+            elif b"stream=true" in exchange.scope["query_string"].lower():
+                message = (
+                    "a response that is kept does not come as a stream: ask for it without, again while it is under way"
+                )
+                raise ApiError(400, "unsupported_parameter", message, param="stream")
+        exchange.status = 200
+        await send_whole(exchange.send, to_json(document), ())
+
+    async def _cancel(self, tenant: str, document: dict[str, Any]) -> dict[str, Any]:
+        if not document.get("background"):
+            message = "only a response that is made in the background can be cancelled"
+            raise ApiError(400, None, message, param="response_id")
+        if document["status"] in UNDER_WAY:
+            document["status"] = "cancelled"
+            found = await self.store.get(tenant, document["id"])
+            if found is not None:
+                await self.store.keep(replace(found, document=to_json(document)))
+            self.background.stop(document["id"])
+        return document
+
+    def _present(self, document: dict[str, Any]) -> dict[str, Any]:
+        """A response as it is now: one whose host has stopped meanwhile does not come any more."""
+        if document.get("status") not in UNDER_WAY:
+            return document
+        if self.background.makes(document["id"]):
+            return document | {"status": "in_progress"}
+        if time.time() - document["created_at"] > self._total_s:
+            return failed(document, "server_error", "the gateway stopped while it made this response")
+        return document
+
+
+def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str, Any]:
+    """Items of a request as a list. They have no ids of their own, and get some by their places."""
+    asked = dict(parse_qsl(query.decode("latin-1")))
+    limit = asked.get("limit", "20")
+    if not limit.isdecimal() or not 1 <= int(limit) <= PAGE_MAX:
+        raise ApiError(400, "invalid_value", f"limit is from 1 to {PAGE_MAX}", param="limit")
+    shown = [{"type": "message", "id": f"{response}_{at}", **_spelled_out(item)} for at, item in enumerate(items)]
+    if asked.get("order") != "asc":
+        shown.reverse()
+    places = [item["id"] for item in shown]
+    after = asked.get("after")
+    start = places.index(after) + 1 if after in places else 0
+    page = shown[start : start + int(limit)]
+    return {
+        "object": "list",
+        "data": page,
+        "first_id": page[0]["id"] if page else None,
+        "last_id": page[-1]["id"] if page else None,
+        "has_more": start + len(page) < len(shown),
+    }
+
+
+def _spelled_out(item: dict[str, Any]) -> dict[str, Any]:
+    """An item whose content is a list of parts, also where its client sent text."""
+    content = item.get("content")
+    if not isinstance(content, str):
+        return item
+    kind = "output_text" if item.get("role") == "assistant" else "input_text"
+    return item | {"content": [{"type": kind, "text": content}]}
+
+
+def _not_found(wanted: str) -> ApiError:
+    return ApiError(404, "response_not_found", f"Response with id {wanted[:100]!r} not found.")

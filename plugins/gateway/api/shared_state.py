@@ -1,0 +1,36 @@
+"""What lasts as long as a run of the plugin, whatever its configuration becomes."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from host.api import TrioTransport
+from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
+from plugins.gateway.api.response_routes import Responses
+from plugins.gateway.cache.semantic import SemanticCache
+from plugins.gateway.cache.store import Store
+from plugins.gateway.keys.admission import Admission
+from plugins.gateway.keys.limits import OwnLimits
+from plugins.gateway.request_log.log import RequestLog
+from plugins.gateway.simulated.server import SimulatedProvider
+from plugins.gateway.telemetry.counters import Telemetry
+
+if TYPE_CHECKING:
+    from plugins.gateway.api.spans import Spans
+
+
+@dataclass(frozen=True, slots=True)
+class SharedState:
+    """Shared by all generations. `spans` None: no collector is configured; `semantic` None: no embedder is."""
+
+    transport: TrioTransport
+    simulated: Sequence[SimulatedProvider]
+    store: Store
+    responses: Responses
+    admission: Admission
+    limits: OwnLimits
+    telemetry: Telemetry
+    disconnects: DisconnectWatcher
+    request_log: RequestLog
+    semantic: SemanticCache | None = None
+    spans: "Spans | None" = None

@@ -1,0 +1,1 @@
+"""Cached answers, and upstream calls that identical requests share."""

@@ -1,0 +1,1 @@
+"""The `[plugins.gateway]` section of the configuration."""

@@ -1,0 +1,314 @@
+"""Who may ask: virtual keys, and what an open gateway lets in. `limits` holds keys to what they may use.
+
+A gateway that needs no keys is open to whoever the host takes for its administrator, and its simulated models to all,
+because they cost nothing. Whether it needs them is a setting; "auto" needs them from the first key on, also when that
+key is revoked and after a restart.
+"""
+
+import hashlib
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime
+from fnmatch import fnmatchcase
+from functools import lru_cache
+from pathlib import Path
+from typing import Final
+
+from host.api import HttpProblem, Scope
+from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.limits import Bucket, Spending
+from plugins.gateway.core.usage import NANO
+from plugins.gateway.providers.targets import Route
+
+PREFIX: Final = "sk-quartet-"
+"""How the text of a key begins that was made at run time."""
+TEAM: Final = "team:"
+"""Begins the name of a team's account; no key's name has a colon."""
+TENANT: Final = "quartet.gateway.tenant"
+"""In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
+_SECONDS_A_DAY: Final = 86_400
+
+
+@dataclass(slots=True)
+class Key:
+    """One virtual key. `tenant` is "" for the open gateway; `digest` stands for the key, which is kept nowhere.
+
+    A team is one, too, without a digest: its `tenant` is `team:` and its name, and nobody can show it.
+    """
+
+    tenant: str
+    digest: bytes = b""
+    models: tuple[str, ...] = ()
+    tools: tuple[str, ...] = ()
+    requests: Bucket | None = None
+    tokens: Bucket | None = None
+    spending: Spending = field(default_factory=lambda: Spending(None))
+    budget_period: str = "month"
+    expires: date | None = None
+    is_open: bool = False
+    team_name: str = ""
+    team: "Key | None" = None
+
+    @property
+    def accounts(self) -> "tuple[Key, ...]":
+        """Whose limits hold for its requests: its own, and its team's."""
+        return (self,) if self.team is None else (self, self.team)
+
+    @property
+    def has_limits(self) -> bool:
+        """Whether it, or its team, may not use as much as it likes."""
+        return self.is_limited or (self.team is not None and self.team.is_limited)
+
+    @property
+    def is_limited(self) -> bool:
+        """Whether it has limits of its own."""
+        return self.requests is not None or self.tokens is not None or self.spending.budget_nano_usd is not None
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether it, or its team, may spend so much and no more."""
+        return any(each.spending.budget_nano_usd is not None for each in self.accounts)
+
+    @property
+    def has_expired(self) -> bool:
+        """Whether its last day is over."""
+        return self.expires is not None and datetime.now(UTC).date() > self.expires
+
+    def go_on_from(self, before: "Key") -> None:
+        """Take over what another key has used."""
+        if self.requests is not None and before.requests is not None:
+            self.requests.go_on_from(before.requests)
+        if self.tokens is not None and before.tokens is not None:
+            self.tokens.go_on_from(before.tokens)
+        if self.budget_period == before.budget_period:
+            self.spending.go_on_from(before.spending)
+
+    def may_use(self, *names: str) -> bool:
+        """Whether it may ask for a model that has these names."""
+        return all(_is_among(each.models, *names) for each in self.accounts)
+
+    def may_call(self, tool: str) -> bool:
+        """Whether it may call this tool."""
+        return all(_is_among(each.tools, tool) for each in self.accounts)
+
+
+class Admission:
+    """The keys of one run. Synchronous: nothing here waits for anything.
+
+    `mark` is a file that says of later runs that there has been a key.
+    """
+
+    def __init__(
+        self,
+        keys: Mapping[str, KeySettings],
+        authorize: Callable[[Scope], None],
+        mark: Path,
+        require_keys: RequireKeys = "auto",
+        teams: Mapping[str, TeamSettings] | None = None,
+    ) -> None:
+        self._authorize = authorize
+        self._mark = mark
+        self._has_had_keys = mark.exists()
+        self._require_keys = require_keys
+        self._open = Key("", is_open=True)
+        self._by_digest: dict[bytes, Key] = {}
+        self.by_name: dict[str, Key] = {}
+        self.configured: frozenset[str] = frozenset()
+        self.teams: dict[str, Key] = {}
+        self.configured_teams: frozenset[str] = frozenset()
+        self.configure(keys, require_keys, teams or {})
+
+    @property
+    def needs_keys(self) -> bool:
+        """Whether every request must show a key."""
+        return self._has_had_keys if self._require_keys == "auto" else self._require_keys
+
+    def note_keys(self) -> None:
+        """There is a key, or there was one."""
+        if not self._has_had_keys:
+            self._has_had_keys = True
+            self._mark.touch()
+
+    def configure(
+        self, keys: Mapping[str, KeySettings], require_keys: RequireKeys, teams: Mapping[str, TeamSettings]
+    ) -> None:
+        """Have these keys and teams of the configuration, beside those made at run time."""
+        self._require_keys = require_keys
+        for name in self.configured_teams - teams.keys():
+            self.remove_team(name)
+        self.configured_teams = frozenset(teams)
+        for name, limits in teams.items():
+            self.add_team(name, limits)
+        for name in self.configured - keys.keys():
+            self.remove(name)
+        self.configured = frozenset(keys)
+        for name, settings in keys.items():
+            self.add(key_of(name, settings, _digest(settings.key.reveal().encode())))
+
+    def add(self, key: Key) -> None:
+        """Let this key in from now on. What one of its name has used of the same limits, it has used."""
+        known = self.by_name.get(key.tenant)
+        if known is not None:
+            self._by_digest.pop(known.digest, None)
+            key.go_on_from(known)
+        key.team = self.teams.get(key.team_name)
+        self._by_digest[key.digest] = key
+        self.by_name[key.tenant] = key
+        self.note_keys()
+
+    def remove(self, name: str) -> bool:
+        """Let it in no more; False when there is none of that name."""
+        key = self.by_name.pop(name, None)
+        if key is None:
+            return False
+        del self._by_digest[key.digest]
+        return True
+
+    def add_team(self, name: str, settings: LimitedSettings) -> None:
+        """Have this team from now on, for all keys that name it. What one of its name has used, it has used."""
+        team = account_of(f"{TEAM}{name}", settings)
+        known = self.teams.get(name)
+        if known is not None:
+            team.go_on_from(known)
+        self.teams[name] = team
+        self._note_team(name)
+
+    def remove_team(self, name: str) -> bool:
+        """Have it no more; False when there is none of that name. Keys that it leaves behind are refused."""
+        found = self.teams.pop(name, None) is not None
+        self._note_team(name)
+        return found
+
+    def keys_of(self, team: str) -> list[str]:
+        """The names of a team's keys."""
+        return [name for name, key in self.by_name.items() if key.team_name == team]
+
+    def _note_team(self, name: str) -> None:
+        for key in self.keys_of(name):
+            self.by_name[key].team = self.teams.get(name)
+
+    def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None) -> Key:
+        """Whose request it is; `tenant` says it of one that the gateway makes to itself.
+
+        Raises:
+            ApiError: 401 without a key that is good.
+        """
+        if tenant is not None:
+            named = self.by_name.get(tenant) if tenant else self._open
+            if named is None or named.has_expired:
+                raise ApiError(401, "invalid_api_key", f"The key {tenant} was revoked, or it has expired")
+            return named
+        shown = _shown(headers)
+        key = self._by_digest.get(_digest(shown)) if shown else None
+        if key is None and not self.needs_keys and not shown.startswith(PREFIX.encode()):
+            # Clients that cannot do without a key send anything.
+            return self._open
+        if not shown:
+            raise ApiError(401, "invalid_api_key", "You did not provide an API key: send Authorization: Bearer KEY")
+        if key is None or key.has_expired:
+            raise ApiError(401, "invalid_api_key", "Incorrect API key provided, or it has expired")
+        if key.team is None and key.team_name:
+            raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key is no longer there")
+        return key
+
+    def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
+        """Whether this key may use this model.
+
+        Raises:
+            ApiError: 403, or 401 for an open gateway that is asked by a stranger.
+        """
+        if key.is_open:
+            if not route.is_simulated:
+                self._check_spender(scope, headers)
+            return
+        if not key.may_use(name, route.name):
+            message = f"This key may not use the model {name[:200]!r}"
+            raise ApiError(403, "model_not_allowed", message, param="model")
+        if key.has_budget and (target := route.unpriced) is not None:
+            message = (
+                f"This key has a budget, and {target.name[:200]} has no price: plugins.gateway.prices can give it one"
+            )
+            raise ApiError(403, "model_without_price", message, param="model")
+
+    def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
+        """Whether an open gateway lets this request reach real providers."""
+        try:
+            self._check_spender(scope, headers)
+        except ApiError:
+            return False
+        return True
+
+    def _check_spender(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
+        if TENANT in scope:
+            return
+        if _is_foreign_page(headers):
+            # Any site could have its visitors' browsers spend this machine's money.
+            raise ApiError(403, "key_required", "Pages of other sites need a key of this gateway: configure one")
+        try:
+            self._authorize(scope)
+        except HttpProblem:
+            message = "This gateway has no keys configured, so only its administrator may use real providers"
+            raise ApiError(401, "key_required", message) from None
+
+
+def key_of(name: str, settings: KeySettings, digest: bytes) -> Key:
+    """The key that a section of the configuration, or a request to the admin API, describes."""
+    key = account_of(name, settings)
+    key.digest = digest
+    key.team_name = settings.team
+    key.expires = date.fromisoformat(settings.expires) if settings.expires else None
+    return key
+
+
+def account_of(tenant: str, settings: LimitedSettings) -> Key:
+    """What both a key and a team have: models and limits."""
+    budget = None if settings.budget_usd is None else round(settings.budget_usd * NANO)
+    return Key(
+        tenant,
+        models=settings.models,
+        tools=settings.tools,
+        requests=Bucket(settings.requests_per_minute) if settings.requests_per_minute else None,
+        tokens=Bucket(settings.tokens_per_minute) if settings.tokens_per_minute else None,
+        spending=Spending(budget),
+        budget_period=settings.budget_period,
+    )
+
+
+def _is_among(patterns: tuple[str, ...], *names: str) -> bool:
+    """Whether one of these names fits; no patterns allow all."""
+    return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns for name in names)
+
+
+def period_of(kind: str) -> int:
+    """The number of the present day or month (UTC); always 0 for "total"."""
+    if kind == "total":
+        return 0
+    day = int(time.time() // _SECONDS_A_DAY)
+    return day if kind == "day" else _month_of(day)
+
+
+@lru_cache(maxsize=2)
+def _month_of(day: int) -> int:
+    at = datetime.fromtimestamp(day * _SECONDS_A_DAY, UTC)
+    return at.year * 12 + at.month
+
+
+def _shown(headers: Mapping[bytes, bytes]) -> bytes:
+    """The key that a request shows, as OpenAI's clients do or as Anthropic's."""
+    scheme, _, shown = headers.get(b"authorization", b"").partition(b" ")
+    if scheme.lower() == b"bearer" and shown:
+        return shown.strip()
+    return headers.get(b"x-api-key", b"") or headers.get(b"api-key", b"")
+
+
+def _digest(key: bytes) -> bytes:
+    return hashlib.sha256(key).digest()
+
+
+def _is_foreign_page(headers: Mapping[bytes, bytes]) -> bool:
+    origin = headers.get(b"origin")
+    if origin is None:
+        return False
+    return origin.lower().partition(b"://")[2] != headers.get(b"host", b"").lower()

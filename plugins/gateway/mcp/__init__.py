@@ -1,0 +1,1 @@
+"""`/mcp`: the tools of several MCP servers at one address."""

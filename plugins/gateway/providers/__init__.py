@@ -1,0 +1,1 @@
+"""Providers and their models: addresses, credentials, prices, and what each name resolves to."""

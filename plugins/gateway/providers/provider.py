@@ -1,0 +1,114 @@
+"""A provider: where it is asked, and with which secrets."""
+
+from base64 import b64encode
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Final
+
+import httpx
+
+from host.api import Secret
+from plugins.gateway.config.aws import Signer
+from plugins.gateway.config.settings import ProviderSettings, access_to_bedrock
+from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.dialects.anthropic import VERSION
+from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.simulated.server import SimulatedProvider
+
+USER_AGENT: Final = b"quartet-gateway"
+SECRET_LENGTH_MIN: Final = 8
+"""Shorter words of headers and keys stand in errors for themselves."""
+
+
+@dataclass(slots=True)
+class Provider:
+    """One upstream service. `known_as` is whose rules hold there. The address of a simulated one is known once it
+    listens."""
+
+    name: str
+    dialect: Dialect
+    base_url: str
+    key: Secret | None = None
+    headers: tuple[tuple[bytes, Secret], ...] = ()
+    models: tuple[str, ...] = ()
+    prefixes: tuple[str, ...] = ()
+    api_version: str = ""
+    signer: Signer | None = None
+    simulated: SimulatedProvider | None = None
+    known_as: str = ""
+
+    @property
+    def is_simulated(self) -> bool:
+        return self.simulated is not None
+
+    def address(self) -> str:
+        """The base of its URLs, without a slash at the end."""
+        return self.simulated.base_url if self.simulated is not None else self.base_url
+
+    def without_secrets(self, text: str) -> str:
+        """What it said, but for the secrets that it was sent."""
+        held = [value for _, value in self.headers] + ([self.key] if self.key is not None else [])
+        if self.signer is not None:
+            held += self.signer.secrets
+        for word in {word for secret in held for word in secret.reveal().split()}:
+            if len(word) >= SECRET_LENGTH_MIN:
+                text = text.replace(word, "<redacted>")
+        return text
+
+    def auth_headers(self) -> list[tuple[bytes, bytes]]:
+        """What a request carries beside its body."""
+        made = [
+            (b"content-type", b"application/json"),
+            # What comes compressed would have to be unpacked before it can be relayed as it arrives.
+            (b"accept-encoding", b"identity"),
+            (b"user-agent", USER_AGENT),
+            *((name, value.reveal().encode()) for name, value in self.headers),
+        ]
+        if self.dialect == "anthropic":
+            made.append(VERSION)
+        if self.key is not None:
+            value = self.key.reveal().encode("latin-1", "replace")
+            if self.dialect in ("openai", "bedrock"):
+                made.append((b"authorization", b"Bearer " + value))
+            else:
+                names: dict[Dialect, bytes] = {
+                    "azure": b"api-key",
+                    "anthropic": b"x-api-key",
+                    "gemini": b"x-goog-api-key",
+                }
+                made.append((names[self.dialect], value))
+        return made
+
+
+def provider_of(name: str, given: ProviderSettings, key: Secret | None, environment: Mapping[str, str]) -> Provider:
+    """The provider of this name as it is configured, `key` being the environment's."""
+    known = KNOWN.get(name)
+    dialect = given.dialect_as(name)
+    base_url, key, signer = given.base_url.reveal() or (known.base_url if known else ""), given.api_key or key, None
+    if dialect == "bedrock":
+        access = access_to_bedrock(given, environment)
+        base_url, key, signer = access.base_url, access.key, access.signer
+    headers = {name.lower().encode(): value for name, value in given.headers.items()}
+    url = httpx.URL(base_url)
+    if url.username and key is None:
+        shown = b64encode(f"{url.username}:{url.password}".encode()).decode()
+        headers.setdefault(b"authorization", Secret(f"Basic {shown}"))
+    return Provider(
+        name=name,
+        dialect=dialect,
+        base_url=base_url.rstrip("/"),
+        key=key,
+        headers=tuple(headers.items()),
+        models=given.models,
+        prefixes=known.prefixes if known else (),
+        api_version=given.api_version,
+        signer=signer,
+        known_as=_known_as(name, dialect, url.host),
+    )
+
+
+def _known_as(name: str, dialect: Dialect, host: str) -> str:
+    """Many speak OpenAI's dialect, each with rules of its own: its name tells which they are, or its address."""
+    if dialect != "openai" or name in KNOWN:
+        return dialect if dialect != "openai" else name
+    return next((known for known, each in KNOWN.items() if each.key_variable and host in each.base_url.split("/")), "")

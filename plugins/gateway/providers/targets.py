@@ -1,0 +1,351 @@
+"""The upstreams: providers, the models at them that were ever asked for, and how a name is resolved to some of these.
+
+Names, the first that fits: an alias or group of the configuration; `provider/model`; the bare name of a model that a
+provider lists, or whose beginning belongs to one.
+"""
+
+import os
+import re
+import time
+from collections import OrderedDict
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+from urllib.parse import quote
+
+import httpx
+
+from host.api import RequestTemplate
+from plugins.gateway.config.settings import GroupSettings, ProviderSettings, Settings, known_environment
+from plugins.gateway.core.accepted import BOTH, Accepted, accepted_by
+from plugins.gateway.core.breaker import Breaker
+from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.dialects.rerank import PATH as RERANK
+from plugins.gateway.core.dialects.table import codec_of
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.histogram import RollingHistogram
+from plugins.gateway.core.needs import Need
+from plugins.gateway.core.reading import Codec
+from plugins.gateway.core.routing import Candidate, PeakEwma, Strategy, order
+from plugins.gateway.core.usage import Price
+from plugins.gateway.providers.provider import Provider, provider_of
+from plugins.gateway.providers.published_prices import published_price, published_window
+from plugins.gateway.simulated.server import SimulatedProvider
+
+TARGETS_MAX: Final = 2000
+"""Names of models come from clients: of those that nobody has asked for lately, the oldest is forgotten."""
+_NO_MODEL: Final = re.compile(r"[\x00-\x1f\x7f]|(?:^|[/\\])\.\.?(?:[/\\]|$)")
+"""What no model's name has: control characters, and steps to other paths, which an upstream might take."""
+
+
+@dataclass(slots=True)
+class Target:
+    """One model at one provider, with its health and its figures. `window` is the published one, in tokens."""
+
+    provider: Provider
+    model: str
+    breaker: Breaker
+    price: Price
+    accepted: Accepted | None = None
+    window: int | None = None
+    latency: PeakEwma = field(default_factory=PeakEwma)
+    first_token: RollingHistogram = field(default_factory=RollingHistogram)
+    in_flight: int = 0
+    requests: int = 0
+    failures: int = 0
+    last_failure: str = ""
+    _templates: dict[str, RequestTemplate] = field(default_factory=dict)
+
+    @property
+    def name(self) -> str:
+        return f"{self.provider.name}/{self.model}"
+
+    def codec(self, endpoint: str) -> Codec | None:
+        """Who speaks for an endpoint to it, None when nobody does."""
+        return codec_of(self.provider.dialect, endpoint, BOTH if self.accepted is None else self.accepted.apis)
+
+    def template(self, path: str) -> RequestTemplate:
+        """The requests to a path of it, but for what each of them carries."""
+        template = self._templates.get(path)
+        if template is None:
+            url = httpx.URL(self._address_of(path))
+            template = self._templates[path] = RequestTemplate("POST", url, self.provider.auth_headers())
+        return template
+
+    def signature(self, path: str, content: bytes) -> tuple[tuple[bytes, bytes], ...]:
+        """The headers that one request to a path of it carries where each is signed for itself, else none."""
+        signer = self.provider.signer
+        return () if signer is None else signer.headers(httpx.URL(self._address_of(path)), content, time.time())
+
+    def _address_of(self, path: str) -> str:
+        base = self.provider.address()
+        if not base:
+            raise ApiError(503, "provider_not_ready", f"{self.provider.name} is not listening yet")
+        if path == RERANK and base.endswith("/compatibility/v1"):
+            # Cohere ranks at its own API only.
+            return f"{base.removesuffix('/compatibility/v1')}/v2{path}"
+        if self.provider.dialect == "azure" and path == "/responses":
+            # The one endpoint of theirs that finds the deployment in the body.
+            return f"{base}/openai/v1{path}"
+        if self.provider.dialect == "azure":
+            return (
+                f"{base}/openai/deployments/{quote(self.model, safe='')}{path}?api-version={self.provider.api_version}"
+            )
+        return f"{base}{path}"
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    """A target as a member of a route."""
+
+    target: Target
+    weight: float = 1.0
+    context: int | None = None
+    lacks: frozenset[Need] = frozenset()
+
+    @property
+    def all_lacks(self) -> frozenset[Need]:
+        """What it lacks by the configuration, and by what is known of its model."""
+        return self.lacks if self.target.accepted is None else self.lacks | self.target.accepted.lacks
+
+    def is_doubtful(self, prompt_tokens: int, needs: frozenset[Need]) -> bool:
+        """Whether, by what is known of its model, it cannot answer. What the configuration says goes first."""
+        window = self.target.window if self.context is None else None
+        return bool(needs & self.all_lacks) or (window is not None and prompt_tokens > window)
+
+
+@dataclass(frozen=True, slots=True)
+class Route:
+    """What a name stands for. `name` is the same for all names that stand for the same."""
+
+    name: str
+    members: tuple[Member, ...]
+    strategy: Strategy = "priority"
+    hedge: bool = False
+    shadow: Target | None = None
+    cache: bool = True
+
+    @property
+    def meaning(self) -> str:
+        """What goes into cache keys: hosts, and configurations, may mean different targets by one name."""
+        return " ".join((self.name, *(member.target.name for member in self.members)))
+
+    @property
+    def is_choosy(self) -> bool:
+        """Whether what a request needs decides who may be asked."""
+        has_choice = len(self.members) > 1
+        return any(member.all_lacks if has_choice else member.lacks for member in self.members)
+
+    @property
+    def is_simulated(self) -> bool:
+        """Whether no request can reach a real provider."""
+        return all(target.provider.is_simulated for target in self._all())
+
+    @property
+    def unpriced(self) -> Target | None:
+        """One of its targets whose price nobody knows."""
+        return next((target for target in self._all() if not target.price.is_known), None)
+
+    def _all(self) -> Iterator[Target]:
+        yield from (member.target for member in self.members)
+        if self.shadow is not None:
+            yield self.shadow
+
+
+class Offer(NamedTuple):
+    """A name that can be asked for, and who stands behind it."""
+
+    name: str
+    owner: str
+    is_simulated: bool
+
+
+class Targets:
+    """All providers and targets of one run of the plugin."""
+
+    def __init__(
+        self, settings: Settings, simulated: Sequence[SimulatedProvider], before: "Targets | None" = None
+    ) -> None:
+        self._settings = settings
+        # Where to find the health and the figures of targets; not their forerunners in turn.
+        self._before = (
+            dict(before._targets) if before is not None and settings.breaker == before._settings.breaker else {}
+        )
+        self.providers: dict[str, Provider] = {}
+        self._targets: OrderedDict[str, Target] = OrderedDict()
+        self._routes: dict[str, Route] = {}
+        self._hidden: dict[str, GroupSettings] = {}
+        environment = os.environ if settings.providers_from_environment else {}
+        found = known_environment(environment)
+        for name in {**settings.providers, **found}:
+            given = settings.providers.get(name, ProviderSettings())
+            if given.enabled:
+                self.providers[name] = provider_of(name, given, found.get(name), environment)
+        self.has_real_providers = bool(self.providers)
+        mode = settings.simulated.enabled
+        self.offers_simulated = mode == "on" or (mode == "auto" and not self.has_real_providers)
+        for each in simulated:
+            self.providers[each.name] = Provider(each.name, each.dialect, "", simulated=each, known_as=each.like)
+        self._groups: dict[str, GroupSettings] = dict(settings.models)
+        if self.offers_simulated:
+            demo = [f"{each.name}/echo" for each in simulated if not each.name.startswith("proof")]
+            self._groups.setdefault("demo", GroupSettings.model_validate({"targets": demo}))
+
+        if any(each.name.startswith("proof") for each in simulated):
+            proof = [f"{each.name}/echo" for each in simulated if each.name.startswith("proof")]
+            self._hidden = {"proof": GroupSettings.model_validate({"targets": proof})}
+        for name in self._groups:
+            # Known from the start: whoever looks sees them before anybody has asked. A group of a provider that is not
+            # there is told to those who ask for it.
+            with suppress(ApiError):
+                self.resolve(name)
+
+    def resolve(self, name: str) -> Route:
+        """The route of a name.
+
+        Raises:
+            ApiError: 404, nobody serves it.
+        """
+        route = self._routes.get(name)
+        if route is not None:
+            for member in route.members:
+                self._targets.move_to_end(member.target.name)
+            return route
+        group = self._groups.get(name) or self._hidden.get(name)
+        if group is not None:
+            members = tuple(
+                Member(self.target(each.model), each.weight, each.context, each.lacks) for each in group.targets
+            )
+            shadow = self.target(group.shadow) if group.shadow else None
+            route = Route(name, members, group.strategy, group.hedge, shadow, group.cache)
+            self._routes[name] = route
+            return route
+        target = self.target(self._full_name(name))
+        return Route(target.name, (Member(target),))
+
+    def target(self, name: str) -> Target:
+        """The target `provider/model`. Raises `ApiError` 404 when there is no such provider."""
+        target = self._targets.get(name)
+        if target is not None:
+            self._targets.move_to_end(name)
+            return target
+        provider_name, _, model = name.partition("/")
+        provider = self.providers.get(provider_name)
+        if provider is None or not model or _NO_MODEL.search(model):
+            raise self._not_found(name)
+        if len(self._targets) >= TARGETS_MAX:
+            self._forget_one()
+        price = self._price(provider, model)
+        target = self._before.pop(name, None)
+        if target is None or (target.provider, target.price) != (provider, price):
+            breaker = self._settings.breaker
+            pauses_ms = round(breaker.pause * 1000), round(breaker.pause_max * 1000)
+            accepted = accepted_by(provider.known_as, model)
+            health = Breaker(breaker.failures, breaker.window, *pauses_ms)
+            target = Target(provider, model, health, price, accepted, published_window(provider.known_as, model))
+        self._targets[name] = target
+        return target
+
+    def known(self) -> list[Target]:
+        """The targets that were asked for, or that a group names, in no particular order."""
+        return list(self._targets.values())
+
+    def offers(self, found: Mapping[str, Sequence[str]]) -> list[Offer]:
+        """The names that can be asked for, as far as they are known before anybody has asked. `found` are the models of
+        providers that the configuration does not name."""
+        groups = [(name, route) for name, route in self._routes.items() if name in self._groups]
+        listed = [Offer(name, "quartet", route.is_simulated) for name, route in groups]
+        for provider in self.providers.values():
+            models, owner = provider.models or found.get(provider.name, ()), provider.name
+            if provider.is_simulated:
+                is_shown = self.offers_simulated and not provider.name.startswith("proof")
+                models, owner = ("echo", "story", "embed") if is_shown else (), "simulated"
+            listed += [Offer(f"{provider.name}/{model}", owner, provider.is_simulated) for model in models]
+        return listed
+
+    def is_priced(self, offer: Offer) -> bool:
+        """Whether it is known what a request for it costs."""
+        route = self._routes.get(offer.name)
+        if route is not None:
+            return route.unpriced is None
+        provider, _, model = offer.name.partition("/")
+        return self._price(self.providers[provider], model).is_known
+
+    def _full_name(self, name: str) -> str:
+        if name.partition("/")[0] in self.providers and "/" in name:
+            return name
+        for provider in self.providers.values():
+            if name in provider.models:
+                return f"{provider.name}/{name}"
+        for provider in self.providers.values():
+            if provider.prefixes and name.startswith(provider.prefixes):
+                return f"{provider.name}/{name}"
+        raise self._not_found(name)
+
+    def _not_found(self, name: str) -> ApiError:
+        message = f"The model {name[:200]!r} does not exist here: GET /v1/models has those that do"
+        return ApiError(404, "model_not_found", message, param="model")
+
+    def _price(self, provider: Provider, model: str) -> Price:
+        prices = self._settings.prices
+        given = prices.get(f"{provider.name}/{model}") or prices.get(model)
+        if given is not None:
+            return Price(given.input, given.output, given.cached)
+        if provider.is_simulated:
+            pretended = self._settings.simulated.price_per_million
+            return Price(pretended, pretended)
+        published = published_price(provider.known_as, model)
+        if published is not None:
+            return published
+        # A provider that is known to need no key is on a machine of the operator's own.
+        known = KNOWN.get(provider.known_as)
+        return Price(is_known=known is not None and not known.key_variable)
+
+    def _forget_one(self) -> None:
+        kept = {member.target.name for route in self._routes.values() for member in route.members}
+        for name, target in self._targets.items():
+            if not target.in_flight and name not in kept:
+                del self._targets[name]
+                return
+
+
+def plan(
+    route: Route,
+    endpoint: str,
+    now_ms: int,
+    *,
+    randoms: Sequence[float],
+    sticky: float,
+    prompt_tokens: int,
+    needs: frozenset[Need] = frozenset(),
+) -> list[Target]:
+    """The targets of a route in the order in which to try them.
+
+    Raises:
+        ApiError: 400, none of them can serve this endpoint, or has what the request needs.
+    """
+    if len(route.members) == 1 and not needs:
+        only = route.members[0].target
+        if only.codec(endpoint) is not None:
+            return [only]
+    candidates = [
+        Candidate(
+            weight=member.weight,
+            latency_ms=member.target.latency.value_ms,
+            in_flight=member.target.in_flight,
+            cost=member.target.price.input + member.target.price.output,
+            context_tokens=member.context,
+            is_open=member.target.breaker.wait_ms(now_ms) > 0,
+            is_capable=member.target.codec(endpoint) is not None and not needs & member.lacks,
+            is_doubtful=member.is_doubtful(prompt_tokens, needs),
+        )
+        for member in route.members
+    ]
+    ordered = order(route.strategy, candidates, randoms=randoms, sticky=sticky, prompt_tokens=prompt_tokens)
+    if not ordered and needs:
+        message = f"no target of {route.name} can do all that this request needs: {', '.join(sorted(needs))}"
+        raise ApiError(400, "unsupported_capability", message, param="model")
+    if not ordered:
+        raise ApiError(400, "unsupported_endpoint", f"{route.name} cannot be asked at this endpoint", param="model")
+    return [route.members[index].target for index in ordered]

@@ -1,0 +1,1 @@
+"""`/v1/realtime`: WebSocket sessions, relayed between a client and a provider."""

@@ -1,0 +1,186 @@
+"""`/v1/realtime`: sessions of OpenAI's Realtime API, relayed message by message between a client and a provider.
+
+When a provider cannot be reached or refuses the session, the next target is asked. A session that has begun stays where
+it is. Source: OpenAI's guide "Realtime API with WebSocket", and its reference of client and server events.
+"""
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any, Final
+from urllib.parse import parse_qsl
+
+import orjson
+import trio
+from trio_websocket import ConnectionClosed, WebSocketConnection
+
+from host.api import ASGIApp, Message, Receive, Scope, Send, WebSocket
+from plugins.gateway.api.exchange import Exchange, is_leaving
+from plugins.gateway.api.sending import send_error
+from plugins.gateway.clock import now_ms
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.usage import Usage
+from plugins.gateway.keys.admission import Admission, Key, period_of
+from plugins.gateway.keys.limits import OwnLimits
+from plugins.gateway.providers.targets import Route, Target, Targets
+from plugins.gateway.realtime.opener import CLOSE_S, SessionOpener
+from plugins.gateway.realtime.usage import billed
+from plugins.gateway.request_log.log import RequestLog
+from plugins.gateway.telemetry.counters import Telemetry
+
+PATH: Final = "/v1/realtime"
+KEY_PROTOCOL: Final = "openai-insecure-api-key."
+"""Browsers cannot send headers: there the clients put the key into a subprotocol of this beginning."""
+POLICY_VIOLATION: Final = 1008
+
+
+class Realtime:
+    """An ASGI app. What is no WebSocket is for `app`, which serves the rest of `/v1`."""
+
+    def __init__(
+        self,
+        app: ASGIApp,
+        admission: Admission,
+        limits: OwnLimits,
+        telemetry: Telemetry,
+        request_log: RequestLog,
+        opener: SessionOpener,
+        targets: Callable[[], Targets],
+    ) -> None:
+        self._app = app
+        self._admission = admission
+        self._limits = limits
+        self._telemetry = telemetry
+        self._request_log = request_log
+        self._opener = opener
+        self._targets = targets
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Serve one session."""
+        if scope["type"] != "websocket":
+            await self._app(scope, receive, send)
+            return
+        request_id = scope.get("quartet.request_id") or "local"
+        exchange = Exchange(scope, receive, send, "realtime", request_id)
+        exchange.stream = True
+        try:
+            await self._serve(exchange)
+        except ApiError as error:
+            exchange.failed(error)
+
+            async def deny(message: Message) -> None:
+                await send({**message, "type": f"websocket.{message['type']}"})
+
+            await send_error(deny, error, "", request_id)
+        except BaseException as error:
+            exchange.status = exchange.status or (499 if is_leaving(error) else 500)
+            raise
+        finally:
+            record = exchange.record()
+            # Sessions last as long as people talk: they are counted, and kept out of the figures of latency.
+            self._telemetry.requests["realtime", "bypass", record.status] += 1
+            self._request_log.note(record, {}, b"", None)
+
+    async def _serve(self, exchange: Exchange) -> None:
+        scope = exchange.scope
+        offered = tuple(scope.get("subprotocols") or ())
+        headers = _with_key(exchange.headers, offered)
+        key = self._admission.identify(headers)
+        exchange.key, exchange.team = key.tenant, key.team_name
+        if key.has_limits:
+            await self._limits.charge(key, now_ms())
+        query = dict(parse_qsl(scope["query_string"].decode("latin-1"), keep_blank_values=True))
+        exchange.model = query.pop("model", "")
+        if not exchange.model:
+            raise ApiError(400, "missing_required_parameter", "Missing required parameter: 'model'.", param="model")
+        route = self._targets().resolve(exchange.model)
+        self._admission.check(key, exchange.model, route, scope, headers)
+        protocols = tuple(each for each in offered if not each.startswith(KEY_PROTOCOL))
+        refused: ApiError | None = None
+        async with trio.open_nursery() as nursery:
+            try:
+                upstream, target = await self._opener.open(nursery, route, query, headers, protocols)
+            except ApiError as error:
+                # Raised in here it would come out as a group.
+                refused = error
+            else:
+                exchange.provider, exchange.upstream_model = target.provider.name, target.model
+                exchange.status = 200
+                session = _Session(exchange, key, route, target, upstream, self._telemetry)
+                # Browsers give up when none of those that they offer is taken.
+                subprotocol = upstream.subprotocol or ("realtime" if "realtime" in protocols else None)
+                async with WebSocket(scope, exchange.receive, exchange.send, subprotocol=subprotocol) as client:
+                    await session.relay(client)
+            nursery.cancel_scope.cancel("the session is over")
+        if refused is not None:
+            raise refused
+
+
+class _Session:
+    """One session with an upstream."""
+
+    def __init__(
+        self,
+        exchange: Exchange,
+        key: Key,
+        route: Route,
+        target: Target,
+        upstream: WebSocketConnection,
+        telemetry: Telemetry,
+    ) -> None:
+        self._exchange = exchange
+        self._key = key
+        self._target = target
+        self._upstream = upstream
+        self._telemetry = telemetry
+
+    async def relay(self, client: WebSocket) -> None:
+        """Hand on what either side says until one of them closes. The client gets the provider's code."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._send_up, client, nursery.cancel_scope)
+            await self._send_down(client)
+            nursery.cancel_scope.cancel("the session is over")
+
+    async def _send_up(self, client: WebSocket, session: trio.CancelScope) -> None:
+        with suppress(ConnectionClosed):
+            async for message in client:
+                await self._upstream.send_message(message)
+            with trio.move_on_after(CLOSE_S):
+                await self._upstream.aclose()
+        session.cancel("the client has left")
+
+    async def _send_down(self, client: WebSocket) -> None:
+        while True:
+            try:
+                message = await self._upstream.get_message()
+            except ConnectionClosed as closed:
+                code, reason = (closed.reason.code, closed.reason.reason) if closed.reason else (1011, None)
+                # These two say that nothing came, and are never sent.
+                await client.close(1011 if code in (1005, 1006) else code, reason or "")
+                return
+            await client.send(message)
+            if isinstance(message, str) and '"response.done"' in message and not self._may_go_on(message):
+                error = {"type": "insufficient_quota", "code": "insufficient_quota", "message": "The budget is used up"}
+                await client.send(orjson.dumps({"type": "error", "error": error}).decode())
+                await client.close(POLICY_VIOLATION, "insufficient_quota")
+                return
+
+    def _may_go_on(self, message: str) -> bool:
+        """Bill a response that is done. False: the key or its team may spend no more."""
+        event: Any = orjson.loads(message)
+        response = event.get("response") if event.get("type") == "response.done" else None
+        reported = response.get("usage") if isinstance(response, dict) else None
+        if isinstance(reported, dict):
+            usage, cost_nano_usd = billed(self._target, reported)
+            self._telemetry.billed(self._key.tenant, self._target, usage, cost_nano_usd)
+            before = self._exchange.usage or Usage()
+            self._exchange.usage = Usage(
+                before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens
+            )
+            self._exchange.cost_nano_usd += cost_nano_usd
+        return not any(each.spending.is_exhausted(period_of(each.budget_period)) for each in self._key.accounts)
+
+
+def _with_key(headers: Mapping[bytes, bytes], protocols: tuple[str, ...]) -> Mapping[bytes, bytes]:
+    """The headers, with the key that a browser's client has put into a subprotocol."""
+    shown = next((each.removeprefix(KEY_PROTOCOL) for each in protocols if each.startswith(KEY_PROTOCOL)), None)
+    return headers if shown is None else {**headers, b"authorization": f"Bearer {shown}".encode("latin-1", "replace")}

@@ -1,0 +1,136 @@
+"""Opening a Realtime session at a provider: the address, the credentials, and who is asked next."""
+
+import ssl
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import Final
+from urllib.parse import urlencode, urlsplit
+
+import httpx
+import trio
+from trio_websocket import ConnectionRejected, HandshakeError, WebSocketConnection, wrap_client_stream
+
+from plugins.gateway.core.dialects.openai import error_of
+from plugins.gateway.core.errors import (
+    ApiError,
+    Failure,
+    failure_of_clock,
+    failure_of_connection,
+    failure_of_status,
+)
+from plugins.gateway.providers.targets import Route, Target
+
+MESSAGE_BYTES_MAX: Final = 16 * 2**20
+"""A piece of sound has 15 MiB at most, by the reference of `input_audio_buffer.append`."""
+MESSAGES_WAITING_MAX: Final = 16
+"""Messages of a provider that its client has not taken; then the provider waits."""
+CLOSE_S: Final = 2.0
+FORWARDED: Final = (b"openai-beta", b"openai-safety-identifier")
+_DIALECTS: Final = ("openai", "azure")
+_NOT_SENT: Final = frozenset({b"content-type", b"accept-encoding"})
+
+Connect = Callable[[str, str, int], Awaitable[trio.SocketStream]]
+
+
+async def connect_directly(scheme: str, host: str, port: int) -> trio.SocketStream:
+    """A connection without a proxy."""
+    return await trio.open_tcp_stream(host, port)
+
+
+class SessionOpener:
+    """Opens sessions. `connect` may go through a proxy; `connect_s` is for connection and handshake together."""
+
+    def __init__(
+        self, connect: Connect, connect_s: Callable[[], float], on_failure: Callable[[Target, Failure], None]
+    ) -> None:
+        self._connect = connect
+        self._connect_s = connect_s
+        self._on_failure = on_failure
+        self._context: ssl.SSLContext | None = None
+
+    async def open(
+        self,
+        nursery: trio.Nursery,
+        route: Route,
+        query: Mapping[str, str],
+        headers: Mapping[bytes, bytes],
+        protocols: Sequence[str],
+    ) -> tuple[WebSocketConnection, Target]:
+        """A session at the first target of a route that grants one. Its tasks run in the nursery.
+
+        Raises:
+            ApiError: nobody does; it is the last one's answer.
+        """
+        targets = [member.target for member in route.members if member.target.provider.dialect in _DIALECTS]
+        if not targets:
+            message = f"{route.name} has no Realtime API: providers of OpenAI's dialect and Azure may have one"
+            raise ApiError(400, "unsupported_endpoint", message, param="model")
+        forwarded = [(name, headers[name]) for name in FORWARDED if name in headers]
+        for target in targets:
+            failure = failure_of_clock(target.provider.name, "connect")
+            try:
+                with trio.move_on_after(self._connect_s()):
+                    return await nursery.start(self._hold, target, query, forwarded, protocols), target
+            except* (OSError, trio.BrokenResourceError, HandshakeError) as errors:
+                failure = _failure_of(target, errors)
+            self._on_failure(target, failure)
+            if failure.verdict == "final":
+                break
+        raise failure.error
+
+    async def _hold(
+        self,
+        target: Target,
+        query: Mapping[str, str],
+        forwarded: list[tuple[bytes, bytes]],
+        protocols: Sequence[str],
+        *,
+        task_status: trio.TaskStatus[WebSocketConnection],
+    ) -> None:
+        """Open a session and keep its tasks until it is closed or cancelled."""
+        provider = target.provider
+        base = urlsplit(provider.address())
+        host, is_tls = base.hostname or "", base.scheme == "https"
+        port = base.port or (443 if is_tls else 80)
+        path = "/openai/v1/realtime" if provider.dialect == "azure" else "/realtime"
+        resource = f"{base.path}{path}?{urlencode({'model': target.model, **query})}"
+        socket = await self._connect(base.scheme, host, port)
+        stream = trio.SSLStream(socket, self._tls(), server_hostname=host) if is_tls else socket
+        own = [(name, value) for name, value in provider.auth_headers() if name not in _NOT_SENT]
+        with socket.socket:
+            async with trio.open_nursery() as tasks:
+                session = await wrap_client_stream(
+                    tasks,
+                    stream,
+                    base.netloc.rpartition("@")[2],
+                    resource,
+                    subprotocols=protocols,
+                    extra_headers=own + forwarded,
+                    message_queue_size=MESSAGES_WAITING_MAX,
+                    max_message_size=MESSAGE_BYTES_MAX,
+                )
+                task_status.started(session)
+
+    def _tls(self) -> ssl.SSLContext:
+        if self._context is None:
+            self._context = httpx.create_ssl_context()
+        return self._context
+
+
+def _failure_of(target: Target, errors: BaseExceptionGroup[Exception]) -> Failure:
+    provider = target.provider
+    rejected: BaseException = errors
+    while isinstance(rejected, BaseExceptionGroup):
+        rejected = rejected.exceptions[0]
+    if not isinstance(rejected, ConnectionRejected):
+        return failure_of_connection(provider.name, refused=True)
+    code, message, kind, param = error_of(rejected.body or b"")
+    clean = provider.without_secrets
+    return failure_of_status(
+        provider.name,
+        rejected.status_code,
+        code=code and clean(code),
+        message=clean(message) or f"{provider.name} answered {rejected.status_code}",
+        kind=clean(kind),
+        param=param and clean(param),
+        retry_after_s=None,
+    )

@@ -1,0 +1,43 @@
+"""What the responses of a Realtime session used and cost: sound is dearer than text."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from plugins.gateway.core.usage import NANO, Usage
+from plugins.gateway.providers.published_prices import published_price
+from plugins.gateway.providers.targets import Target
+
+
+def billed(target: Target, reported: Mapping[str, Any]) -> tuple[Usage, int]:
+    """The tokens of a `response.done` and their price in nano-dollars.
+
+    The published prices of the model have one for sound. A price of the configuration is for all tokens alike.
+    """
+    given, made = reported.get("input_token_details") or {}, reported.get("output_token_details") or {}
+    usage = Usage(
+        input_tokens=_count(reported, "input_tokens"),
+        output_tokens=_count(reported, "output_tokens"),
+        cached_tokens=_count(given, "cached_tokens"),
+    )
+    known_as, model = target.provider.known_as, target.model
+    if not (_count(given, "audio_tokens") or _count(made, "audio_tokens")) or target.price != published_price(
+        known_as, model
+    ):
+        return usage, target.price.nano_usd(usage)
+    from genai_prices import Usage as Priced
+    from genai_prices import calc_price
+
+    priced = Priced(
+        input_tokens=usage.input_tokens,
+        output_tokens=usage.output_tokens,
+        cache_read_tokens=usage.cached_tokens,
+        input_audio_tokens=_count(given, "audio_tokens"),
+        cache_audio_read_tokens=_count(given.get("cached_tokens_details") or {}, "audio_tokens"),
+        output_audio_tokens=_count(made, "audio_tokens"),
+    )
+    return usage, round(float(calc_price(priced, model, provider_id=known_as).total_price) * NANO)
+
+
+def _count(holder: Mapping[str, Any], name: str) -> int:
+    count = holder.get(name)
+    return count if isinstance(count, int) and count > 0 else 0

@@ -1,0 +1,1 @@
+"""Stored responses of the Responses API, and the conversations that they form."""

@@ -1,0 +1,1 @@
+"""Counters, metrics and live events. They never contain a prompt or an answer."""

@@ -1,0 +1,1 @@
+"""Calls to providers: attempts, retries, fallback and hedging."""

@@ -1,0 +1,203 @@
+"""An answer of an upstream that has begun: all of it, or a stream of which the first token is there."""
+
+import time
+from collections.abc import AsyncGenerator, AsyncIterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Final
+
+import httpx
+import trio
+
+from host.api import Reply, clock_of
+from plugins.gateway.core.chat_stream import ChatReader
+from plugins.gateway.core.dialects.relayed import NoDecoder
+from plugins.gateway.core.errors import (
+    Failure,
+    failure_of_answer,
+    failure_of_clock,
+    failure_of_connection,
+    failure_of_status,
+)
+from plugins.gateway.core.eventstream import EventStreamDecoder
+from plugins.gateway.core.reading import (
+    Malformed,
+    Reader,
+    UpstreamError,
+    Whole,
+    read_end,
+    read_event,
+)
+from plugins.gateway.core.sse import EventDecoder, EventTooLarge
+from plugins.gateway.core.translation.codec import TranslatedReader
+from plugins.gateway.providers.provider import Provider
+from plugins.gateway.providers.targets import Target
+from plugins.gateway.upstream.calls import StreamInterrupted
+
+FRAMES_BEFORE_TOKEN_MAX: Final = 1000
+"""Events held back while no token has come; an upstream that sends more is not going to."""
+_PASSED_ON: Final = (b"openai-processing-ms", b"openai-version", b"openai-organization")
+_PASSED_ON_PREFIX: Final = b"x-ratelimit-"
+CLOSE_S: Final = 1.0
+
+
+@dataclass(slots=True)
+class UpstreamResponse:
+    """An answer that has begun: `whole` when it is complete, else `frames` so far and where more come from."""
+
+    target: Target
+    reply: Reply
+    began_ns: int
+    first_token_us: float = 0.0
+    whole: Whole | None = None
+    reader: Reader | None = None
+    frames: list[bytes] = field(default_factory=list)
+    content_type: bytes = b"text/event-stream"
+    left_out: tuple[str, ...] = ()
+    _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
+    _parts: AsyncIterator[bytes] | None = None
+
+    def passed_on(self) -> tuple[tuple[bytes, bytes], ...]:
+        """Headers of the upstream that clients may see, and the names of hints that it was not given."""
+        own = ((b"x-quartet-left-out", ", ".join(self.left_out).encode("ascii", "replace")),) if self.left_out else ()
+        return own + tuple(
+            (name, value)
+            for name, value in ((name.lower(), value) for name, value in self.reply.headers)
+            if name in _PASSED_ON or name.startswith(_PASSED_ON_PREFIX)
+        )
+
+    async def aclose(self) -> None:
+        """Let go of the connection: it serves again when the answer was read to its end, else it is closed."""
+        self.reply.close()
+        if self._parts is not None:
+            await close_parts(self._parts)
+
+    async def more(self) -> list[bytes]:
+        """The next frames, [] once the stream is over.
+
+        Raises:
+            StreamInterrupted: it broke off, fell silent, or said that it failed.
+        """
+        assert self.reader is not None
+        try:
+            while not self.reader.is_done:
+                frames = await self._read_on()
+                if frames is None:
+                    return read_end(self.reader)
+                if frames:
+                    return frames
+            return []
+        except (Malformed, UpstreamError, EventTooLarge, httpx.HTTPError) as error:
+            raise StreamInterrupted(failure_of(self.target.provider, error)) from None
+
+    async def open_stream(self, event_bytes_max: int, silence_s: float, deadline_s: float) -> None:
+        """Read up to the first token. Raises like `more`, unwrapped.
+
+        Whatever comes meanwhile is a sign of life: models that think for minutes have comments and pings sent. So only
+        a silence of `silence_s` ends it, or the call's deadline.
+        """
+        assert self.reader is not None
+        if self.target.provider.dialect == "bedrock":
+            self._decoder = EventStreamDecoder(event_bytes_max)
+        else:
+            is_events = self.content_type.startswith(b"text/event-stream")
+            self._decoder = EventDecoder(event_bytes_max) if is_events else NoDecoder()
+        self._parts = self.reply.decoded()
+        while not self.reader.has_started:
+            frames = await self._read_on()
+            self.reply.timer.total_at = min(deadline_s, trio.current_time() + silence_s)
+            if frames is None:
+                self.frames += read_end(self.reader)
+                break
+            self.frames += frames
+            if self.reader.is_done:
+                break
+            if len(self.frames) > FRAMES_BEFORE_TOKEN_MAX:
+                raise Malformed("its stream says nothing")
+        if not self.frames:
+            raise Malformed("its stream ended before it said anything")
+        self.first_token_us = (time.perf_counter_ns() - self.began_ns) / 1e3
+
+    async def drain(self) -> None:
+        """Read what comes after the end of the answer, for a moment, so that the connection can serve again."""
+        if self._parts is None:
+            return
+        timer = self.reply.timer
+        timer.total_at = min(timer.total_at, trio.current_time() + CLOSE_S)
+        with suppress(httpx.HTTPError):
+            async for _ in self._parts:
+                pass
+
+    async def _read_on(self) -> list[bytes] | None:
+        """Frames out of one read, None at the end of the stream."""
+        assert self._decoder is not None
+        assert self._parts is not None
+        assert self.reader is not None
+        try:
+            data = await self._parts.__anext__()
+        except StopAsyncIteration:
+            events = self._decoder.end()
+            if not events:
+                return None
+        else:
+            if (known := self._known(data)) is not None:
+                return known
+            events = self._decoder.feed(data)
+        frames: list[bytes] = []
+        for name, payload in events:
+            frames += read_event(self.reader, name, payload)
+        if self.reader.is_done and not self.reader.is_final:
+            # An event that ends an answer may say why it failed.
+            clean = self.target.provider.without_secrets
+            frames = [clean(frame.decode()).encode() for frame in frames]
+        return frames
+
+    def _known(self, data: bytes) -> list[bytes] | None:
+        """The frames of a read that brought one event and nothing else, of a kind that needs no look inside."""
+        reader, decoder = self.reader, self._decoder
+        if not isinstance(decoder, EventDecoder) or not decoder.is_between_events:
+            return None
+        if isinstance(reader, ChatReader):
+            return None if reader.text_known(data) is None else [data]
+        return reader.quick(data) if isinstance(reader, TranslatedReader) else None
+
+
+async def read_body(reply: Reply, bytes_max: int) -> bytes:
+    """All of it. Raises `Malformed` when it is too long; whoever has the reply closes it."""
+    parts: list[bytes] = []
+    size = 0
+    source = reply.decoded()
+    try:
+        async for part in source:
+            size += len(part)
+            if size > bytes_max:
+                raise Malformed(f"it is larger than {bytes_max} bytes")
+            parts.append(part)
+    finally:
+        await close_parts(source)
+    return parts[0] if len(parts) == 1 else b"".join(parts)
+
+
+async def close_parts(parts: AsyncIterator[bytes]) -> None:
+    """Close what unpacked a body. Left to the collector it would be reported as forgotten; it waits for nothing."""
+    if isinstance(parts, AsyncGenerator):
+        await parts.aclose()
+
+
+def failure_of(provider: Provider, error: BaseException) -> Failure:
+    clean = provider.without_secrets
+    if isinstance(error, UpstreamError):
+        return failure_of_status(
+            provider.name,
+            error.status,
+            code=error.code and clean(error.code),
+            message=clean(error.message),
+            kind=clean(error.type),
+            param=None,
+            retry_after_s=None,
+        )
+    if isinstance(error, httpx.TimeoutException):
+        return failure_of_clock(provider.name, clock_of(error) or "first_byte")
+    if isinstance(error, httpx.HTTPError):
+        return failure_of_connection(provider.name, refused=isinstance(error, httpx.ConnectError))
+    return failure_of_answer(provider.name, clean(str(error)))
