@@ -18,6 +18,8 @@ Prints a line for each system, then one JSON object; of rates the best round cou
 - `paced`: 500 streams of 50 chunks a second each, all at once. `on_time` of them were whole and had no chunk that came
   later than the next one was sent; `delay_..._ms` is a chunk's way from the upstream's socket to the client's;
 - `..._cpu_us`: what one request (of `paced`: one chunk) costs the process; a busy machine disturbs it less than rates;
+- `translated`, `translated_stream`: the median processor time of requests that are translated to another API, and the
+  `ratio` of the dearest translation to a passed request; `ratio_floor`: `pass_rps` divided by that of the floor `call`;
 - `rss_mb`: after all that but the misses, with which the cache fills; `cold_start_s`: from the start of the process to
   its first answer;
 - `floors`: the same load on the upstream alone, and on the smallest apps on the native engine
@@ -54,6 +56,18 @@ ALONE: Final = 2000
 """Requests one at a time, and for how many seconds of them at the most."""
 ALONE_S: Final = 10.0
 SERIAL: Final = "0" * 20
+_HELLO: Final = {"max_tokens": 100, "messages": [{"role": "user", "content": "hello"}]}
+TRANSLATIONS: Final[Mapping[str, tuple[str, Mapping[str, Any], bytes]]] = {
+    "passed": ("/v1/chat/completions", {"model": "bench/m", **_HELLO}, b"[DONE]"),
+    "messages_to_chat": ("/v1/messages", {"model": "bench/m", **_HELLO}, b"message_stop"),
+    "chat_to_messages": ("/v1/chat/completions", {"model": "messages/m", **_HELLO}, b"[DONE]"),
+    "responses_to_messages": (
+        "/v1/responses",
+        {"model": "messages/m", "input": "hello", "store": False},
+        b"response.completed",
+    ),
+}
+"""The path and the body of each request, and the mark that ends its stream."""
 CONFIG: Final = """
 [server]
 port = 0
@@ -66,7 +80,12 @@ providers_from_environment = false
 [plugins.gateway.providers.bench]
 base_url = "http://127.0.0.1:{port}/v1"
 api_key = {{ env = "BENCH_UPSTREAM_KEY" }}
+[plugins.gateway.providers.messages]
+kind = "anthropic"
+base_url = "http://127.0.0.1:{port}/v1"
+api_key = {{ env = "BENCH_UPSTREAM_KEY" }}
 [plugins.gateway.prices]
+"messages/m" = {{ input = 1.0, output = 2.0 }}
 "bench/m" = {{ input = 1.0, output = 2.0 }}
 "bench/paced" = {{ input = 1.0, output = 2.0 }}
 [plugins.gateway.virtual_keys.bench]
@@ -242,6 +261,20 @@ class Meter:
         hit_rps, hit_cpu_us = self.rate(request, mark)
         return {"hit_rps": hit_rps, "hit_cpu_us": hit_cpu_us, "hit_p50_us": round(median(ends))}
 
+    def translated(self, *, stream: bool) -> dict[str, Any]:
+        """The processor time of each translation, and the ratio of the dearest one to a passed request."""
+        costs: dict[str, list[float]] = {name: [] for name in TRANSLATIONS}
+        # Short rounds take turns, so that a change in the machine's load affects all translations alike.
+        for _ in range(self._rounds * 2):
+            for name, (path, body, end) in TRANSLATIONS.items():
+                request = post(path, json.dumps({**body, "stream": stream}).encode(), authorization=f"Bearer {KEY}")
+                before = cpu_s(self._pid)
+                count, _ = many_at_once(self._port, request, AT_ONCE, self._seconds / 2, end if stream else b'"hi"')
+                costs[name].append((cpu_s(self._pid) - before) / count * 1e6)
+        cpu_us = {name: round(median(rounds)) for name, rounds in costs.items()}
+        dearest_us = max(cost for name, cost in cpu_us.items() if name != "passed")
+        return {"cpu_us": cpu_us, "ratio": round(dearest_us / cpu_us["passed"], 2)}
+
     def misses(self) -> dict[str, int]:
         """What it costs to fill the cache."""
         # Each of its own, so that it is looked up, sent on as what others may join, and kept.
@@ -312,6 +345,9 @@ def main() -> None:
             idle_mb = rss_mb(pid)
             meter = Meter(gateway_port, pid, Model("bench/m", "bench/paced"), options)
             figures = meter.passed(direct) | meter.hits()
+            figures["ratio_floor"] = round(figures["pass_rps"] / floors["call_rps"], 2)
+            figures["translated"] = meter.translated(stream=False)
+            figures["translated_stream"] = meter.translated(stream=True)
             figures |= {"rss_mb": rss_mb(pid), "rss_idle_mb": idle_mb, "cold_start_s": round(cold_start_s, 2)}
             figures |= meter.misses() | {"rss_with_cache_mb": rss_mb(pid)}
         print(f"quartet: {json.dumps(figures)}", flush=True)

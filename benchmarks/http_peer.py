@@ -5,7 +5,7 @@
 Prints its port on one line and serves until its standard input closes. A body with `"stream":true` is answered with
 `CHUNKS` chunks: all at once, or, when the model's name holds "paced", `INTERVAL_S` apart; the content of such a chunk
 is the nanosecond of the monotonic clock at which it was sent, which any process of this machine can compare with its
-own. Private to the benchmarks: it checks nothing.
+own. `/v1/messages` answers in Anthropic's format. Private to the benchmarks: it checks nothing.
 """
 
 import select
@@ -26,11 +26,11 @@ BODY: Final = (
     b'"assistant","content":"hi"},"finish_reason":"stop"}],"usage":{"prompt_tokens":9,"completion_tokens":1,'
     b'"total_tokens":10}}'
 )
-_ANSWER: Final = b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: %d\r\n\r\n%s" % (
-    len(BODY),
-    BODY,
-)
 _BEGIN: Final = b"HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\ntransfer-encoding: chunked\r\n\r\n"
+
+
+def _answer(body: bytes) -> bytes:
+    return b"HTTP/1.1 200 OK\r\ncontent-type: application/json\r\ncontent-length: %d\r\n\r\n%s" % (len(body), body)
 
 
 def _chunk(data: bytes) -> bytes:
@@ -42,9 +42,32 @@ def _token(text: bytes) -> bytes:
     return _chunk(_HEAD + b'{"content":"%s"},"finish_reason":null}]}' % text)
 
 
+_ANSWER: Final = _answer(BODY)
 _FIRST: Final = _BEGIN + _chunk(_HEAD + b'{"role":"assistant","content":""},"finish_reason":null}]}')
 _LAST: Final = _chunk(_HEAD + b'{},"finish_reason":"stop"}]}') + _chunk(b"[DONE]") + b"0\r\n\r\n"
 _STREAM: Final = _FIRST + _token(b" token") * CHUNKS + _LAST
+
+
+def _event(kind: bytes, members: bytes = b"") -> bytes:
+    event = b'event: %s\ndata: {"type":"%s"%s}\n\n' % (kind, kind, members)
+    return b"%x\r\n%s\r\n" % (len(event), event)
+
+
+_MESSAGE: Final = (
+    b'{"id":"x","type":"message","role":"assistant","model":"bench","content":[%s],"stop_reason":%s,'
+    b'"usage":{"input_tokens":9,"output_tokens":1}}'
+)
+_MESSAGE_ANSWER: Final = _answer(_MESSAGE % (b'{"type":"text","text":"hi"}', b'"end_turn"'))
+_MESSAGE_STREAM: Final = (
+    _BEGIN
+    + _event(b"message_start", b',"message":' + _MESSAGE % (b"", b"null"))
+    + _event(b"content_block_start", b',"index":0,"content_block":{"type":"text","text":""}')
+    + _event(b"content_block_delta", b',"index":0,"delta":{"type":"text_delta","text":" token"}') * CHUNKS
+    + _event(b"content_block_stop", b',"index":0')
+    + _event(b"message_delta", b',"delta":{"stop_reason":"end_turn"},"usage":{"output_tokens":50}')
+    + _event(b"message_stop")
+    + b"0\r\n\r\n"
+)
 
 
 class _Server:
@@ -99,7 +122,10 @@ class _Server:
         if head < 0 or len(data) < head + 4 + size:
             self._unread[number] = data
             return
-        if data.find(b'"stream":true', head) < 0 and data.find(b'"stream": true', head) < 0:
+        is_stream = data.find(b'"stream":true', head) >= 0 or data.find(b'"stream": true', head) >= 0
+        if data.startswith(b"POST /v1/messages"):
+            sock.send(_MESSAGE_STREAM if is_stream else _MESSAGE_ANSWER)
+        elif not is_stream:
             sock.send(_ANSWER)
         elif data.find(b"paced", head) < 0:
             sock.send(_STREAM)

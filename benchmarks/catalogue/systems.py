@@ -210,6 +210,12 @@ GATEWAY: Final = (
                 "a second",
                 beside=(*_gateway("pass_rps"), Beside("smallest app that calls on", "floors.call_rps", is_floor=True)),
                 least=5000,
+                times=3,
+            ),
+            Measure("share of the rate of the smallest app that calls on", "ratio_floor", least=0.67),
+            Measure("cost of a translated request, in passed ones", "translated.ratio", is_less_better=True, most=1.5),
+            Measure(
+                "cost of a translated stream, in passed ones", "translated_stream.ratio", is_less_better=True, most=1.5
             ),
             Measure(
                 "hits of the cache",
