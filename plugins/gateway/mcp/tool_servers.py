@@ -6,6 +6,7 @@ from functools import partial
 from typing import Any, Final, TypeVar
 
 import httpx2
+import orjson
 import structlog
 import trio
 from mcp import Client, MCPError, StdioServerParameters
@@ -14,6 +15,7 @@ from mcp.shared.dispatcher import ProgressFnT
 from mcp.types import CONNECTION_CLOSED, INVALID_REQUEST, CallToolResult, Tool
 
 from plugins.gateway.config.settings import ToolServerSettings
+from plugins.gateway.core.redaction import redacted, secrets_in_url
 
 RETRY_S: Final = 1.0
 RETRY_S_MAX: Final = 30.0
@@ -37,7 +39,8 @@ class ToolServer:
         self.name = name
         self._settings = settings
         self._client: Client | None = None
-        self._connected = trio.Event()
+        self._tried = trio.Event()
+        """Set once an attempt to connect has ended, well or not."""
         self._lost = trio.Event()
 
     async def run(self) -> None:
@@ -51,18 +54,19 @@ class ToolServer:
                 continue
             except Exception as error:
                 # Whatever it is: the others are still there, and this one may come back.
-                log.warning("an MCP server is away", server=self.name, reason=_reason_of(error))
+                log.warning("an MCP server is away", server=self.name, reason=self._redacted(_reason_of(error)))
+                self._tried.set()
             await trio.sleep(retry_s)
             retry_s = min(retry_s * 2, RETRY_S_MAX)
 
     async def _lend(self, client: Client) -> None:
         """Have requests use this connection until one of them finds that it is lost."""
         self._client = client
-        self._connected.set()
+        self._tried.set()
         try:
             await self._lost.wait()
         finally:
-            self._client, self._connected, self._lost = None, trio.Event(), trio.Event()
+            self._client, self._tried, self._lost = None, trio.Event(), trio.Event()
 
     def offers(self, tool: str) -> bool:
         """Whether the configuration lets this tool be used."""
@@ -87,18 +91,29 @@ class ToolServer:
             ToolServerAway: it cannot be reached, or takes longer than it may.
             MCPError: its own refusal.
         """
-        return await self._ask(lambda client: client.call_tool(tool, arguments, progress_callback=progress))
+        result = await self._ask(lambda client: client.call_tool(tool, arguments, progress_callback=progress))
+        if result.is_error:
+            return CallToolResult.model_validate_json(self._redacted(result.model_dump_json(by_alias=True)))
+        return result
+
+    def _redacted(self, text: str) -> str:
+        settings = self._settings
+        secrets = [value.reveal() for value in (*settings.headers.values(), *settings.env.values())]
+        return redacted(text, [*secrets, *secrets_in_url(settings.url.reveal())])
 
     async def _ask(self, act: Callable[[Client], Awaitable[_T]]) -> _T:
         with trio.move_on_after(self._settings.timeout):
-            while (client := self._client) is None:
-                await self._connected.wait()
+            await self._tried.wait()
+            client = self._client
+            if client is None:
+                raise ToolServerAway(f"the MCP server {self.name} is unreachable: try again later")
             lost = self._lost
             try:
                 return await act(client)
             except MCPError as error:
                 if error.code not in _LOST:
-                    raise
+                    data = orjson.loads(self._redacted(orjson.dumps(error.data).decode()))
+                    raise MCPError(error.code, self._redacted(error.message), data) from None
                 lost.set()
                 raise ToolServerAway(f"the connection to the MCP server {self.name} was lost: ask again") from None
         raise ToolServerAway(f"the MCP server {self.name} did not answer within {self._settings.timeout:g} s")

@@ -13,11 +13,10 @@ from plugins.gateway.config.settings import ProviderSettings, access_to_bedrock
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.anthropic import VERSION
 from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.redaction import redacted, secrets_in_url
 from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
-SECRET_LENGTH_MIN: Final = 8
-"""Shorter words of headers and keys stand in errors for themselves."""
 
 
 @dataclass(slots=True)
@@ -50,10 +49,7 @@ class Provider:
         held = [value for _, value in self.headers] + ([self.key] if self.key is not None else [])
         if self.signer is not None:
             held += self.signer.secrets
-        for word in {word for secret in held for word in secret.reveal().split()}:
-            if len(word) >= SECRET_LENGTH_MIN:
-                text = text.replace(word, "<redacted>")
-        return text
+        return redacted(text, [*(secret.reveal() for secret in held), *secrets_in_url(self.base_url)])
 
     def auth_headers(self) -> list[tuple[bytes, bytes]]:
         """What a request carries beside its body."""

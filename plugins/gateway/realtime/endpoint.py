@@ -5,32 +5,29 @@ it is. Source: OpenAI's guide "Realtime API with WebSocket", and its reference o
 """
 
 from collections.abc import Callable, Mapping
-from contextlib import suppress
-from typing import Any, Final
+from typing import Final
 from urllib.parse import parse_qsl
 
-import orjson
 import trio
-from trio_websocket import ConnectionClosed, WebSocketConnection
 
 from host.api import ASGIApp, Message, Receive, Scope, Send, WebSocket
 from plugins.gateway.api.exchange import Exchange, is_leaving
 from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.usage import Usage
-from plugins.gateway.keys.admission import Admission, Key, period_of
+from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.limits import OwnLimits
-from plugins.gateway.providers.targets import Route, Target, Targets
-from plugins.gateway.realtime.opener import CLOSE_S, SessionOpener
-from plugins.gateway.realtime.usage import billed
+from plugins.gateway.providers.targets import Targets
+from plugins.gateway.realtime.opener import SessionOpener
+from plugins.gateway.realtime.session import Session
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.telemetry.counters import Telemetry
 
 PATH: Final = "/v1/realtime"
 KEY_PROTOCOL: Final = "openai-insecure-api-key."
 """Browsers cannot send headers: there the clients put the key into a subprotocol of this beginning."""
-POLICY_VIOLATION: Final = 1008
+_REFUSED_PARAMETERS: Final = ("deployment", "call_id")
+"""These would select a model or a call that the gateway has not checked."""
 
 
 class Realtime:
@@ -92,8 +89,17 @@ class Realtime:
         exchange.model = query.pop("model", "")
         if not exchange.model:
             raise ApiError(400, "missing_required_parameter", "Missing required parameter: 'model'.", param="model")
+        for name in _REFUSED_PARAMETERS:
+            if query.pop(name, exchange.model) != exchange.model:
+                raise ApiError(400, "unsupported_parameter", f"Unsupported parameter: '{name}'.", param=name)
         route = self._targets().resolve(exchange.model)
-        self._admission.check(key, exchange.model, route, scope, headers)
+
+        def authorize() -> Key:
+            current = self._admission.identify(headers)
+            self._admission.check(current, exchange.model, route, scope, headers)
+            return current
+
+        authorize()
         protocols = tuple(each for each in offered if not each.startswith(KEY_PROTOCOL))
         refused: ApiError | None = None
         async with trio.open_nursery() as nursery:
@@ -105,7 +111,7 @@ class Realtime:
             else:
                 exchange.provider, exchange.upstream_model = target.provider.name, target.model
                 exchange.status = 200
-                session = _Session(exchange, key, route, target, upstream, self._telemetry)
+                session = Session(exchange, authorize, target, upstream, self._limits, self._telemetry)
                 # Browsers give up when none of those that they offer is taken.
                 subprotocol = upstream.subprotocol or ("realtime" if "realtime" in protocols else None)
                 async with WebSocket(scope, exchange.receive, exchange.send, subprotocol=subprotocol) as client:
@@ -113,71 +119,6 @@ class Realtime:
             nursery.cancel_scope.cancel("the session is over")
         if refused is not None:
             raise refused
-
-
-class _Session:
-    """One session with an upstream."""
-
-    def __init__(
-        self,
-        exchange: Exchange,
-        key: Key,
-        route: Route,
-        target: Target,
-        upstream: WebSocketConnection,
-        telemetry: Telemetry,
-    ) -> None:
-        self._exchange = exchange
-        self._key = key
-        self._target = target
-        self._upstream = upstream
-        self._telemetry = telemetry
-
-    async def relay(self, client: WebSocket) -> None:
-        """Hand on what either side says until one of them closes. The client gets the provider's code."""
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._send_up, client, nursery.cancel_scope)
-            await self._send_down(client)
-            nursery.cancel_scope.cancel("the session is over")
-
-    async def _send_up(self, client: WebSocket, session: trio.CancelScope) -> None:
-        with suppress(ConnectionClosed):
-            async for message in client:
-                await self._upstream.send_message(message)
-            with trio.move_on_after(CLOSE_S):
-                await self._upstream.aclose()
-        session.cancel("the client has left")
-
-    async def _send_down(self, client: WebSocket) -> None:
-        while True:
-            try:
-                message = await self._upstream.get_message()
-            except ConnectionClosed as closed:
-                code, reason = (closed.reason.code, closed.reason.reason) if closed.reason else (1011, None)
-                # These two say that nothing came, and are never sent.
-                await client.close(1011 if code in (1005, 1006) else code, reason or "")
-                return
-            await client.send(message)
-            if isinstance(message, str) and '"response.done"' in message and not self._may_go_on(message):
-                error = {"type": "insufficient_quota", "code": "insufficient_quota", "message": "The budget is used up"}
-                await client.send(orjson.dumps({"type": "error", "error": error}).decode())
-                await client.close(POLICY_VIOLATION, "insufficient_quota")
-                return
-
-    def _may_go_on(self, message: str) -> bool:
-        """Bill a response that is done. False: the key or its team may spend no more."""
-        event: Any = orjson.loads(message)
-        response = event.get("response") if event.get("type") == "response.done" else None
-        reported = response.get("usage") if isinstance(response, dict) else None
-        if isinstance(reported, dict):
-            usage, cost_nano_usd = billed(self._target, reported)
-            self._telemetry.billed(self._key.tenant, self._target, usage, cost_nano_usd)
-            before = self._exchange.usage or Usage()
-            self._exchange.usage = Usage(
-                before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens
-            )
-            self._exchange.cost_nano_usd += cost_nano_usd
-        return not any(each.spending.is_exhausted(period_of(each.budget_period)) for each in self._key.accounts)
 
 
 def _with_key(headers: Mapping[bytes, bytes], protocols: tuple[str, ...]) -> Mapping[bytes, bytes]:

@@ -131,6 +131,19 @@ async def test_a_server_that_ends_is_an_error_for_the_model_and_comes_back(tmp_p
                     await trio.sleep(0.1)
 
 
+async def test_errors_quote_no_secret_and_an_unreachable_server_delays_nobody(tmp_path: Path) -> None:
+    near = local()
+    near["env"]["TOKEN"] = "the-operators-token"
+    servers = {"near": near, "broken": {"command": ["false"], "timeout": "1h"}}
+    async with open_house(tmp_path, tool_servers=servers) as house, connected(house) as client:
+        # The server's validation error quotes the value.
+        failed = await client.call_tool("near_add", {"a": "the-operators-token", "b": 1})
+        assert failed.is_error
+        assert "<redacted>" in text_of(failed)
+        assert len(await names_of(client)) == 4
+        assert "unreachable" in text_of(await client.call_tool("broken_add", {}))
+
+
 async def test_without_tool_servers_there_is_no_endpoint(tmp_path: Path) -> None:
     async with open_house(tmp_path) as house:
         answer: httpx.Response = await house.http.post("/mcp", json={})

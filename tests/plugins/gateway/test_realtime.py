@@ -46,7 +46,14 @@ class SimulatedRealtime:
         try:
             while True:
                 event = json.loads(await socket.get_message())
-                if event["type"] == "response.create":
+                if event["type"] == "session.update":
+                    await self._send(socket, "session.updated", session=event["session"])
+                elif event["type"] == "input_audio_buffer.commit":
+                    await self._send(socket, "response.created")
+                elif event["type"] == "test.fail":
+                    await self._send(socket, "error", error={"message": "Incorrect API key provided: sk-provider"})
+                    await socket.aclose(3000, "sk-provider is wrong")
+                elif event["type"] in ("response.create", "response.cancel"):
                     await self._send(socket, "response.output_text.delta", delta="Hello")
                     usage = {
                         "total_tokens": 30,
@@ -152,6 +159,7 @@ async def test_sessions_without_a_good_key_or_model_are_refused_at_the_handshake
         for query, headers, status, code in (
             ("model=voice", {}, 401, "invalid_api_key"),
             ("", good, 400, "missing_required_parameter"),
+            ("model=voice&deployment=other", good, 400, "unsupported_parameter"),
             ("model=nobody/m", good, 404, "model_not_found"),
             ("model=p0/m", good, 403, "model_not_allowed"),
             ("model=simulated-b/echo", good, 400, "unsupported_endpoint"),
@@ -169,6 +177,47 @@ async def test_a_session_ends_with_the_budget_and_with_the_providers_code(tmp_pa
         headers = {"authorization": f"Bearer {await make(house, 'alice', budget_usd=0.000001)}"}
         ended = await trio.to_thread.run_sync(last_words, address(house), "response.create", headers)
         assert ended == (1008, "insufficient_quota")
+
+
+async def reply_to(socket: WebSocketConnection, kind: str, **more: Any) -> Any:
+    """Send an event and return the next one, apart from the greeting and deltas."""
+    await socket.send_message(json.dumps({"type": kind, **more}))
+    while True:
+        event = json.loads(await socket.get_message())
+        if event["type"] not in ("session.created", "response.output_text.delta"):
+            return event
+
+
+async def test_errors_in_a_session_do_not_quote_the_operators_key(tmp_path: Path) -> None:
+    async with provider(SimulatedRealtime()) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
+        async with open_websocket_url(address(house)) as socket:
+            assert (await reply_to(socket, "test.fail"))["error"]["message"].endswith("provided: <redacted>")
+        assert await trio.to_thread.run_sync(last_words, address(house), "test.fail", {}) == (
+            3000,
+            "<redacted> is wrong",
+        )
+
+
+async def test_the_model_the_limits_and_the_revocation_of_a_key_apply_during_a_session(tmp_path: Path) -> None:
+    async with provider(SimulatedRealtime()) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
+        key = await make(house, "alice", tokens_per_minute=1)
+        async with open_websocket_url(address(house), extra_headers=[(b"x-api-key", key.encode())]) as socket:
+            assert (await reply_to(socket, "session.update", session={"model": "other"}))["session"] == {"model": "m"}
+            assert (await reply_to(socket, "response.create"))["type"] == "response.done"
+            assert (await reply_to(socket, "response.create"))["error"]["code"] == "rate_limit_exceeded"
+            await house.http.delete("/api/gateway/keys/alice")
+            assert (await reply_to(socket, "session.update", session={}))["error"]["code"] == "invalid_api_key"
+            with pytest.raises(ConnectionClosed):
+                await socket.get_message()
+
+
+async def test_a_response_is_billed_when_its_client_leaves_before_the_end(tmp_path: Path) -> None:
+    simulated = SimulatedRealtime()
+    async with provider(simulated) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
+        async with open_websocket_url(address(house)) as socket:
+            assert (await reply_to(socket, "input_audio_buffer.commit"))["type"] == "response.created"
+        await until(lambda: simulated.ended != [])
+        assert [line["output_tokens"] for line in (await house.http.get("/api/gateway/usage")).json()["lines"]] == [10]
 
 
 def last_words(url: str, event: str, headers: dict[str, str]) -> tuple[int, str]:
