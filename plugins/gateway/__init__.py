@@ -88,7 +88,7 @@ def quartet_setup(ctx: PluginContext) -> "Gateway":
 def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Page]:
     """The API of OpenAI's clients, and the gateway's own."""
     from plugins.gateway.admin.routes import BASE, OPERATIONS
-    from plugins.gateway.api.operations import MCP_OPERATION, V1
+    from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
     from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
     from plugins.gateway.request_log.routes import OPERATIONS as LOG_OPERATIONS
 
@@ -96,7 +96,7 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
     # Cohere's clients ask for /v2/rerank.
     for path, app, operations in (
         ("/v1", state.serve_v1, V1),
-        ("/v2/rerank", state.serve_v1, ()),
+        ("/v2/rerank", state.serve_v1, RERANK_V2),
         ("/v1/realtime", state.realtime, ()),
     ):
         yield Mount(

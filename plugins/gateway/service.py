@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING, Any, Final
 import trio
 
 from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport
+from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.proof import Proof
+from plugins.gateway.admin.public_view import PublicView
 from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.admin.stats import Stats
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
@@ -35,6 +37,7 @@ from plugins.gateway.responses.store import ResponseStore
 from plugins.gateway.shared_redis import SharedRedis
 from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.telemetry.counters import Telemetry
+from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
     from plugins.gateway.api.spans import Spans
@@ -70,6 +73,8 @@ class Gateway:
     def __init__(self, ctx: PluginContext) -> None:
         self.ctx = ctx
         settings: Settings = ctx.config
+        workers = Workers(ctx)
+        postgres = ctx.postgres if settings.use_postgres else None
         self.simulated = _simulated(settings)
         self.telemetry = Telemetry(ctx.metrics, now_ms)
         mark = ctx.shared_dir / "has-had-keys"
@@ -78,7 +83,7 @@ class Gateway:
         )
         self.redis = redis = SharedRedis(ctx.redis) if settings.use_redis else None
         self.limits = OwnLimits() if redis is None else SharedLimits(redis, settings.limits)
-        self.keys = KeyManager(self.admission, self.limits, ctx.postgres if settings.use_postgres else None)
+        self.keys = KeyManager(self.admission, self.limits, postgres, workers)
         self.telemetry.bill = self.keys.bill
         most = settings.upstream_connections_max
         self.proxy = proxy_of(os.environ)
@@ -87,11 +92,13 @@ class Gateway:
             connect=self.proxy.connect if self.proxy is not None else None,
         )
         self.store = Store(settings.cache, redis, frozenset(self.simulated))
-        responses = ResponseStore(ctx.postgres if settings.use_postgres else None)
-        self._responses = Responses(responses, settings.clocks.total)
+        responses = ResponseStore(postgres)
+        self._responses = Responses(responses, settings.clocks.total, workers)
         self._disconnects = DisconnectWatcher(ctx.draining)
         self._semantic = SemanticCache(settings.cache.semantic) if settings.cache.semantic.embedder else None
-        self.request_log = RequestLog(settings.request_log, ctx.postgres if settings.use_postgres else None)
+        self.request_log = RequestLog(settings.request_log, postgres)
+        self.keyed = KeyedRoutes(self.admission, self.limits)
+        self.batches = Batches(ctx, self.keyed, self.serve_v1)
         self._shared = SharedState(
             self.transport,
             tuple(self.simulated.values()),
@@ -102,14 +109,13 @@ class Gateway:
             self.telemetry,
             self._disconnects,
             self.request_log,
+            self.batches.read_file,
             self._semantic,
             _spans(settings, self._dialect_of),
         )
         self.current = generation(settings, self._shared)
         self._retries_refused_before = 0
         self.proof = Proof(self.serve_v1, self.simulated.get("proof-primary"))
-        self.keyed = KeyedRoutes(self.admission, self.limits)
-        self.batches = Batches(ctx, self.keyed, self.serve_v1)
         connect = connect_directly if self.proxy is None else self.proxy.connect
         opener = SessionOpener(connect, lambda: self.settings.clocks.connect, self.telemetry.upstream_failed)
         self.realtime = Realtime(
@@ -125,7 +131,8 @@ class Gateway:
         if self.mcp is not None:
             self.keyed.add("POST", "/mcp", self.mcp.serve)
         stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current)
-        self.admin = AdminRoutes(ctx, stats, self.store, self.proof, self.keys, self.simulated)
+        self._dashboard = Dashboard(stats, PublicView(self.simulated), workers)
+        self.admin = AdminRoutes(ctx, self._dashboard, workers, self.store, self.proof, self.keys, self.simulated)
         self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin)
 
     @property
@@ -179,17 +186,13 @@ class Gateway:
 
     async def figures(self) -> Sequence[Figure]:
         """Requests, hit rate and latency, in four numbers."""
-        counts = self.telemetry.requests
-        total = sum(counts.values())
-        # As on the gateway's page: of the answers that the cache was asked for.
-        asked = [(cache, n) for (_, cache, status), n in counts.items() if status == 200 and cache != "bypass"]
-        answers = sum(n for _, n in asked)
-        hits = sum(n for cache, n in asked if cache != "miss")
-        hit_p50_ms = self.telemetry.percentiles_ms()["hit"]["p50"]
+        total = sum(self.telemetry.requests.values())
+        document = await self._dashboard.document(with_latest=False)
+        hit_rate, hit_p50_ms = document["requests"]["hit_rate"], document["latency_ms"]["hit"]["p50"]
         at = time.time()
         return [
             Figure("requests", total, "", at, adds_up=True),
-            Figure("cache hit rate", round(100 * hits / answers, 1) if answers else None, "%", at),
+            Figure("cache hit rate", None if hit_rate is None else round(100 * hit_rate, 1), "%", at),
             Figure("hit, median", hit_p50_ms, "ms", at),
             Figure("from a provider, 99th percentile", self.telemetry.provider_p99_ms(), "ms", at),
         ]
@@ -214,6 +217,7 @@ class Gateway:
     async def _keep_metrics(self) -> None:
         while True:
             self.transport.close_expired()
+            self._dashboard.expire_viewers()
             memory = self.store.memory
             self.telemetry.totals["cache_evictions_total"] = memory.evicted_count
             self.telemetry.totals["retries_refused_total"] = self._retries_refused()

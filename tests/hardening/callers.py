@@ -97,6 +97,7 @@ WEBSOCKET /-/live/{path:path}
 
 KEY: Final = """
 DELETE /v1/files/{file_id}
+DELETE /v1/responses/{response_id}
 GET /v1/batches
 GET /v1/batches/{batch_id}
 GET /v1/files
@@ -104,6 +105,9 @@ GET /v1/files/{file_id}
 GET /v1/files/{file_id}/content
 GET /v1/models
 GET /v1/models/{model}
+GET /v1/responses/{response_id}
+GET /v1/responses/{response_id}/input_items
+POST /mcp
 POST /v1/audio/speech
 POST /v1/audio/transcriptions
 POST /v1/audio/translations
@@ -117,9 +121,13 @@ POST /v1/images/edits
 POST /v1/images/generations
 POST /v1/images/variations
 POST /v1/messages
+POST /v1/messages/count_tokens
 POST /v1/moderations
 POST /v1/rerank
 POST /v1/responses
+POST /v1/responses/input_tokens
+POST /v1/responses/{response_id}/cancel
+POST /v2/rerank
 """
 """For whoever shows a virtual key of the gateway."""
 

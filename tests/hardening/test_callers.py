@@ -53,7 +53,10 @@ def recorded(monkeypatch: pytest.MonkeyPatch) -> Recorded:
 async def host(recorded: Recorded, postgres_url: str, redis_url: str, tmp_path: Path) -> AsyncIterator[RunningHost]:
     for name, text in (("token", TOKEN), ("key", KEY)):
         (tmp_path / name).write_text(text)
-    gateway = {"virtual_keys": {"alice": {"key": {"file": f"{tmp_path}/key"}}}}
+    gateway = {
+        "virtual_keys": {"alice": {"key": {"file": f"{tmp_path}/key"}}},
+        "tool_servers": {"broken": {"command": ["false"]}},
+    }
     plugins = {**PLUGINS, "gateway": PLUGINS["gateway"] | gateway, "liveboard": {"crash_interval": "1h"}}
     async with running_host(
         plugins,

@@ -3,22 +3,18 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-import trio
-
 from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.proof import Proof, ProofRequest
-from plugins.gateway.admin.stats import Stats
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import TeamSettings
 from plugins.gateway.keys.manager import KeyManager, NewKey
 from plugins.gateway.keys.teams import NAME
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
+from plugins.gateway.workers import Workers
 
 BASE: Final = "/api/gateway"
-EVENTS_INTERVAL_S: Final = 0.5
-STEPS_PER_STATS: Final = 5
-"""What happens to requests is told so many times as often: it is watched as it happens."""
 _OFF: Final = "The simulated providers are off"
 _NO_PROVIDER: Final = "No such simulated provider"
 
@@ -89,24 +85,28 @@ class AdminRoutes:
     def __init__(
         self,
         ctx: PluginContext,
-        stats: Stats,
+        dashboard: Dashboard,
+        workers: Workers,
         store: Store,
         proof: Proof,
         keys: KeyManager,
         simulated: dict[str, SimulatedProvider],
     ) -> None:
         self._ctx = ctx
-        self._stats = stats
+        self._dashboard = dashboard
+        self._workers = workers
         self._store = store
         self._proof = proof
         self._keys = keys
         self._simulated = simulated
+        workers.register("set_fault", self._set_fault)
+        workers.register("clear_cache", self._clear_memory)
         self.router = Router()
         add = self.router.add
         add("GET", f"{BASE}/stats", self.stats)
         add("GET", f"{BASE}/events", self.events)
         add("POST", f"{BASE}/proof", self.prove)
-        add("POST", f"{BASE}/simulated/{{name}}/fault", self.break_it)
+        add("POST", f"{BASE}/simulated/{{name}}/fault", self.set_fault)
         add("POST", f"{BASE}/heal", self.heal)
         add("POST", f"{BASE}/cache/clear", self.clear_cache)
         add("GET", f"{BASE}/keys", self.list_keys)
@@ -119,12 +119,12 @@ class AdminRoutes:
 
     async def stats(self, request: Request) -> Response:
         """The figures of now."""
-        document = self._stats.document(is_admin=self.is_admin(request))
+        document = await self._dashboard.document(is_admin=self.is_admin(request))
         return json_response(document, headers={"Cache-Control": "no-store"})
 
     async def page(self, params: Mapping[str, str]) -> Mapping[str, Any]:
         """What the page shows before its script runs."""
-        return {"gateway": self._stats.document()}
+        return {"gateway": await self._dashboard.document()}
 
     async def keys_page(self, request: Request) -> Mapping[str, Any]:
         """What the page of keys and teams shows."""
@@ -134,20 +134,9 @@ class AdminRoutes:
 
     async def events(self, request: Request) -> None:
         """The figures as they change. A slow reader gets fewer of them: nothing is queued."""
-        telemetry, is_admin = self._stats.telemetry, self.is_admin(request)
-        seen = telemetry.sequence
-        with telemetry.live.watch() as watcher:
-            async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
-                while True:
-                    await stream.send(self._stats.document(with_latest=False, is_admin=is_admin), event="stats")
-                    records, seen = self._stats.since(seen, is_admin=is_admin)
-                    if records:
-                        await stream.send(records, event="requests")
-                    for _ in range(STEPS_PER_STATS):
-                        steps, dropped = watcher.take()
-                        if steps:
-                            await stream.send({"steps": steps, "dropped": dropped}, event="steps")
-                        await trio.sleep(EVENTS_INTERVAL_S / STEPS_PER_STATS)
+        is_admin = self.is_admin(request)
+        async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
+            await self._dashboard.send_events(stream, is_admin=is_admin)
 
     def is_admin(self, request: Request) -> bool:
         """Whether an administrator asks."""
@@ -161,31 +150,39 @@ class AdminRoutes:
         """Run the proof."""
         return json_response(await self._proof.run(await request.json(ProofRequest)))
 
-    async def break_it(self, request: Request) -> Response:
+    async def set_fault(self, request: Request) -> Response:
         """Give a simulated provider a fault."""
         self._ctx.require_admin(request.scope)
         provider = self._simulated.get(request.params["name"])
         if provider is None:
             raise HttpProblem(404, _NO_PROVIDER)
         fault = await request.json(Fault)
-        if fault.kind == "none":
-            provider.heal()
-        else:
-            provider.break_with(fault)
+        await self._workers.call_all("set_fault", [provider.name], fault.model_dump())
         self._ctx.log.info("a simulated provider was told to fail", provider=provider.name, fault=fault.kind)
         return json_response(fault)
 
     async def heal(self, request: Request) -> Response:
         """Make all simulated providers healthy."""
         self._ctx.require_admin(request.scope)
-        for provider in self._simulated.values():
-            provider.heal()
+        await self._workers.call_all("set_fault", list(self._simulated), {"kind": "none"})
         return json_response({"healed": sorted(self._simulated)})
 
+    async def _set_fault(self, providers: list[str], document: dict[str, Any]) -> None:
+        fault = Fault.model_validate(document)
+        for name in providers:
+            if fault.kind == "none":
+                self._simulated[name].heal()
+            else:
+                self._simulated[name].break_with(fault)
+
     async def clear_cache(self, request: Request) -> Response:
-        """Forget what is cached in memory; a shared cache is left to its other hosts."""
+        """Delete the cached answers in Redis and in all workers. Other hosts keep what they have in memory."""
         self._ctx.require_admin(request.scope)
-        return json_response({"forgotten": self._store.memory.clear()})
+        await self._store.clear_redis()
+        return json_response({"forgotten": sum(await self._workers.call_all("clear_cache"))})
+
+    async def _clear_memory(self) -> int:
+        return self._store.memory.clear()
 
     async def list_keys(self, request: Request) -> Response:
         """The keys, never their texts."""
@@ -195,13 +192,16 @@ class AdminRoutes:
     async def make_key(self, request: Request) -> Response:
         """Make a key."""
         self._ctx.require_admin(request.scope)
-        text = await self._keys.make(wanted := await request.json(NewKey))
+        wanted = await request.json(NewKey)
+        async with self._keys.changing():
+            text = await self._keys.make(wanted)
         return json_response({"name": wanted.name, "key": text}, 201, {"Cache-Control": "no-store"})
 
     async def revoke_key(self, request: Request) -> Response:
         """Revoke a key."""
         self._ctx.require_admin(request.scope)
-        await self._keys.revoke(request.params["name"])
+        async with self._keys.changing():
+            await self._keys.revoke(request.params["name"])
         return Response(204)
 
     async def list_teams(self, request: Request) -> Response:
@@ -215,13 +215,16 @@ class AdminRoutes:
         name = request.params["name"]
         if NAME.fullmatch(name) is None:
             raise HttpProblem(422, "the name of a team has letters, digits and ._- and at most 64 of them")
-        await self._keys.teams.put(name, await request.json(TeamSettings))
+        limits = await request.json(TeamSettings)
+        async with self._keys.changing():
+            await self._keys.teams.put(name, limits)
         return await self.list_teams(request)
 
     async def delete_team(self, request: Request) -> Response:
         """Delete a team."""
         self._ctx.require_admin(request.scope)
-        await self._keys.teams.delete(request.params["name"])
+        async with self._keys.changing():
+            await self._keys.teams.delete(request.params["name"])
         return Response(204)
 
     async def usage(self, request: Request) -> Response:

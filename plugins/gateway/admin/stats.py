@@ -36,9 +36,10 @@ class Stats:
         self._simulated = simulated
         self._current = current
         self._began = time.time()
+        self._unix_offset_s = round(self._began - trio.current_time())
 
-    def document(self, *, with_latest: bool = True, is_admin: bool = False) -> dict[str, Any]:
-        """The figures of now. Only an administrator sees names of keys, and of the real models that are offered."""
+    def document(self, *, with_latest: bool = True, with_real_models: bool = False) -> dict[str, Any]:
+        """The current figures of this worker."""
         telemetry, memory = self.telemetry, self._store.memory
         now, current = now_ms(), self._current()
         retry_budget = current.pipeline.retry_budget
@@ -66,7 +67,7 @@ class Stats:
                 "expired": memory.expired_count,
             },
             "seconds": [
-                {"second": second, "requests": requests, "hits": hits, "errors": errors}
+                {"second": second + self._unix_offset_s, "requests": requests, "hits": hits, "errors": errors}
                 for second, requests, hits, errors in telemetry.seconds
                 if now // 1000 - second <= len(telemetry.seconds)
             ],
@@ -76,21 +77,21 @@ class Stats:
             "models": [
                 {"id": offer.name, "owned_by": offer.owner}
                 for offer in current.targets.offers(current.api.found_models)
-                if is_admin or offer.is_simulated
+                if with_real_models or offer.is_simulated
             ][:MODELS_SHOWN],
         }
         if with_latest:
-            document["latest"] = self._latest(LATEST_SHOWN, is_admin)
+            document["latest"] = self._latest(LATEST_SHOWN)
         return document
 
-    def since(self, sequence: int, *, is_admin: bool) -> tuple[list[dict[str, Any]], int]:
+    def since(self, sequence: int) -> tuple[list[dict[str, Any]], int]:
         """The requests that finished after that number, the newest at most, and the number to ask with next."""
         count = min(self.telemetry.sequence - sequence, LATEST_SHOWN)
-        return self._latest(count, is_admin) if count > 0 else [], self.telemetry.sequence
+        return self._latest(count) if count > 0 else [], self.telemetry.sequence
 
-    def _latest(self, count: int, is_admin: bool) -> list[dict[str, Any]]:
+    def _latest(self, count: int) -> list[dict[str, Any]]:
         records = list(self.telemetry.latest)[-count:]
-        return [(record if is_admin else record._replace(key="", team=""))._asdict() for record in records]
+        return [record._asdict() for record in records]
 
     def _requests(self) -> dict[str, Any]:
         by_cache = dict.fromkeys(("hit", "miss", "coalesced", "bypass"), 0)
@@ -102,15 +103,20 @@ class Stats:
                 by_cache[cache] += count
             elif status >= 500:
                 errors += count
-        served = by_cache["hit"] + by_cache["coalesced"]
         return {
             "total": total,
             "answered": answered,
             "errors": errors,
             "disconnects": self.telemetry.totals["client_disconnects_total"],
             "by_cache": by_cache,
-            "hit_rate": served / answered if answered else None,
+            "hit_rate": hit_rate(by_cache),
         }
+
+
+def hit_rate(by_cache: Mapping[str, int]) -> float | None:
+    """The share of cacheable requests that needed no upstream call of their own. None before the first one."""
+    served = by_cache["hit"] + by_cache["coalesced"]
+    return served / (served + by_cache["miss"]) if served + by_cache["miss"] else None
 
 
 def _by_kind(telemetry: Telemetry) -> dict[str, int]:

@@ -41,7 +41,7 @@ class Background:
         """Whether this response is being made here."""
         return response_id in self._stops
 
-    def stop(self, response_id: str) -> None:
+    async def stop(self, response_id: str) -> None:
         """Make this response no longer, and end its call of the provider."""
         if response_id in self._stops:
             self._stops[response_id]()

@@ -14,6 +14,7 @@ from pydantic_core import to_json
 from host.api import HttpProblem, Receive, Scope, Send, read_body
 from plugins.gateway.api.delivery import Delivery
 from plugins.gateway.api.exchange import Exchange, is_leaving
+from plugins.gateway.api.file_references import inline_files
 from plugins.gateway.api.forms import read_form
 from plugins.gateway.api.models import model_document, models_document
 from plugins.gateway.api.parsed_request import (
@@ -48,6 +49,8 @@ from plugins.gateway.upstream.provider_models import ProviderModels
 MODELS: Final = "/v1/models"
 MEMO_MAX: Final = 20_000
 """Requests whose meaning is remembered by the digest of their bytes: some hundred bytes each."""
+VISITOR_STORED_BYTES_MAX: Final = 64 * 1024
+"""Anybody may use the simulated models of a gateway without keys, and responses are stored for weeks."""
 SHADOWS_MAX: Final = 64
 
 
@@ -74,6 +77,7 @@ class Api:
         self._request_log = shared.request_log
         self._provider_models = ProviderModels(shared.transport, targets.providers)
         self._responses = shared.responses
+        self._read_file = shared.read_file
         self._memo: OrderedDict[bytes, ParsedRequest] = OrderedDict()
         self._shadows = 0
 
@@ -130,7 +134,7 @@ class Api:
             key = self._admission.identify(exchange.headers)
             await self._limits.charge(key, now_ms())
             name = path.removeprefix(MODELS).lstrip("/")
-            if not name and (not key.is_open or self._admission.may_spend(exchange.scope, exchange.headers)):
+            if not name and not self._is_visitor(key, exchange):
                 await self._provider_models.refresh()
             offers = self._targets.offers(self.found_models)
             if name:
@@ -139,7 +143,7 @@ class Api:
                 body = models_document(self._targets, offers, self._admission, key, exchange)
             await send_whole(exchange.send, b"" if method == "HEAD" else body, ())
             return
-        if path.startswith(RESPONSES):
+        if path.startswith(RESPONSES) and not exchange.endpoint:
             key = self._admission.identify(exchange.headers)
             await self._limits.charge(key, now_ms())
             await self._responses.serve(exchange, key.tenant)
@@ -176,6 +180,13 @@ class Api:
         exchange.model = model_asked(exchange.endpoint, body, headers)
         route = self._targets.resolve(exchange.model)
         self._admission.check(key, exchange.model, route, exchange.scope, headers)
+        self._admission.check_fallbacks(key, body)
+        if (
+            b'"file_id"' in raw
+            and not self._is_visitor(key, exchange)
+            and await inline_files(body, key.tenant, self._read_file, self._settings.body_bytes_max)
+        ):
+            raw = to_json(body)
         cache = None if controls.no_store else self._settings.cache
         asked = understand(
             exchange.endpoint,
@@ -191,6 +202,7 @@ class Api:
         exchange.note(asked)
         call = self._call(exchange, key, body, raw, asked)
         if exchange.endpoint.startswith("responses"):
+            self._check_storage(key, exchange, body)
             call.state = await recall(self._responses.store, key.tenant, body)
             call.prompt_tokens += estimate_tokens(call.state.size)
         if exchange.endpoint in COUNTED:
@@ -202,6 +214,16 @@ class Api:
             await self.delivery.solo(exchange, call, asked)
         else:
             await self._through_cache(exchange, asked.key, call, asked, controls)
+
+    def _is_visitor(self, key: Key, exchange: Exchange) -> bool:
+        """Whether the caller has no key and is not the administrator."""
+        return key.is_open and not self._admission.may_spend(exchange.scope, exchange.headers)
+
+    def _check_storage(self, key: Key, exchange: Exchange, body: dict[str, Any]) -> None:
+        is_stored = exchange.endpoint == "responses" and body.get("store") is not False
+        if is_stored and len(exchange.raw) > VISITOR_STORED_BYTES_MAX and self._is_visitor(key, exchange):
+            message = f"Without a key, a stored request may have {VISITOR_STORED_BYTES_MAX} bytes. Send store: false."
+            raise ApiError(413, "request_too_large", message, param="store")
 
     async def _in_background(self, exchange: Exchange, call: Call, asked: ParsedRequest) -> None:
         nursery = self.delivery.nursery

@@ -20,7 +20,8 @@ class ErrorAnswer(BaseModel):
 _TEXTS: Final[Mapping[int, str]] = {
     400: "Not a request",
     401: "No key, or not a good one",
-    404: "No such model",
+    403: "The key may not use this model",
+    404: "No such model or object",
     409: "Not in its present state",
     415: "Neither JSON nor, where files are sent, a form",
     429: "A limit or a budget is used up",
@@ -35,12 +36,23 @@ def _post(path: str, summary: str) -> Operation:
     return Operation("POST", path, summary, responses={200: "The answer, or a stream of events", **ERRORS})
 
 
+def _stored(method: str, suffix: str, summary: str) -> Operation:
+    errors = {status: ERRORS[status] for status in (400, 401, 404, 429, 503)}
+    return Operation(method, f"/v1/responses/{{response_id}}{suffix}", summary, responses={200: "The result", **errors})
+
+
 V1: Final = (
     _post("/v1/chat/completions", "Chat Completions"),
     _post("/v1/completions", "Completions"),
     _post("/v1/embeddings", "Embeddings"),
     _post("/v1/responses", "Responses"),
     _post("/v1/messages", "Anthropic's Messages"),
+    _post("/v1/messages/count_tokens", "Count the tokens of a Messages request"),
+    _post("/v1/responses/input_tokens", "Count the tokens of a Responses request"),
+    _stored("GET", "", "Get a stored response"),
+    _stored("DELETE", "", "Delete a stored response"),
+    _stored("GET", "/input_items", "List the input of a stored response"),
+    _stored("POST", "/cancel", "Cancel a background response"),
     _post("/v1/moderations", "Moderations"),
     _post("/v1/rerank", "Rerank, as Jina and Cohere have it"),
     *(_post(f"/v1{path}", f"{path[1:].replace('/', ', ').capitalize()}: relayed") for path in PATHS),
@@ -52,6 +64,7 @@ V1: Final = (
         responses={200: "The model", 401: ERRORS[401], 404: ERRORS[404]},
     ),
 )
+RERANK_V2: Final = (_post("/v2/rerank", "Rerank, at the path that Cohere's clients use"),)
 MCP_OPERATION: Final = Operation(
     "POST",
     "/mcp",

@@ -12,6 +12,7 @@ from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.sending import send_whole
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.responses.store import ResponseStore
+from plugins.gateway.workers import Workers
 
 PATH: Final = "/v1/responses/"
 PAGE_MAX: Final = 100
@@ -20,10 +21,12 @@ PAGE_MAX: Final = 100
 class Responses:
     """Answers for responses by their ids. One for a run of the plugin."""
 
-    def __init__(self, store: ResponseStore, total_s: float) -> None:
+    def __init__(self, store: ResponseStore, total_s: float, workers: Workers) -> None:
         self.store = store
         self.background = Background(store)
         self._total_s = total_s
+        self._workers = workers
+        workers.register("stop_response", self.background.stop)
 
     async def serve(self, exchange: Exchange, tenant: str) -> None:
         """Serve a request below `PATH`. Raises `ApiError`."""
@@ -33,7 +36,7 @@ class Responses:
         if (method, action) == ("DELETE", ""):
             if not await self.store.delete(tenant, wanted):
                 raise _not_found(wanted)
-            self.background.stop(wanted)
+            await self._workers.call_all("stop_response", wanted)
             document = {"id": wanted, "object": "response", "deleted": True}
         else:
             found = await self.store.get(tenant, wanted)
@@ -63,7 +66,7 @@ class Responses:
             found = await self.store.get(tenant, document["id"])
             if found is not None:
                 await self.store.keep(replace(found, document=to_json(document)))
-            self.background.stop(document["id"])
+            await self._workers.call_all("stop_response", document["id"])
         return document
 
     def _present(self, document: dict[str, Any]) -> dict[str, Any]:

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from host.api import TrioTransport
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
+from plugins.gateway.api.file_references import ReadFile
 from plugins.gateway.api.response_routes import Responses
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
@@ -32,5 +33,6 @@ class SharedState:
     telemetry: Telemetry
     disconnects: DisconnectWatcher
     request_log: RequestLog
+    read_file: ReadFile
     semantic: SemanticCache | None = None
     spans: "Spans | None" = None

@@ -21,6 +21,7 @@ from plugins.gateway.upstream.attempt import RELAYED
 
 FILES: Final = "/v1/files"
 BATCHES: Final = "/v1/batches"
+PURPOSES: Final = ("batch", "user_data", "vision")
 WINDOW_S: Final = 86_400
 ENDPOINTS: Final = tuple(path for path, endpoint in ENDPOINT_OF_PATH.items() if endpoint not in RELAYED)
 FORM_BYTES_MAX: Final = 64 * 1024
@@ -37,7 +38,7 @@ def _operation(method: str, path: str, summary: str, answer: str, **more: Any) -
 
 
 FILE_OPERATIONS: Final = (
-    _operation("POST", FILES, "Upload a file for a batch, as a form", "The file"),
+    _operation("POST", FILES, "Upload a file for a batch or a prompt, as a form", "The file"),
     _operation("GET", FILES, "The files of the key", "A list"),
     _operation("GET", f"{FILES}/{{file_id}}", "One file", "The file"),
     _operation("DELETE", f"{FILES}/{{file_id}}", "Delete a file", "Deleted"),
@@ -192,8 +193,8 @@ def _read_upload(raw: bytes, content_type: bytes) -> tuple[dict[str, str], str, 
             fields[name] = value[:100].decode("utf-8", "replace")
     if content is None:
         raise ApiError(400, "missing_required_parameter", "Missing required parameter: 'file'.", param="file")
-    if fields.get("purpose") != "batch":
-        message = "purpose must be 'batch': the gateway keeps no files for providers"
+    if fields.get("purpose") not in PURPOSES:
+        message = f"purpose must be one of {', '.join(PURPOSES)}"
         raise ApiError(400, "invalid_purpose", message, param="purpose")
     if not fields.get("expires_after[seconds]", "3600").isdecimal():
         raise ApiError(400, None, "expires_after[seconds] must be a number", param="expires_after")

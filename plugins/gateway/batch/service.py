@@ -1,6 +1,6 @@
 """Files and batches put together, for one run of the gateway."""
 
-from host.api import ASGIApp, PluginContext
+from host.api import ASGIApp, OutcomeUnknown, PluginContext, ServiceUnavailable
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.batch import internal_requests
 from plugins.gateway.batch.internal_requests import Answer
@@ -10,6 +10,7 @@ from plugins.gateway.batch.routes import BatchRoutes
 from plugins.gateway.batch.runner import Runner
 from plugins.gateway.batch.store import BatchStore
 from plugins.gateway.config.settings import Settings
+from plugins.gateway.core.errors import ApiError
 
 
 class Batches:
@@ -24,3 +25,12 @@ class Batches:
 
         self.runner = Runner(self.store, ask, settings.batches, ctx.draining)
         BatchRoutes(keyed, self.store, settings.batches, self.runner.wake)
+
+    async def read_file(self, tenant: str, file_id: str) -> tuple[str, bytes] | None:
+        """See `ReadFile`. Raises `ApiError` 503 while Postgres is unavailable."""
+        try:
+            file = await self.store.file(tenant, file_id)
+            content = None if file is None else await self.store.content(tenant, file_id)
+        except (ServiceUnavailable, OutcomeUnknown):
+            raise ApiError(503, "files_unavailable", "Files cannot be read now. Try again.", retry_after_s=1) from None
+        return None if file is None or content is None else (file.filename, content)

@@ -22,6 +22,7 @@ from plugins.gateway.upstream.calls import Outcome
 REDIS_TIMEOUT_S: Final = 0.1
 """What is not there by then is not worth waiting for: the upstream is asked."""
 WRITES_WAITING_MAX: Final = 1000
+SCAN_COUNT: Final = 1000
 _PREFIX: Final = b"quartet:gateway:answer:1:"
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
@@ -78,6 +79,16 @@ class Store:
         if self._redis is not None and not self._redis.is_away:
             with suppress(trio.WouldBlock):
                 self._to_write.send_nowait((flight.key, b"%d\n" % _unix_ms() + entry.pack()))
+
+    async def clear_redis(self) -> None:
+        """Delete all cached answers in Redis. Raises `ServiceUnavailable` or `OutcomeUnknown` when that fails."""
+        cursor = 0
+        while self._redis is not None:
+            cursor, keys = await self._redis.client.scan(cursor, match=_PREFIX + b"*", count=SCAN_COUNT)
+            if keys:
+                await self._redis.client.unlink(*keys)
+            if not cursor:
+                return
 
     async def run(self) -> None:
         """Write to Redis what was kept, for ever; what it does not take is in memory all the same."""

@@ -13,7 +13,7 @@ from datetime import UTC, date, datetime
 from fnmatch import fnmatchcase
 from functools import lru_cache
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from host.api import HttpProblem, Scope
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
@@ -28,6 +28,8 @@ TEAM: Final = "team:"
 """Begins the name of a team's account; no key's name has a colon."""
 TENANT: Final = "quartet.gateway.tenant"
 """In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
+_PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
+"""OpenRouter and other gateways take further models in these parameters."""
 _SECONDS_A_DAY: Final = 86_400
 
 
@@ -69,12 +71,17 @@ class Key:
     @property
     def has_budget(self) -> bool:
         """Whether it, or its team, may spend so much and no more."""
-        return any(each.spending.budget_nano_usd is not None for each in self.accounts)
+        return self.spending.budget_nano_usd is not None or (self.team is not None and self.team.has_budget)
 
     @property
     def has_expired(self) -> bool:
         """Whether its last day is over."""
         return self.expires is not None and datetime.now(UTC).date() > self.expires
+
+    @property
+    def is_valid(self) -> bool:
+        """Whether it has not expired and its team still exists."""
+        return not self.has_expired and (self.team is not None or not self.team_name)
 
     def go_on_from(self, before: "Key") -> None:
         """Take over what another key has used."""
@@ -87,7 +94,7 @@ class Key:
 
     def may_use(self, *names: str) -> bool:
         """Whether it may ask for a model that has these names."""
-        return all(_is_among(each.models, *names) for each in self.accounts)
+        return _is_among(self.models, *names) and (self.team is None or self.team.may_use(*names))
 
     def may_call(self, tool: str) -> bool:
         """Whether it may call this tool."""
@@ -197,7 +204,7 @@ class Admission:
         """
         if tenant is not None:
             named = self.by_name.get(tenant) if tenant else self._open
-            if named is None or named.has_expired:
+            if named is None or not named.is_valid:
                 raise ApiError(401, "invalid_api_key", f"The key {tenant} was revoked, or it has expired")
             return named
         shown = _shown(headers)
@@ -231,6 +238,17 @@ class Admission:
                 f"This key has a budget, and {target.name[:200]} has no price: plugins.gateway.prices can give it one"
             )
             raise ApiError(403, "model_without_price", message, param="model")
+
+    def check_fallbacks(self, key: Key, body: Mapping[str, Any]) -> None:
+        """Refuse a restricted key the parameters that let a provider answer with a model that was not checked.
+
+        Raises:
+            ApiError: 403.
+        """
+        for name in _PROVIDER_FALLBACKS:
+            if body.get(name) and (key.has_budget or any(account.models for account in key.accounts)):
+                message = f"A key with a budget or a list of models may not send '{name}'. Use a model group instead."
+                raise ApiError(403, "model_not_allowed", message, param=name)
 
     def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
         """Whether an open gateway lets this request reach real providers."""

@@ -7,7 +7,8 @@ cannot be guessed or turned back. The ledger is written every few seconds; what 
 import hashlib
 import secrets
 from collections import defaultdict
-from contextlib import suppress
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import structlog
@@ -22,6 +23,7 @@ from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import PREFIX, TEAM, Admission, Key, key_of, period_of
 from plugins.gateway.keys.limits import OwnLimits
 from plugins.gateway.keys.teams import TeamManager, limits_of
+from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -45,11 +47,14 @@ class NewKey(LimitedSettings):
 class KeyManager:
     """Makes, lists and revokes keys, and keeps the ledger. `run` must run when there is a Postgres."""
 
-    def __init__(self, admission: Admission, limits: OwnLimits, postgres: "Postgres | None") -> None:
+    def __init__(self, admission: Admission, limits: OwnLimits, postgres: "Postgres | None", workers: Workers) -> None:
         self.teams = TeamManager(admission, postgres)
         self._admission = admission
         self._limits = limits
         self._postgres = postgres
+        self._workers = workers
+        workers.register("reload_keys", self._refresh)
+        self._loading = trio.Lock()
         self._writing = trio.Lock()
         # (tenant, team, model) to requests, input tokens, output tokens, nano-dollars; not yet written, and in all.
         self._unwritten: dict[_Place, list[int]] = defaultdict(lambda: [0, 0, 0, 0])
@@ -66,6 +71,15 @@ class KeyManager:
             line[1] += usage.input_tokens
             line[2] += usage.output_tokens
             line[3] += cost_nano_usd
+
+    @asynccontextmanager
+    async def changing(self) -> AsyncIterator[None]:
+        """Wrap each change of a key or a team in this. Afterwards the change is in effect in all workers."""
+        # A load that began before the change would undo it in memory.
+        async with self._loading:
+            yield
+        if self._postgres is not None:
+            await self._workers.call_others("reload_keys")
 
     async def make(self, wanted: NewKey) -> str:
         """Make a key and return its text, which nobody can be shown again.
@@ -153,7 +167,8 @@ class KeyManager:
     async def _refresh(self) -> None:
         try:
             await self._write()
-            await self._load()
+            async with self._loading:
+                await self._load()
         except (ServiceUnavailable, OutcomeUnknown) as error:
             log.warning("the ledger could not be written, it is kept in memory", reason=str(error))
 

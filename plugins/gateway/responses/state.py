@@ -70,9 +70,15 @@ async def recall(store: ResponseStore, tenant: str, body: Mapping[str, Any]) -> 
     """The state behind a request. What is not there may be at its provider."""
     previous: str | None = body.get("previous_response_id")
     items = input_items(body.get("input"))
-    named = await store.holding(tenant, references_in(items))
+    references = references_in(items)
+    named = await store.holding(tenant, references)
     known = {item["id"]: item for response in named for item in response.output() if item.get("id")}
     earlier = [] if previous is None else await store.conversation(tenant, previous)
+    unknown = [item for item in references if item not in known] + ([previous] if previous and not earlier else [])
+    if unknown and await store.belong_to_others(tenant, unknown):
+        # All keys share the operator's account, so the provider would continue another key's conversation.
+        message = "The previous response, or an item that the input refers to, was not found."
+        raise ApiError(400, "previous_response_not_found", message, param="previous_response_id")
     is_background = bool(body.get("background"))
     return ResponseState(store, tenant, previous, tuple(earlier), tuple(named), resolved(items, known), is_background)
 

@@ -104,6 +104,16 @@ class ResponseStore:
         ids = dict.fromkeys(self._by_item[item] for item in items if item in self._by_item)
         return await self._find("items && %s::text[]", (tenant, list(items)), ids)
 
+    async def belong_to_others(self, tenant: str, ids: Sequence[str]) -> bool:
+        """Whether another tenant owns a response or an item with one of these ids."""
+        ids = [each for each in ids if is_id(each)]
+        if self._postgres is None or not ids:
+            found = (self._kept.get(self._by_item.get(each, each)) for each in ids)
+            return any(response is not None and response.tenant != tenant for response in found)
+        query = "SELECT FROM gateway.responses WHERE tenant <> %s AND (id = ANY(%s) OR items && %s::text[]) LIMIT 1"
+        with _unavailable():
+            return bool(await self._postgres.fetch_all(query, (tenant, ids, ids)))
+
     async def conversation(self, tenant: str, response_id: str) -> list[StoredResponse]:
         """The response of this id and all before it, from the first on; [] when it, or one of them, is not there."""
         if not is_id(response_id):

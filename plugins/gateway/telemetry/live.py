@@ -4,12 +4,11 @@ Steps of a request, in order: `arrived`; then `hit`, or any number of `tried` an
 `answered`; last `ended`, with what became of it. A request that shares another's upstream call has no steps in between.
 """
 
+import time
 from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
-
-import trio
 
 STEPS_MAX: Final = 2000
 """Steps that a watcher may be behind; then its oldest are dropped, and it is told how many."""
@@ -63,6 +62,7 @@ class Live:
         """Something has happened to a request now."""
         if not self.is_watched:
             return
-        told = {"id": request_id, "t_ms": round(trio.current_time() * 1000, 1), "step": step, **more}
+        # Trio's clock has a different offset in each worker.
+        told = {"id": request_id, "t_ms": round(time.monotonic() * 1000, 1), "step": step, **more}
         for watcher in self._watchers:
             watcher.add(told)

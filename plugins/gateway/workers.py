@@ -1,0 +1,31 @@
+"""Calls to the gateway in the other worker processes of this host."""
+
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from host.api import PluginContext
+
+
+class Workers:
+    """Calls handlers by name. Arguments and results travel as JSON. A host with one process has nobody to call."""
+
+    def __init__(self, ctx: PluginContext) -> None:
+        self._siblings = ctx.siblings
+        self._handlers: dict[str, Callable[..., Awaitable[Any]]] = {}
+        ctx.siblings.answer(self._handle)
+
+    def register(self, name: str, handler: Callable[..., Awaitable[Any]]) -> None:
+        """Let the other workers call `handler` by this name."""
+        self._handlers[name] = handler
+
+    async def call_others(self, name: str, *arguments: Any) -> list[Any]:
+        """Call a handler in every other worker and return the results. A worker that is down or late is left out."""
+        return await self._siblings.ask([name, *arguments])
+
+    async def call_all(self, name: str, *arguments: Any) -> list[Any]:
+        """Like `call_others`, but call this worker's handler first."""
+        return [await self._handlers[name](*arguments), *await self.call_others(name, *arguments)]
+
+    async def _handle(self, call: list[Any]) -> Any:
+        name, *arguments = call
+        return await self._handlers[name](*arguments)
