@@ -19,13 +19,13 @@ from plugins.gateway.api.forms import read_form
 from plugins.gateway.api.models import model_document, models_document
 from plugins.gateway.api.parsed_request import (
     ENDPOINT_OF_PATH,
-    FORWARDED,
     Controls,
     ParsedRequest,
     controls_of,
-    model_asked,
+    forwarded_of,
     parse_body,
-    understand,
+    parse_request,
+    requested_model,
     variant_of,
 )
 from plugins.gateway.api.response_routes import PATH as RESPONSES
@@ -166,8 +166,11 @@ class Api:
             # A client that leaves meanwhile is noticed by the engine, or when the answer's turn comes.
             await self._limits.charge(key, now)
         controls = controls_of(headers)
-        variant = variant_of(headers, controls)
-        digest = b"" if controls.no_store else digest_of_body(key.tenant, exchange.endpoint, variant, raw)
+        digest = (
+            b""
+            if controls.no_store
+            else digest_of_body(key.tenant, exchange.endpoint, variant_of(headers, controls), raw)
+        )
         asked = self._memo.get(digest)
         if asked is not None and asked.key is not None and not controls.no_cache:
             exchange.note(asked)
@@ -177,7 +180,7 @@ class Api:
                 await self.delivery.hit(exchange, asked, *hit)
                 return
         body, raw = read_form(raw, content_type) if is_form else (parse_body(raw), raw)
-        exchange.model = model_asked(exchange.endpoint, body, headers)
+        exchange.model = requested_model(exchange.endpoint, body, headers)
         route = self._targets.resolve(exchange.model)
         self._admission.check(key, exchange.model, route, exchange.scope, headers)
         self._admission.check_fallbacks(key, body)
@@ -188,7 +191,7 @@ class Api:
         ):
             raw = to_json(body)
         cache = None if controls.no_store else self._settings.cache
-        asked = understand(
+        asked = parse_request(
             exchange.endpoint,
             key.tenant,
             exchange.model,
@@ -305,7 +308,7 @@ class Api:
             stream=asked.stream,
             tenant=key.tenant,
             deadline_s=trio.current_time() + self._settings.clocks.total,
-            forwarded=tuple((name, headers[name]) for name in FORWARDED if name in headers),
+            forwarded=forwarded_of(headers),
             prompt_tokens=estimate_tokens(len(raw)),
         )
         if route.strategy == "canary":

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, Final
 
 import orjson
@@ -54,7 +55,7 @@ _WITHOUT_SAMPLING: Final = frozenset({"embeddings", "moderations", "rerank"})
 _STREAMED: Final = frozenset({"chat", "completions", "responses", "messages"})
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class ParsedRequest:
     """What a request turned out to mean. `model` is the name that it used; `key` None: it must not be cached."""
 
@@ -65,7 +66,7 @@ class ParsedRequest:
     key: bytes | None
 
 
-@dataclass(slots=True)
+@dataclass(frozen=True, slots=True)
 class Controls:
     """What the request's Cache-Control asks for (RFC 9111 §5.2.1)."""
 
@@ -93,12 +94,12 @@ def parse_body(raw: bytes) -> dict[str, Any]:
     if not isinstance(body, dict):
         raise ApiError(400, None, "the body of a request is a JSON object")
     for name, (kind, expected) in _TYPES.items():
-        if not isinstance(body.get(name), kind | None):
+        if name in body and not isinstance(body[name], kind) and body[name] is not None:
             raise ApiError(400, "invalid_type", f"Invalid type for '{name}': expected {expected}.", param=name)
     return body
 
 
-def model_asked(endpoint: str, body: Mapping[str, Any], headers: Mapping[bytes, bytes]) -> str:
+def requested_model(endpoint: str, body: Mapping[str, Any], headers: Mapping[bytes, bytes]) -> str:
     """The model's name, by the header or else by the body.
 
     Raises:
@@ -114,6 +115,13 @@ def model_asked(endpoint: str, body: Mapping[str, Any], headers: Mapping[bytes, 
     return name
 
 
+def forwarded_of(headers: Mapping[bytes, bytes]) -> tuple[tuple[bytes, bytes], ...]:
+    """The headers that the provider gets, too."""
+    if _VARIANT_NAMES.isdisjoint(headers):
+        return ()
+    return tuple((name, headers[name]) for name in FORWARDED if name in headers)
+
+
 def variant_of(headers: Mapping[bytes, bytes], controls: Controls) -> bytes:
     """What of a request's headers changes its meaning."""
     if controls.wants_repeats:
@@ -123,7 +131,7 @@ def variant_of(headers: Mapping[bytes, bytes], controls: Controls) -> bytes:
     return b"\0".join(headers.get(name, b"") for name in _VARIANTS)
 
 
-def understand(
+def parse_request(
     endpoint: str,
     tenant: str,
     model: str,
@@ -148,21 +156,24 @@ def understand(
 def controls_of(headers: Mapping[bytes, bytes]) -> Controls:
     """The request's Cache-Control."""
     value = headers.get(b"cache-control")
-    if value is None:
-        return _NO_CONTROLS
+    return _NO_CONTROLS if value is None else _parse_controls(value)
+
+
+@lru_cache(maxsize=32)
+def _parse_controls(value: bytes) -> Controls:
     words = [word.strip().lower() for word in value.split(b",")]
-    controls = Controls(b"no-store" in words, b"no-cache" in words, b"only-if-cached" in words)
+    age_ms_max = None
     for word in words:
         name, _, number = word.partition(b"=")
         if name == b"max-age" and number.isdigit():
-            controls.age_ms_max = min(int(number), 10**9) * 1000
-    return controls
+            age_ms_max = int(min(float(number), 10**9)) * 1000
+    return Controls(b"no-store" in words, b"no-cache" in words, b"only-if-cached" in words, age_ms_max)
 
 
 def _is_cacheable(endpoint: str, body: Mapping[str, Any], cache: CacheSettings, wants_repeats: bool) -> bool:
     """Whether a client expects that an equal request has the same answer: a model that draws its words at random may
     say something else each time, and with a conversation behind it the same words are another question."""
-    if endpoint in RELAYED or endpoint in COUNTED or any(body.get(name) for name in _WITH_STATE):
+    if endpoint in RELAYED or endpoint in COUNTED or any(map(body.get, _WITH_STATE)):
         return False
     temperature = body.get("temperature")
     if isinstance(temperature, int | float) and temperature > cache.temperature_max:

@@ -30,7 +30,8 @@ class UpstreamError(Exception):
         self.status = status
 
 
-@dataclass(frozen=True, slots=True)
+# Every request creates these three records, and frozen ones take several times as long to create.
+@dataclass(slots=True)
 class Seed:
     """What an answer carries when the upstream does not say it: an id, the second of its creation, the model; and what
     depends on the client's request: the encoding of embeddings, and the request itself."""
@@ -42,7 +43,7 @@ class Seed:
     body: Mapping[str, Any] | None = None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Outgoing:
     """A request to an upstream: path and query under its base URL, body, and headers of its dialect. `left_out` names
     hints of the client that have no place in it."""
@@ -53,7 +54,7 @@ class Outgoing:
     left_out: tuple[str, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Whole:
     """A complete answer in the format of the endpoint. `is_final` says that it ended by itself, and may be kept."""
 
@@ -146,8 +147,10 @@ def make_request(codec: Codec, body: dict[str, Any], raw: bytes, model: str, *, 
     Raises:
         ApiError: 400.
     """
-    with clients_shape():
+    try:
         return codec.request(body, raw, model, stream=stream)
+    except _SHAPE_ERRORS as error:
+        raise _invalid_request(error) from None
 
 
 @contextmanager
@@ -156,8 +159,11 @@ def clients_shape() -> Iterator[None]:
     try:
         yield
     except _SHAPE_ERRORS as error:
-        reason = f"the request has not the shape that its endpoint asks for ({type(error).__name__})"
-        raise ApiError(400, None, reason) from None
+        raise _invalid_request(error) from None
+
+
+def _invalid_request(error: Exception) -> ApiError:
+    return ApiError(400, None, f"A field of the request is missing or has the wrong type ({type(error).__name__}).")
 
 
 def parse_object(data: bytes) -> dict[str, Any]:

@@ -59,7 +59,7 @@ class Backoff:
         return int(bound * random_unit)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Try:
     """Make an attempt at `target` after `delay_ms`."""
 

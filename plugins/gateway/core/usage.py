@@ -4,15 +4,14 @@ Money is an integer of nano-dollars (10⁻⁹ USD), so that sums are exact.
 """
 
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 BYTES_PER_TOKEN: Final = 4
 """The usual rule of thumb for English text."""
 NANO: Final = 1_000_000_000
 
 
-@dataclass(frozen=True, slots=True)
-class Usage:
+class Usage(NamedTuple):
     """Tokens of one answer. Of the input, `cached_tokens` were billed as cached and `written_tokens` were given to the
     prompt's cache; of the output, `reasoning_tokens` were thought. `is_estimated` says that the upstream reported
     nothing, for one because its stream was broken off."""

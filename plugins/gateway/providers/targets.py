@@ -11,6 +11,7 @@ from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
@@ -55,6 +56,8 @@ class Target:
     requests: int = 0
     failures: int = 0
     last_failure: str = ""
+    route: "Route | None" = field(default=None, repr=False, compare=False)
+    """The route to this target alone, once a client has asked for it."""
     _templates: dict[str, RequestTemplate] = field(default_factory=dict)
 
     @property
@@ -115,7 +118,7 @@ class Member:
         return bool(needs & self.all_lacks) or (window is not None and prompt_tokens > window)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Route:
     """What a name stands for. `name` is the same for all names that stand for the same."""
 
@@ -126,23 +129,23 @@ class Route:
     shadow: Target | None = None
     cache: bool = True
 
-    @property
+    @cached_property
     def meaning(self) -> str:
         """What goes into cache keys: hosts, and configurations, may mean different targets by one name."""
         return " ".join((self.name, *(member.target.name for member in self.members)))
 
-    @property
+    @cached_property
     def is_choosy(self) -> bool:
         """Whether what a request needs decides who may be asked."""
         has_choice = len(self.members) > 1
         return any(member.all_lacks if has_choice else member.lacks for member in self.members)
 
-    @property
+    @cached_property
     def is_simulated(self) -> bool:
         """Whether no request can reach a real provider."""
         return all(target.provider.is_simulated for target in self._all())
 
-    @property
+    @cached_property
     def unpriced(self) -> Target | None:
         """One of its targets whose price nobody knows."""
         return next((target for target in self._all() if not target.price.is_known), None)
@@ -222,7 +225,9 @@ class Targets:
             self._routes[name] = route
             return route
         target = self.target(self._full_name(name))
-        return Route(target.name, (Member(target),))
+        if target.route is None:
+            target.route = Route(target.name, (Member(target),))
+        return target.route
 
     def target(self, name: str) -> Target:
         """The target `provider/model`. Raises `ApiError` 404 when there is no such provider."""

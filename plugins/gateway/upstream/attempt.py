@@ -96,7 +96,7 @@ class Upstreams:
             raise AttemptFailed(Failure(error, "fallback", False, "unsupported")) from None
         first_token_s = self._first_token_s
         if target.accepted is not None and call.endpoint not in RELAYED:
-            outgoing = replace(outgoing, content=fitted(outgoing.content, target.accepted))
+            outgoing.content = fitted(outgoing.content, target.accepted)
             first_token_s = self._first_thought_s if target.accepted.thinks else first_token_s
         encoding = call.body.get("encoding_format") or "float"
         # Responses can be asked for again by their id, which nobody must guess.

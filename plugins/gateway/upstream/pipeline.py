@@ -133,12 +133,14 @@ class Pipeline:
         target.requests += 1
         is_settled = False
         live = self._telemetry.live
-        live.step(call.request_id, "tried", target=target.name)
+        if live.is_watched:
+            live.step(call.request_id, "tried", target=target.name)
         try:
             opened = await self._upstreams.attempt(call, target)
             is_settled = True
             breaker.succeeded(permit)
-            live.step(call.request_id, "answered", target=target.name)
+            if live.is_watched:
+                live.step(call.request_id, "answered", target=target.name)
             now = now_ms()
             elapsed_us = opened.first_token_us or (time.perf_counter_ns() - opened.began_ns) / 1e3
             target.latency.observe(elapsed_us / 1000, now)

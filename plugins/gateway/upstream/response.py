@@ -36,8 +36,7 @@ from plugins.gateway.upstream.calls import StreamInterrupted
 
 FRAMES_BEFORE_TOKEN_MAX: Final = 1000
 """Events held back while no token has come; an upstream that sends more is not going to."""
-_PASSED_ON: Final = (b"openai-processing-ms", b"openai-version", b"openai-organization")
-_PASSED_ON_PREFIX: Final = b"x-ratelimit-"
+_PASSED_ON: Final = (b"openai-processing-ms", b"openai-version", b"openai-organization", b"x-ratelimit-")
 CLOSE_S: Final = 1.0
 
 
@@ -60,10 +59,9 @@ class UpstreamResponse:
     def passed_on(self) -> tuple[tuple[bytes, bytes], ...]:
         """Headers of the upstream that clients may see, and the names of hints that it was not given."""
         own = ((b"x-quartet-left-out", ", ".join(self.left_out).encode("ascii", "replace")),) if self.left_out else ()
-        return own + tuple(
-            (name, value)
-            for name, value in ((name.lower(), value) for name, value in self.reply.headers)
-            if name in _PASSED_ON or name.startswith(_PASSED_ON_PREFIX)
+        return (
+            *own,
+            *[(lower, value) for name, value in self.reply.headers if (lower := name.lower()).startswith(_PASSED_ON)],
         )
 
     async def aclose(self) -> None:

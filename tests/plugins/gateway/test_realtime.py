@@ -16,6 +16,7 @@ from trio_websocket import (
     WebSocketRequest,
     open_websocket_url,
     serve_websocket,
+    wrap_client_stream,
 )
 from websockets.exceptions import ConnectionClosed as WebsocketClosed
 from websockets.sync.client import connect
@@ -179,6 +180,16 @@ async def test_a_session_ends_with_the_budget_and_with_the_providers_code(tmp_pa
         assert ended == (1008, "insufficient_quota")
 
 
+@asynccontextmanager
+async def open_session(house: House, key: str) -> AsyncIterator[WebSocketConnection]:
+    """A session that the gateway will close. `open_websocket_url` can leave its socket open in that case."""
+    port = int(house.url.rpartition(":")[2])
+    async with await trio.open_tcp_stream("127.0.0.1", port) as stream, trio.open_nursery() as nursery:
+        headers = [(b"x-api-key", key.encode())]
+        yield await wrap_client_stream(nursery, stream, "127.0.0.1", "/v1/realtime?model=voice", extra_headers=headers)
+        nursery.cancel_scope.cancel()
+
+
 async def reply_to(socket: WebSocketConnection, kind: str, **more: Any) -> Any:
     """Send an event and return the next one, apart from the greeting and deltas."""
     await socket.send_message(json.dumps({"type": kind, **more}))
@@ -190,7 +201,7 @@ async def reply_to(socket: WebSocketConnection, kind: str, **more: Any) -> Any:
 
 async def test_errors_in_a_session_do_not_quote_the_operators_key(tmp_path: Path) -> None:
     async with provider(SimulatedRealtime()) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
-        async with open_websocket_url(address(house)) as socket:
+        async with open_session(house, "any") as socket:
             assert (await reply_to(socket, "test.fail"))["error"]["message"].endswith("provided: <redacted>")
         assert await trio.to_thread.run_sync(last_words, address(house), "test.fail", {}) == (
             3000,
@@ -201,7 +212,7 @@ async def test_errors_in_a_session_do_not_quote_the_operators_key(tmp_path: Path
 async def test_the_model_the_limits_and_the_revocation_of_a_key_apply_during_a_session(tmp_path: Path) -> None:
     async with provider(SimulatedRealtime()) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
         key = await make(house, "alice", tokens_per_minute=1)
-        async with open_websocket_url(address(house), extra_headers=[(b"x-api-key", key.encode())]) as socket:
+        async with open_session(house, key) as socket:
             assert (await reply_to(socket, "session.update", session={"model": "other"}))["session"] == {"model": "m"}
             assert (await reply_to(socket, "response.create"))["type"] == "response.done"
             assert (await reply_to(socket, "response.create"))["error"]["code"] == "rate_limit_exceeded"

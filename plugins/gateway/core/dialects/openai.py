@@ -69,9 +69,11 @@ class ChatCodec:
         choices = document.get("choices")
         if not isinstance(choices, list) or not choices:
             raise Malformed("there are no choices in it")
-        reasons = [choice.get("finish_reason") if isinstance(choice, dict) else None for choice in choices]
-        is_final = all(reason and reason != "content_filter" for reason in reasons)
-        if sum(flatten_content(choice.get("message") or {}) for choice in choices):
+        is_final, is_changed = True, False
+        for choice in choices:
+            is_final &= choice.get("finish_reason") not in (None, "", "content_filter")
+            is_changed |= flatten_content(choice.get("message") or {})
+        if is_changed:
             content = to_json(document)
         return Whole(content, usage_of_openai(document.get("usage")), is_final)
 
