@@ -138,15 +138,17 @@ class Price:
     output: float = 0.0
     cached: float | None = None
     is_known: bool = True
+    written: float | None = None
+    """The price of input that is written to the provider's prompt cache, where it differs."""
 
     def nano_usd(self, usage: Usage) -> int:
         """What `usage` costs."""
         cached_price = self.input if self.cached is None else self.cached
-        fresh = max(0, usage.input_tokens - usage.cached_tokens)
-        # Dollars for a million tokens are thousands of nano-dollars for one.
-        return round(
-            (fresh * self.input + usage.cached_tokens * cached_price + usage.output_tokens * self.output) * 1000
-        )
+        written_price = self.input if self.written is None else self.written
+        fresh = max(0, usage.input_tokens - usage.cached_tokens - usage.written_tokens)
+        input_cost = fresh * self.input + usage.cached_tokens * cached_price + usage.written_tokens * written_price
+        # Dollars per million tokens are thousands of nano-dollars per token.
+        return round((input_cost + usage.output_tokens * self.output) * 1000)
 
 
 def _count(value: Any) -> int:

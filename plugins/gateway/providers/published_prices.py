@@ -29,6 +29,7 @@ def published_price(provider: str, model: str) -> Price | None:
             per_million(input_tokens=TOKENS),
             per_million(output_tokens=TOKENS),
             per_million(input_tokens=TOKENS, cache_read_tokens=TOKENS),
+            written=per_million(input_tokens=TOKENS, cache_write_tokens=TOKENS),
         )
     except LookupError:
         return None

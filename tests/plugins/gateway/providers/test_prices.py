@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.published_prices import published_price
 from tests.plugins.gateway.kit import open_house
 
@@ -16,6 +17,12 @@ async def test_a_known_model_has_its_published_price_and_the_configuration_overr
     assert not price_of["mine/gpt-4o"].is_known, "whose model it is cannot be told"
     assert mini.cached is not None
     assert 0 < mini.cached < mini.input < mini.output
+
+
+def test_writing_to_the_prompt_cache_has_its_own_price() -> None:
+    price = published_price("anthropic", "claude-sonnet-4-5")
+    assert price is not None
+    assert price.nano_usd(Usage(1000, written_tokens=1000)) == 1.25 * price.nano_usd(Usage(1000))
 
 
 def test_what_is_not_sold_by_tokens_has_no_price() -> None:
