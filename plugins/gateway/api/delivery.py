@@ -185,21 +185,19 @@ async def _follow_stream(exchange: Exchange, reader: Subscriber, asked: ParsedRe
         return
     if reader.is_cut:
         error = ApiError(503, "slow_reader", "this client read too slowly, others were waiting")
-    elif flight.broken is not None:
-        error = flight.broken.failure.error
+    elif isinstance(flight.failure, ApiError):
+        error = flight.failure
     else:
-        error = flight.error or ApiError(502, "upstream_disconnected", "the answer broke off")
+        error = ApiError(502, "upstream_disconnected", "the answer broke off")
     await break_off(exchange, error)
-    if flight.crash is not None:
-        raise flight.crash
+    if flight.failure is not None and not isinstance(flight.failure, ApiError):
+        raise flight.failure
 
 
 async def _send_landed(exchange: Exchange, reader: Subscriber, asked: ParsedRequest) -> None:
     flight = reader.flight
     if flight.failure is not None:
         raise flight.failure
-    if flight.broken is not None:
-        raise flight.broken.failure.error
     entry = flight.entry
     if entry is None or not flight.is_whole or not entry.can_be(stream=asked.stream):
         raise ApiError(503, "not_shareable", "the answer is too long to be shared; ask again", retry_after_s=1)

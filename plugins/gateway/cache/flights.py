@@ -42,10 +42,8 @@ class Flight:
         self.call = call
         self.meta: Meta | None = None
         self.entry: Entry | None = None
-        self.error: ApiError | None = None
-        self.broken: StreamInterrupted | None = None
-        self.crash: Exception | None = None
-        """A fault of the program, raised to the readers: in the plugin's nursery it would end all other answers."""
+        self.failure: Exception | None = None
+        """Why the answer is missing or incomplete. Anything but an `ApiError` is a bug, which the readers raise."""
         self.is_over = False
         self.is_whole = True
         """Whether the log still has the answer from its beginning."""
@@ -68,33 +66,27 @@ class Flight:
             with self.scope:
                 try:
                     await pipeline.execute(self.call, storing(self.call, self))
-                except ApiError as error:
-                    self.error = error
-                except StreamInterrupted as broken:
-                    self.broken = broken
-                except Exception as crash:
-                    self.crash = crash
+                except StreamInterrupted as interrupted:
+                    self.failure = interrupted.failure.error
+                except Exception as error:
+                    # Raised in the plugin's nursery, it would end all other answers.
+                    self.failure = error
         finally:
-            if self.failure is None and self.broken is None and self.entry is None:
-                self.error = ApiError(503, "shutting_down", "the gateway is stopping", retry_after_s=1.0)
+            if self.failure is None and self.entry is None:
+                self.failure = ApiError(503, "shutting_down", "the gateway is stopping", retry_after_s=1.0)
             self.is_over = True
             self._news.unpark_all()
             self._on_over(self)
 
     def stop(self, error: ApiError) -> None:
         """End the call; its readers get the error."""
-        self.error = error
+        self.failure = error
         self.scope.cancel("it was stopped")
-
-    @property
-    def failure(self) -> Exception | None:
-        """Why there is no answer; None when there is one, or a part of one."""
-        return self.crash or self.error
 
     @property
     def can_be_joined(self) -> bool:
         """Whether one more reader would get all of the answer, as far as is known."""
-        return self.is_whole and not (self.scope.cancel_called or self.failure or self.broken)
+        return self.is_whole and not (self.scope.cancel_called or self.failure)
 
     def join(self) -> "Subscriber":
         """Become a reader of the answer, from its beginning."""

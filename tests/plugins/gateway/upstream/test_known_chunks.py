@@ -1,11 +1,13 @@
 """Chunks that are known by their bytes go out as they came, wherever reads are cut, and only when they came alone."""
 
 import json
+import math
 import random
 from typing import Any, cast
 
 import pytest
 
+from host.api import Clocks, Timer
 from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.reading import Seed
 from plugins.gateway.core.sse import EventDecoder
@@ -40,6 +42,7 @@ class Reply:
 
     def __init__(self, parts: list[bytes]) -> None:
         self._parts = iter(parts)
+        self.timer = Timer(Clocks(), math.inf)
 
     def decoded(self) -> "Reply":
         return self
@@ -59,13 +62,18 @@ class Anyone:
     provider = Provider("anyone", "openai", "")
 
 
+async def open_response(parts: list[bytes], reader: ChatReader) -> UpstreamResponse:
+    """A stream that has been read up to its first token."""
+    opened = UpstreamResponse(cast(Any, Anyone()), cast(Any, Reply(parts)), 0, reader=reader)
+    await opened.open_stream(10_000, math.inf, math.inf)
+    return opened
+
+
 async def relayed(parts: list[bytes]) -> tuple[bytes, int]:
     """What goes out of a stream that comes in these parts, and how much was said in it."""
     reader = ChatReader(SEED)
-    opened = UpstreamResponse(cast(Any, None), cast(Any, Reply(parts)), 0, reader=reader)
-    # As `open_stream` leaves it.
-    opened._decoder, opened._parts = EventDecoder(10_000), opened.reply.decoded()
-    sent = b""
+    opened = await open_response(parts, reader)
+    sent = b"".join(opened.frames)
     while frames := await opened.more():
         sent += b"".join(frames)
     assert reader.is_done
@@ -87,10 +95,8 @@ async def test_a_stream_is_relayed_the_same_wherever_it_is_cut() -> None:
 
 async def test_a_known_chunk_that_came_alone_is_not_taken_apart(monkeypatch: pytest.MonkeyPatch) -> None:
     parts = [event({"role": "assistant", "content": ""}), *(event({"content": f" {number}"}) for number in range(5))]
-    opened = UpstreamResponse(cast(Any, None), cast(Any, Reply(parts)), 0, reader=ChatReader(SEED))
-    opened._decoder, opened._parts = EventDecoder(10_000), opened.reply.decoded()
-    for part in parts[:2]:
-        assert await opened.more() == [part]
+    opened = await open_response(parts, ChatReader(SEED))
+    assert opened.frames == parts[:2]
     monkeypatch.setattr(EventDecoder, "feed", None)
     for part in parts[2:]:
         assert await opened.more() == [part]
@@ -100,9 +106,7 @@ async def test_a_known_chunk_behind_the_beginning_of_an_event_is_a_part_of_that(
     said = [event({"role": "assistant", "content": ""}), event({"content": "one"})]
     # One event of two lines of data, which is no JSON.
     parts = [*said, b"data: [\n", event({"content": " two"})]
-    opened = UpstreamResponse(cast(Any, Anyone()), cast(Any, Reply(parts)), 0, reader=ChatReader(SEED))
-    opened._decoder, opened._parts = EventDecoder(10_000), opened.reply.decoded()
-    for part in said:
-        assert await opened.more() == [part]
+    opened = await open_response(parts, ChatReader(SEED))
+    assert opened.frames == said
     with pytest.raises(StreamInterrupted):
         await opened.more()
