@@ -64,7 +64,14 @@ def test_aider(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
         "OPENAI_API_KEY": "anything",
         "LITELLM_LOCAL_MODEL_COST_MAP": "True",
     }
-    quiet = ("--no-git", "--no-check-update", "--analytics-disable", "--no-show-model-warnings", "--no-pretty")
+    quiet = (
+        "--no-git",
+        "--no-check-update",
+        "--analytics-disable",
+        "--no-show-model-warnings",
+        "--no-pretty",
+        "--no-show-release-notes",
+    )
     asked = ("--model", "openai/simulated/echo", "--chat-mode", "ask", "--yes-always", "--message", f"Say {WORD}")
     assert WORD in run("aider", *quiet, *asked, folder=tmp_path, environment=environment)
 
@@ -72,8 +79,22 @@ def test_aider(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
 def test_codex(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
     provider = f'{{ name = "quartet", base_url = "{url}/v1", env_key = "QUARTET_KEY", wire_api = "responses" }}'
     settings = ("-c", "model_provider=quartet", "-c", f"model_providers.quartet={provider}")
+    quiet = (
+        "analytics.enabled=false",
+        "feedback.enabled=false",
+        "check_for_update_on_startup=false",
+        "features.plugins=false",
+    )
     environment |= {"QUARTET_KEY": "anything"}
-    asked = ("exec", "--skip-git-repo-check", "-m", "simulated/echo", *settings, f"Say {WORD}")
+    asked = (
+        "exec",
+        "--skip-git-repo-check",
+        "-m",
+        "simulated/echo",
+        *settings,
+        *(f"--config={each}" for each in quiet),
+        f"Say {WORD}",
+    )
     assert WORD in run("codex", *asked, folder=tmp_path, environment=environment)
 
 
@@ -82,6 +103,8 @@ def test_claude_code(url: str, tmp_path: Path, environment: dict[str, str]) -> N
         "ANTHROPIC_BASE_URL": url,
         "ANTHROPIC_API_KEY": "anything",
         "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC": "1",
+        "DISABLE_AUTOUPDATER": "1",
+        "DISABLE_TELEMETRY": "1",
     }
     # The model repeats the end of what it is told, and that is where the program is run.
     folder = tmp_path / WORD
