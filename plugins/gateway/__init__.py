@@ -1,7 +1,6 @@
-"""The gateway: any OpenAI client on `<host>/v1`, over many providers, with a cache, breakers, retries and fallback.
+"""The LLM gateway: many providers behind `<host>/v1`, with a cache, circuit breakers, retries and fallback.
 
-README.md has the promises and their tests. `core` is what is decided without I/O; `endpoints` is where a request comes
-in, `pipeline` where it goes out; `simulated` are the providers that need no key.
+README.md lists the folders, the promises and their tests.
 """
 
 import os

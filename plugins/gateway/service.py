@@ -1,4 +1,4 @@
-"""The gateway put together: what its routes, tasks and card share during one run, through all reloads of it."""
+"""Connects the gateway's parts for one run of the plugin, and applies reloads to them."""
 
 import os
 import time
@@ -26,7 +26,7 @@ from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.dialects.table import Dialect
 from plugins.gateway.keys.admission import Admission
-from plugins.gateway.keys.limits import OwnLimits, SharedLimits
+from plugins.gateway.keys.limits import LocalLimits, SharedLimits
 from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.providers.proxies import proxy_of
 from plugins.gateway.realtime.endpoint import Realtime
@@ -82,7 +82,7 @@ class Gateway:
             settings.virtual_keys, ctx.require_admin, mark, settings.require_keys, settings.teams
         )
         self.redis = redis = SharedRedis(ctx.redis) if settings.use_redis else None
-        self.limits = OwnLimits() if redis is None else SharedLimits(redis, settings.limits)
+        self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
         self.keys = KeyManager(self.admission, self.limits, postgres, workers)
         self.telemetry.bill = self.keys.bill
         most = settings.upstream_connections_max
@@ -234,7 +234,7 @@ class Gateway:
                 "cache_bytes": memory.bytes_used,
                 "cache_entries": len(memory),
                 "flights": self.current.api.flights,
-                "redis_away": self.redis is not None and self.redis.is_away,
+                "redis_away": self.redis is not None and self.redis.is_unavailable,
             }
             self.telemetry.publish(gauges, worst)
             await trio.sleep(METRICS_INTERVAL_S)

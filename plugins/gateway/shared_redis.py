@@ -1,6 +1,6 @@
-"""The Redis that hosts share for answers and limits, and whether it serves now.
+"""The Redis that hosts share for the cache and the limits, and whether it is available.
 
-While it does not, the gateway goes on with its own memory and counts, and no request waits for it.
+While it is unavailable, the gateway uses its own memory and counts, and no request waits for it.
 """
 
 from typing import TYPE_CHECKING, Final
@@ -18,11 +18,11 @@ _PROBE: Final = "quartet:gateway:probe"
 
 
 class SharedRedis:
-    """Whoever finds that it does not serve sets `is_away`; `check`, called every second, clears it."""
+    """Whoever finds that it does not serve sets `is_unavailable`; `check`, called every second, clears it."""
 
     def __init__(self, client: "Redis") -> None:
         self.client = client
-        self.is_away = False
+        self.is_unavailable = False
 
     async def check(self) -> None:
         """Write something small: a full Redis can still be read.
@@ -37,7 +37,7 @@ class SharedRedis:
             except (ServiceUnavailable, OutcomeUnknown) as error:
                 reason = str(error)
             else:
-                self.is_away = False
+                self.is_unavailable = False
                 return
-        self.is_away = True
+        self.is_unavailable = True
         raise ServiceUnavailable(f"the cache and the limits are this host's own: {reason}")

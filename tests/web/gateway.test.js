@@ -279,7 +279,7 @@ test("a refusal is told in the gateway's own words, where these say more than th
   const problem = { kind: "http", status: 404, title: "model_not_found", detail: "The model 'x' does not exist here" };
   assert.deepEqual(refusalWords(problem), { headline: "The gateway refused this", detail: problem.detail });
   assert.equal(refusalWords({ ...problem, status: 502 })?.headline, "No provider could answer");
-  assert.equal(refusalWords({ ...problem, status: 401 })?.headline, "The gateway does not let this in");
+  assert.equal(refusalWords({ ...problem, status: 401 })?.headline, "Access denied");
   assert.deepEqual(refusalWords({ ...problem, kind: "garbled", title: "upstream_gone", detail: "" }), { headline: "The answer broke off", detail: "upstream gone" });
   assert.equal(refusalWords({ ...problem, status: 503 }), null);
   assert.equal(refusalWords({ ...problem, kind: "offline" }), null);

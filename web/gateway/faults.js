@@ -9,9 +9,9 @@ export const FAULTS = /** @type {const} */ ([
   { kind: "error", label: "500", effect: "every answer is an error" },
   { kind: "rate_limit", label: "429", effect: "too many requests, Retry-After" },
   { kind: "hang", label: "Hang", effect: "takes requests, never answers" },
-  { kind: "drip", label: "Drip", effect: "one token a second" },
+  { kind: "drip", label: "Drip", effect: "one token per second" },
   { kind: "cut", label: "Cut", effect: "breaks off in mid-answer" },
-  { kind: "bad_json", label: "Bad JSON", effect: "answers what cannot be read" },
+  { kind: "bad_json", label: "Bad JSON", effect: "sends invalid JSON" },
 ]);
 
 /**

@@ -88,7 +88,7 @@ export class GatewayPlayground extends HTMLElement {
     options.append(field("Model", this.#model), this.#models, field("Key", this.#key), this.#stream.label, this.#fresh.label);
     this.#hint.className = "small soft";
     this.#hint.hidden = true;
-    this.#hint.textContent = "Simulated models: echo says back what it is told, story tells one at length.";
+    this.#hint.textContent = "Simulated models: echo repeats your message, story writes a long text.";
     const actions = document.createElement("div");
     actions.className = "playground-actions";
     actions.append(this.#send, this.#stop);
@@ -99,7 +99,7 @@ export class GatewayPlayground extends HTMLElement {
     });
     this.#answer.className = "answer";
     this.#answer.dataset.state = "empty";
-    this.#answer.textContent = "The answer will stand here.";
+    this.#answer.textContent = "The answer appears here.";
     this.#facts.className = "facts";
     this.#status.className = "small soft";
     this.#status.setAttribute("role", "status");
@@ -153,7 +153,7 @@ export class GatewayPlayground extends HTMLElement {
   #fail(error) {
     this.#answer.dataset.state = "failed";
     if (this.#stopping.signal.aborted) return this.#say("Stopped. The gateway hangs up on the provider, unless others wait for the same answer.");
-    this.#say("There is no whole answer.");
+    this.#say("The answer is incomplete.");
     this.#tell(error instanceof Problem ? error : new Problem({ kind: "garbled", detail: String(error) }));
   }
 

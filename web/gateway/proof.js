@@ -46,12 +46,12 @@ export class GatewayProof extends HTMLElement {
     this.#button.textContent = "Killing …";
     this.problems?.show(null);
     this.dispatchEvent(new CustomEvent("proving"));
-    this.#say("running", "Asking; the first provider is about to be killed.");
+    this.#say("running", "Sending requests. The first provider is about to be killed.");
     try {
       const { data } = await requestJson(URL_PATH, { method: "POST", body: BODY, timeout_ms: TIMEOUT_MS });
       this.#say(String(data?.verdict ?? "unknown"), proofWords(data));
     } catch (error) {
-      this.#say("unknown", "The proof did not happen, or is not known to have.");
+      this.#say("unknown", "The proof returned no result.");
       this.problems?.show(error);
     } finally {
       this.#isRunning = false;

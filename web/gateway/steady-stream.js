@@ -65,7 +65,7 @@ export class SteadyStream extends HTMLElement {
     client.turn();
     this.#toggle.textContent = "Stop the stream";
     this.#toggle.setAttribute("aria-pressed", "true");
-    this.#note(isStreamed ? "A stream that is cut after its first token cannot be taken over: the client is told." : "");
+    this.#note(isStreamed ? "A stream that is cut after its first token ends with an error. No other provider continues it." : "");
   }
 
   stop() {

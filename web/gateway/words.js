@@ -105,7 +105,7 @@ export function linkWords({ name, heardAt, problem }, now_ms) {
     case "waiting":
       return problem?.status === 503 ? "The gateway is not running; this page tries again by itself." : `The connection was lost; this page tries again by itself.${silence}`;
     case "paused":
-      return "Paused while nobody looks.";
+      return "Paused while this tab is hidden.";
     case "closed":
       return "";
   }
@@ -119,6 +119,6 @@ export function linkWords({ name, heardAt, problem }, now_ms) {
 export function refusalWords({ kind, status, title, detail }) {
   if (kind === "garbled") return { headline: "The answer broke off", detail: detail === "" ? title.replaceAll("_", " ") : detail };
   if (kind !== "http" || detail === "" || status === 503) return null;
-  const headline = status === 401 || status === 403 ? "The gateway does not let this in" : status >= 500 ? "No provider could answer" : "The gateway refused this";
+  const headline = status === 401 || status === 403 ? "Access denied" : status >= 500 ? "No provider could answer" : "The gateway refused this";
   return { headline, detail };
 }

@@ -15,12 +15,12 @@ from host.api import Command, PluginContext, open_client
 API: Final = "/api/gateway"
 _LIMITS: Final = ("models", "tools", "requests_per_minute", "tokens_per_minute", "budget_usd", "budget_period")
 
-_Wish = tuple[str, str, dict[str, Any] | None]
+_Request = tuple[str, str, dict[str, Any] | None]
 """Method, path and body of a request."""
 
 
 def _host(parser: ArgumentParser) -> None:
-    parser.add_argument("--url", default="", help="where the host is; by default as its configuration says")
+    parser.add_argument("--url", default="", help="the host's address; defaults to the configured one")
     parser.add_argument(
         "--token",
         default=os.environ.get("QUARTET_ADMIN_TOKEN", ""),
@@ -34,14 +34,14 @@ def _limits(parser: ArgumentParser) -> None:
         dest="models",
         action="append",
         metavar="NAME",
-        help="one that may be used, such as openai/*; more by more",
+        help="an allowed model, such as openai/*; repeat for several",
     )
     parser.add_argument(
         "--tool",
         dest="tools",
         action="append",
         metavar="NAME",
-        help="one that may be called at /mcp, such as github_*; more by more",
+        help="an allowed MCP tool, such as github_*; repeat for several",
     )
     parser.add_argument("--requests-per-minute", type=int, metavar="N")
     parser.add_argument("--tokens-per-minute", type=int, metavar="N")
@@ -49,11 +49,11 @@ def _limits(parser: ArgumentParser) -> None:
     parser.add_argument("--budget-period", choices=("day", "month", "total"))
 
 
-def _orders(parser: ArgumentParser) -> Callable[[str, str, Callable[[Namespace], _Wish]], ArgumentParser]:
+def _subcommands(parser: ArgumentParser) -> Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]:
     _host(parser)
-    orders = parser.add_subparsers(dest="order", required=True, metavar="ORDER")
+    orders = parser.add_subparsers(dest="order", required=True, metavar="COMMAND")
 
-    def order(name: str, text: str, build: Callable[[Namespace], _Wish]) -> ArgumentParser:
+    def order(name: str, text: str, build: Callable[[Namespace], _Request]) -> ArgumentParser:
         one = orders.add_parser(name, help=text, description=text)
         one.set_defaults(build=build)
         return one
@@ -67,7 +67,7 @@ def _given(given: Namespace, *names: str) -> dict[str, Any]:
 
 def _keys(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet gateway keys create alice --team search --budget-usd 5"
-    order = _orders(parser)
+    order = _subcommands(parser)
     order("list", "show the keys and what they have spent", lambda given: ("GET", "/keys", None))
     create = order(
         "create",
@@ -84,7 +84,7 @@ def _keys(parser: ArgumentParser) -> None:
 
 def _teams(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet gateway teams set search --budget-usd 100"
-    order = _orders(parser)
+    order = _subcommands(parser)
     order("list", "show the teams and what they have spent", lambda given: ("GET", "/teams", None))
     change = order(
         "set",

@@ -1,8 +1,7 @@
-"""The proof that anybody can run: a provider is killed in the middle of steady traffic, and nobody gets an error.
+"""The failover proof: kills a provider under steady load and counts what the clients see.
 
-The traffic goes through the very app that serves `/v1`, each request to a provider that is a real server on loopback;
-the first of the two is killed, its connections reset, and later comes back. Requests bypass the cache. Streams that had
-begun at the kill cannot be continued elsewhere: each of these must end with an error event, never as if it were whole.
+The requests go through the app that serves `/v1` and bypass the cache. The first of two simulated providers resets
+its connections and later returns. No request may fail. A stream that had already begun must end with an error event.
 """
 
 import time
@@ -67,7 +66,7 @@ class Proof:
         try:
             self._turn.acquire_nowait()
         except trio.WouldBlock:
-            raise HttpProblem(429, "the proof is being run already", headers={"Retry-After": "5"}) from None
+            raise HttpProblem(429, "the proof is already running", headers={"Retry-After": "5"}) from None
         try:
             began = trio.current_time()
             tally = _Tally()

@@ -19,7 +19,7 @@ _OFF: Final = "The simulated providers are off"
 _NO_PROVIDER: Final = "No such simulated provider"
 
 OPERATIONS: Final = (
-    Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The figures of now"}),
+    Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The current figures"}),
     Operation(
         "GET",
         f"{BASE}/events",
@@ -42,14 +42,14 @@ OPERATIONS: Final = (
         admin=True,
     ),
     Operation("POST", f"{BASE}/heal", "Make all simulated providers healthy", responses={200: "Healed"}, admin=True),
-    Operation("POST", f"{BASE}/cache/clear", "Forget all cached answers", responses={200: "How many"}, admin=True),
+    Operation("POST", f"{BASE}/cache/clear", "Clear the cache", responses={200: "How many"}, admin=True),
     Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"}, admin=True),
     Operation(
         "POST",
         f"{BASE}/keys",
-        "Make a virtual key; its text is shown this once",
+        "Create a virtual key; it is shown only once",
         request=NewKey,
-        responses={201: "The key", 409: "There is one of that name"},
+        responses={201: "The key", 409: "The name is taken"},
         admin=True,
     ),
     Operation(
@@ -63,7 +63,7 @@ OPERATIONS: Final = (
     Operation(
         "PUT",
         f"{BASE}/teams/{{name}}",
-        "Make a team, or give it other limits",
+        "Create a team, or replace its limits",
         request=TeamSettings,
         responses={200: "The teams", 409: "It is in the configuration"},
         admin=True,
@@ -214,7 +214,7 @@ class AdminRoutes:
         self._ctx.require_admin(request.scope)
         name = request.params["name"]
         if NAME.fullmatch(name) is None:
-            raise HttpProblem(422, "the name of a team has letters, digits and ._- and at most 64 of them")
+            raise HttpProblem(422, "a team's name must have 1 to 64 characters: letters, digits and ._-")
         limits = await request.json(TeamSettings)
         async with self._keys.changing():
             await self._keys.teams.put(name, limits)

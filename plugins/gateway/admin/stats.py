@@ -1,4 +1,4 @@
-"""The document behind the dashboard: what the gateway did, does, and is made of, read off the running parts."""
+"""Builds one worker's document for the dashboard."""
 
 import time
 from collections.abc import Callable, Mapping

@@ -1,4 +1,4 @@
-"""Responses that are made while nobody waits for them: their clients ask for them later, by their ids."""
+"""Generates responses in the background. Clients fetch them later by id."""
 
 import time
 from collections.abc import Callable
@@ -72,10 +72,10 @@ class Background:
         """Prepare a call for the background. From here on it is an ordinary one, whoever answers it."""
         assert call.state is not None
         if call.body.get("store") is False:
-            message = "a response in the background has to be stored, for it is asked for later"
+            message = "A background response must be stored. Remove store: false."
             raise ApiError(400, "unsupported_parameter", message, param="store")
         if len(self._stops) >= BACKGROUND_MAX:
-            message = f"{BACKGROUND_MAX} responses are being made in the background already"
+            message = f"{BACKGROUND_MAX} background responses are already running. Try again later."
             raise ApiError(429, "rate_limit_exceeded", message, retry_after_s=5.0)
         call.body = {name: value for name, value in call.body.items() if name != "background"}
         call.raw = b""
@@ -96,7 +96,7 @@ class Background:
                     document = failed(document, "server_error", "the answer broke off")
                     await self._store.keep(replace(found, document=to_json(document)))
         except ApiError as error:
-            log.warning("a response made in the background was not kept", reason=error.message)
+            log.warning("a background response could not be stored", reason=error.message)
         finally:
             reader.leave()
             self._stops.pop(response_id, None)
@@ -111,7 +111,7 @@ class Background:
                     items = [item["id"] for item in document["output"] if is_id(item.get("id"))]
                     await self._store.keep(replace(stored, document=to_json(document), items=items))
         except ApiError as error:
-            log.warning("a response made in the background was not kept", reason=error.message)
+            log.warning("a background response could not be stored", reason=error.message)
         finally:
             self._stops.pop(stored.id, None)
 

@@ -1,9 +1,9 @@
-"""Ways to an answer: out of the cache, by a flight that others may share, or by a call of its own."""
+"""Delivers an answer from the cache, from a shared flight, or from the request's own upstream call."""
 
 import trio
 
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
-from plugins.gateway.api.exchange import Exchange, break_off
+from plugins.gateway.api.exchange import Exchange, abort_stream
 from plugins.gateway.api.parsed_request import ParsedRequest
 from plugins.gateway.api.sending import begin_stream, headers_of, joined, send_stream, send_whole
 from plugins.gateway.cache.entries import Entry
@@ -38,7 +38,7 @@ class Delivery:
         self._entry_bytes_max = entry_bytes_max
 
     async def hit(
-        self, exchange: Exchange, asked: ParsedRequest, entry: Entry, age_ms: int, *, cosine: float | None = None
+        self, exchange: Exchange, parsed: ParsedRequest, entry: Entry, age_ms: int, *, cosine: float | None = None
     ) -> None:
         """Serve an answer that was kept. `cosine`: to another question, which is as near as that."""
         exchange.cache = "hit"
@@ -51,21 +51,21 @@ class Delivery:
         if cosine is not None:
             target_headers.append((b"x-quartet-similarity", b"%.4f" % cosine))
         exchange.status = 200
-        if asked.stream:
-            await send_stream(exchange.send, entry.as_stream(include_usage=asked.include_usage), target_headers)
+        if parsed.stream:
+            await send_stream(exchange.send, entry.as_stream(include_usage=parsed.include_usage), target_headers)
         else:
             await send_whole(exchange.send, entry.as_body(), target_headers)
 
-    async def solo(self, exchange: Exchange, call: Call, asked: ParsedRequest) -> None:
+    async def solo(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:
         """Carry out a call that nobody else may share."""
-        sink = ClientSink(exchange, asked)
+        sink = ClientSink(exchange, parsed)
 
         async def carry_out() -> None:
             try:
                 await self._pipeline.execute(call, storing(call, sink))
                 exchange.status = 200
             except StreamInterrupted as broken:
-                await break_off(exchange, broken.failure.error)
+                await abort_stream(exchange, broken.failure.error)
 
         try:
             await self._disconnects.during(exchange, carry_out)
@@ -76,7 +76,7 @@ class Delivery:
             exchange.usage, exchange.cost_nano_usd = call.usage, call.cost_nano_usd
 
     async def shared(
-        self, exchange: Exchange, key: bytes, call: Call, asked: ParsedRequest, *, single_flight: bool
+        self, exchange: Exchange, key: bytes, call: Call, parsed: ParsedRequest, *, single_flight: bool
     ) -> None:
         """Join the flight that is under way for equal requests, or begin one."""
         flight = self.flights.get(key) if single_flight else None
@@ -85,7 +85,7 @@ class Delivery:
             flight = self._launch(key, call)
         else:
             exchange.cache = "coalesced"
-        await self.follow(exchange, flight.join(), asked)
+        await self.follow(exchange, flight.join(), parsed)
 
     def _launch(self, key: bytes, call: Call) -> Flight:
         flight = Flight(key, call, self._entry_bytes_max, on_answer=self._store.keep, on_over=self._land)
@@ -98,17 +98,17 @@ class Delivery:
         if self.flights.get(flight.key) is flight:
             del self.flights[flight.key]
 
-    async def follow(self, exchange: Exchange, reader: Subscriber, asked: ParsedRequest) -> None:
+    async def follow(self, exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
         """Read the answer of a flight, whoever started it."""
         flight = reader.flight
 
         async def read() -> None:
             await reader.wait_begun()
-            if flight.call.stream and asked.stream:
-                await _follow_stream(exchange, reader, asked)
+            if flight.call.stream and parsed.stream:
+                await _follow_stream(exchange, reader, parsed)
             else:
                 await reader.wait_over()
-                await _send_landed(exchange, reader, asked)
+                await _send_finished(exchange, reader, parsed)
 
         try:
             await self._disconnects.during(exchange, read)
@@ -127,12 +127,12 @@ class Delivery:
 class ClientSink:
     """Hands an answer straight to one client; its slowness is felt by the upstream."""
 
-    def __init__(self, exchange: Exchange, asked: ParsedRequest) -> None:
+    def __init__(self, exchange: Exchange, parsed: ParsedRequest) -> None:
         self.meta: Meta | None = None
         self.outcome: Outcome | None = None
         self._exchange = exchange
-        self._asked = asked
-        self._has_null_usage = _has_null_usage(exchange, asked)
+        self._parsed = parsed
+        self._has_null_usage = _has_null_usage(exchange, parsed)
 
     async def begin(self, meta: Meta) -> None:
         """See `Sink`."""
@@ -160,11 +160,11 @@ class ClientSink:
         """See `Sink`."""
         self.outcome = outcome
         if reader is not None:
-            tail = (reader.usage_frame if self._asked.include_usage else b"") + reader.trailer
+            tail = (reader.usage_frame if self._parsed.include_usage else b"") + reader.trailer
             await self._exchange.send({"type": "http.response.body", "body": tail})
 
 
-async def _follow_stream(exchange: Exchange, reader: Subscriber, asked: ParsedRequest) -> None:
+async def _follow_stream(exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
     flight = reader.flight
     frames = await reader.next_frames()
     if not frames and flight.failure is not None:
@@ -172,14 +172,14 @@ async def _follow_stream(exchange: Exchange, reader: Subscriber, asked: ParsedRe
     assert flight.meta is not None
     exchange.has_begun = True
     await begin_stream(exchange.send, headers_of(flight.meta, exchange.cache))
-    null_usage = _has_null_usage(exchange, asked)
+    null_usage = _has_null_usage(exchange, parsed)
     while frames:
         data = joined(frames, null_usage=null_usage)
         await exchange.send({"type": "http.response.body", "body": data, "more_body": True})
         reader.sent(len(data))
         frames = await reader.next_frames()
     if flight.entry is not None and not reader.is_cut:
-        tail = (flight.entry.usage_frame if asked.include_usage else b"") + flight.entry.trailer
+        tail = (flight.entry.usage_frame if parsed.include_usage else b"") + flight.entry.trailer
         exchange.status = 200
         await exchange.send({"type": "http.response.body", "body": tail})
         return
@@ -189,27 +189,27 @@ async def _follow_stream(exchange: Exchange, reader: Subscriber, asked: ParsedRe
         error = flight.failure
     else:
         error = ApiError(502, "upstream_disconnected", "the answer broke off")
-    await break_off(exchange, error)
+    await abort_stream(exchange, error)
     if flight.failure is not None and not isinstance(flight.failure, ApiError):
         raise flight.failure
 
 
-async def _send_landed(exchange: Exchange, reader: Subscriber, asked: ParsedRequest) -> None:
+async def _send_finished(exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
     flight = reader.flight
     if flight.failure is not None:
         raise flight.failure
     entry = flight.entry
-    if entry is None or not flight.is_whole or not entry.can_be(stream=asked.stream):
+    if entry is None or not flight.is_whole or not entry.can_be(stream=parsed.stream):
         raise ApiError(503, "not_shareable", "the answer is too long to be shared; ask again", retry_after_s=1)
     assert flight.meta is not None
     headers = headers_of(flight.meta, exchange.cache)
     exchange.status = 200
-    if asked.stream:
-        await send_stream(exchange.send, entry.as_stream(include_usage=asked.include_usage), headers)
+    if parsed.stream:
+        await send_stream(exchange.send, entry.as_stream(include_usage=parsed.include_usage), headers)
     else:
         await send_whole(exchange.send, entry.as_body(), headers)
 
 
-def _has_null_usage(exchange: Exchange, asked: ParsedRequest) -> bool:
+def _has_null_usage(exchange: Exchange, parsed: ParsedRequest) -> bool:
     """Whether every chunk says that the usage is still to come."""
-    return asked.include_usage and exchange.endpoint in ("chat", "completions")
+    return parsed.include_usage and exchange.endpoint in ("chat", "completions")

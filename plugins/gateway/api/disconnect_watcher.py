@@ -1,8 +1,7 @@
-"""Clients who leave: what runs for them is cancelled at once, wherever it stands.
+"""Cancels a request when its client disconnects.
 
-A task that waits for a disconnect costs as much as a passed-on request's parsing and routing together, and most answers
-are there before anybody could have left. So a request is watched once it has lasted for `WATCH_AFTER_S`, by a task of
-`DisconnectWatcher.run`; whoever leaves earlier is noticed then.
+A task that waits for a disconnect costs as much as parsing and routing a request. The watcher therefore starts one
+only for requests that last longer than `WATCH_AFTER_S`. It notices earlier disconnects at that point.
 """
 
 from collections.abc import Awaitable, Callable
@@ -12,7 +11,7 @@ import structlog
 import trio
 
 from host.api import ClientDisconnected
-from plugins.gateway.api.exchange import Exchange, break_off, is_leaving
+from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.core.errors import ApiError
 
 WATCH_AFTER_S: Final = 0.01
@@ -27,7 +26,7 @@ class DisconnectWatcher:
 
     def __init__(self, draining: trio.Event) -> None:
         self._draining = draining
-        self._new: list[_Stay] = []
+        self._new: list[_WatchedRequest] = []
         self._has_new = trio.Event()
 
     async def run(self) -> None:
@@ -51,7 +50,7 @@ class DisconnectWatcher:
         Raises:
             ClientDisconnected: the client left.
         """
-        stay = _Stay(exchange)
+        stay = _WatchedRequest(exchange)
         self._new.append(stay)
         self._has_new.set()
         try:
@@ -61,7 +60,7 @@ class DisconnectWatcher:
             if is_leaving(error) and self._draining.is_set() and exchange.has_begun and not stay.is_left:
                 farewell = ApiError(503, "shutting_down", "the gateway is stopping", retry_after_s=1.0)
                 with trio.move_on_after(FAREWELL_S, shield=True):
-                    await break_off(exchange, farewell)
+                    await abort_stream(exchange, farewell)
             raise
         finally:
             stay.end()
@@ -69,7 +68,7 @@ class DisconnectWatcher:
             raise ClientDisconnected("the client left before its answer was complete")
 
 
-class _Stay:
+class _WatchedRequest:
     """One client while it waits for its answer."""
 
     __slots__ = ("_exchange", "_watch", "is_left", "is_over", "scope")
@@ -90,7 +89,7 @@ class _Stay:
                     pass
             except Exception:
                 # One request's fault: it must end no other's watch.
-                log.exception("a client can no longer be heard", request_id=self._exchange.request_id)
+                log.exception("watching for a disconnect failed", request_id=self._exchange.request_id)
             if not self.is_over:
                 self.is_left = True
                 self.scope.cancel("the client has left")

@@ -1,7 +1,7 @@
-"""`/v1`: what becomes of a request, from its first byte on.
+"""The ASGI app behind `/v1`: authenticates, parses and routes each request.
 
-A plain ASGI app. A hit of the cache whose request has been seen before, byte by byte, is served without its JSON ever
-being parsed; anything else is parsed once, resolved, and carried out by a flight or, when nobody may share it, alone.
+A request whose bytes were seen before is served from the cache without parsing its JSON. Any other request is parsed
+once. It then runs in a flight if it is cacheable, or else in its own handler.
 """
 
 from collections import OrderedDict
@@ -123,7 +123,7 @@ class Api:
             telemetry.in_flight -= 1
             if endpoint:
                 telemetry.finished(record := exchange.record())
-                self._request_log.note(record, exchange.headers, exchange.raw, capture)
+                self._request_log.append(record, exchange.headers, exchange.raw, capture)
                 if self._spans is not None:
                     self._spans.finished(exchange)
 
@@ -171,13 +171,13 @@ class Api:
             if controls.no_store
             else digest_of_body(key.tenant, exchange.endpoint, variant_of(headers, controls), raw)
         )
-        asked = self._memo.get(digest)
-        if asked is not None and asked.key is not None and not controls.no_cache:
-            exchange.note(asked)
-            self._admission.check(key, asked.model, asked.route, exchange.scope, headers)
-            hit = self._store.get(asked.key, now, controls.age_ms_max)
-            if hit is not None and hit[0].can_be(stream=asked.stream):
-                await self.delivery.hit(exchange, asked, *hit)
+        parsed = self._memo.get(digest)
+        if parsed is not None and parsed.key is not None and not controls.no_cache:
+            exchange.set_request(parsed)
+            self._admission.check(key, parsed.model, parsed.route, exchange.scope, headers)
+            hit = self._store.get(parsed.key, now, controls.age_ms_max)
+            if hit is not None and hit[0].can_be(stream=parsed.stream):
+                await self.delivery.hit(exchange, parsed, *hit)
                 return
         body, raw = read_form(raw, content_type) if is_form else (parse_body(raw), raw)
         exchange.model = requested_model(exchange.endpoint, body, headers)
@@ -191,7 +191,7 @@ class Api:
         ):
             raw = to_json(body)
         cache = None if controls.no_store else self._settings.cache
-        asked = parse_request(
+        parsed = parse_request(
             exchange.endpoint,
             key.tenant,
             exchange.model,
@@ -201,22 +201,22 @@ class Api:
             cache,
             wants_repeats=controls.wants_repeats,
         )
-        self._remember(digest, asked)
-        exchange.note(asked)
-        call = self._call(exchange, key, body, raw, asked)
+        self._remember(digest, parsed)
+        exchange.set_request(parsed)
+        call = self._call(exchange, key, body, raw, parsed)
         if exchange.endpoint.startswith("responses"):
             self._check_storage(key, exchange, body)
             call.state = await recall(self._responses.store, key.tenant, body)
             call.prompt_tokens += estimate_tokens(call.state.size)
         if exchange.endpoint in COUNTED:
-            await self._count(exchange, call, asked)
+            await self._count(exchange, call, parsed)
         elif exchange.endpoint == "responses" and body.get("background"):
-            await self._in_background(exchange, call, asked)
-        elif asked.key is None:
+            await self._in_background(exchange, call, parsed)
+        elif parsed.key is None:
             exchange.cache = "bypass"
-            await self.delivery.solo(exchange, call, asked)
+            await self.delivery.solo(exchange, call, parsed)
         else:
-            await self._through_cache(exchange, asked.key, call, asked, controls)
+            await self._through_cache(exchange, parsed.key, call, parsed, controls)
 
     def _is_visitor(self, key: Key, exchange: Exchange) -> bool:
         """Whether the caller has no key and is not the administrator."""
@@ -228,21 +228,21 @@ class Api:
             message = f"Without a key, a stored request may have {VISITOR_STORED_BYTES_MAX} bytes. Send store: false."
             raise ApiError(413, "request_too_large", message, param="store")
 
-    async def _in_background(self, exchange: Exchange, call: Call, asked: ParsedRequest) -> None:
+    async def _in_background(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:
         nursery = self.delivery.nursery
         assert nursery is not None, "the plugin's task is running"
         background = self._responses.background
-        if asked.stream:
-            await self.delivery.follow(exchange, background.stream(call, self._pipeline, nursery), asked)
+        if parsed.stream:
+            await self.delivery.follow(exchange, background.stream(call, self._pipeline, nursery), parsed)
             return
         document = await background.begin(call, self._pipeline, nursery)
         exchange.status = 200
         await send_whole(exchange.send, to_json(document), ())
 
-    async def _count(self, exchange: Exchange, call: Call, asked: ParsedRequest) -> None:
+    async def _count(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:
         """Have the tokens of a request counted, or estimate them where nobody counts."""
         try:
-            await self.delivery.solo(exchange, call, asked)
+            await self.delivery.solo(exchange, call, parsed)
         except ApiError as error:
             if error.status == 400 and error.code is None:
                 raise
@@ -252,22 +252,22 @@ class Api:
             await send_whole(exchange.send, body, ((b"x-quartet-estimated", b"true"),))
 
     async def _through_cache(
-        self, exchange: Exchange, key: bytes, call: Call, asked: ParsedRequest, controls: Controls
+        self, exchange: Exchange, key: bytes, call: Call, parsed: ParsedRequest, controls: Controls
     ) -> None:
         probe: Probe | None = None
         if not controls.no_cache:
             hit = await self._store.find(key, now_ms(), controls.age_ms_max)
-            if hit is not None and hit[0].can_be(stream=asked.stream):
-                await self.delivery.hit(exchange, asked, *hit)
+            if hit is not None and hit[0].can_be(stream=parsed.stream):
+                await self.delivery.hit(exchange, parsed, *hit)
                 return
             if self._semantic is not None:
                 probe = await self._probe(self._semantic, call)
-                if probe is not None and await self._answered_alike(self._semantic, probe, exchange, asked, controls):
+                if probe is not None and await self._answered_alike(self._semantic, probe, exchange, parsed, controls):
                     return
         if controls.only_if_cached:
             raise ApiError(504, "not_cached", "the answer is not in the cache", should_retry=False)
         single_flight = self._settings.cache.single_flight
-        await self.delivery.shared(exchange, key, call, asked, single_flight=single_flight)
+        await self.delivery.shared(exchange, key, call, parsed, single_flight=single_flight)
         if self._semantic is not None and probe is not None and self._store.get(key, now_ms(), None) is not None:
             self._semantic.remember(probe, key)
 
@@ -276,7 +276,7 @@ class Api:
         return None if question is None else await semantic.probe(question)
 
     async def _answered_alike(
-        self, semantic: SemanticCache, probe: Probe, exchange: Exchange, asked: ParsedRequest, controls: Controls
+        self, semantic: SemanticCache, probe: Probe, exchange: Exchange, parsed: ParsedRequest, controls: Controls
     ) -> bool:
         """Serve the answer to a question that means the same, if there is one still."""
         if probe.similar is None:
@@ -285,27 +285,27 @@ class Api:
         if hit is None:
             semantic.forget(probe)
             return False
-        if not hit[0].can_be(stream=asked.stream):
+        if not hit[0].can_be(stream=parsed.stream):
             return False
         semantic.hit_count += 1
-        await self.delivery.hit(exchange, asked, *hit, cosine=probe.cosine)
+        await self.delivery.hit(exchange, parsed, *hit, cosine=probe.cosine)
         return True
 
-    def _remember(self, digest: bytes, asked: ParsedRequest) -> None:
-        if asked.key is not None:
-            self._memo[digest] = asked
+    def _remember(self, digest: bytes, parsed: ParsedRequest) -> None:
+        if parsed.key is not None:
+            self._memo[digest] = parsed
             if len(self._memo) > MEMO_MAX:
                 self._memo.popitem(last=False)
 
-    def _call(self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, asked: ParsedRequest) -> Call:
-        headers, route = exchange.headers, asked.route
+    def _call(self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, parsed: ParsedRequest) -> Call:
+        headers, route = exchange.headers, parsed.route
         call = Call(
             request_id=exchange.request_id,
             endpoint=exchange.endpoint,
             route=route,
             body=body,
             raw=raw,
-            stream=asked.stream,
+            stream=parsed.stream,
             tenant=key.tenant,
             deadline_s=trio.current_time() + self._settings.clocks.total,
             forwarded=forwarded_of(headers),

@@ -1,4 +1,4 @@
-"""One request of a client, and what is noted of it on its way."""
+"""One client request, and the data recorded about it for metrics and logs."""
 
 import time
 
@@ -35,10 +35,10 @@ class Exchange:
         self.request_id = request_id
         self.headers: dict[bytes, bytes] = dict(scope["headers"])
 
-    def note(self, asked: ParsedRequest) -> None:
+    def set_request(self, parsed: ParsedRequest) -> None:
         """What it turned out to ask for."""
-        self.model = asked.model
-        self.stream = asked.stream
+        self.model = parsed.model
+        self.stream = parsed.stream
 
     def answered_by(self, meta: Meta) -> None:
         """Who answers it."""
@@ -75,7 +75,7 @@ class Exchange:
         )
 
 
-async def break_off(exchange: Exchange, error: ApiError) -> None:
+async def abort_stream(exchange: Exchange, error: ApiError) -> None:
     """End a stream that failed: an error event, where it is one of events, and no end of the body."""
     exchange.failed(error)
     if not exchange.content_type.startswith(EVENTS):

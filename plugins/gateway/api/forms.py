@@ -1,7 +1,7 @@
-"""Forms with files (RFC 7578), written anew out of what was read in them.
+"""Parses multipart forms (RFC 7578) and encodes them again.
 
-Two readers may see two things in one form: two fields of one name, a boundary that only one of them takes for one. So
-what an upstream gets is what was checked here: one `model`, the other parts as they were, between new boundaries.
+Two parsers may disagree about duplicate fields or boundaries. The provider therefore gets only what was checked
+here: one `model` and the other parts, between new boundaries.
 """
 
 import secrets

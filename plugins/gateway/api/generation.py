@@ -1,7 +1,7 @@
-"""What one configuration makes: names, routes and the ways of requests. A reload makes the next generation.
+"""The parts built from one configuration. A reload creates the next generation.
 
-Requests stay with the generation that they began with, to their last token, while new ones begin with the next; both
-use what lasts as long as the plugin's run: connections, breakers of targets that are still the same, cache, keys.
+A request stays with the generation that it started in. All generations share connections, the cache, keys, and the
+breakers of unchanged targets.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""Routes under `/v1` that ask no model: for keys, with errors in the shape that OpenAI's clients read."""
+"""Routes that need a key but call no model. Their errors have OpenAI's format."""
 
 from collections.abc import Awaitable, Callable
 
@@ -7,7 +7,7 @@ from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import Admission, Key
-from plugins.gateway.keys.limits import OwnLimits
+from plugins.gateway.keys.limits import LocalLimits
 
 Handler = Callable[[Request, Key], Awaitable[Response | None]]
 """Returns None when it has sent its answer itself."""
@@ -16,7 +16,7 @@ Handler = Callable[[Request, Key], Awaitable[Response | None]]
 class KeyedRoutes:
     """An ASGI app. Each request is charged to its key; an open gateway serves its administrator alone."""
 
-    def __init__(self, admission: Admission, limits: OwnLimits) -> None:
+    def __init__(self, admission: Admission, limits: LocalLimits) -> None:
         self._admission = admission
         self._limits = limits
         self._router = Router()

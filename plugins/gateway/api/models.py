@@ -1,4 +1,4 @@
-"""`/v1/models`: what can be asked for, by whoever asks."""
+"""`/v1/models`: lists the models that the caller may use."""
 
 from collections.abc import Iterable
 from typing import Any

@@ -1,4 +1,4 @@
-"""What `/openapi.json` says of the gateway's routes."""
+"""The gateway's entries in `/openapi.json`."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -18,16 +18,16 @@ class ErrorAnswer(BaseModel):
 
 
 _TEXTS: Final[Mapping[int, str]] = {
-    400: "Not a request",
-    401: "No key, or not a good one",
+    400: "Invalid request",
+    401: "The key is missing or invalid",
     403: "The key may not use this model",
     404: "No such model or object",
-    409: "Not in its present state",
+    409: "Not possible in the current state",
     415: "Neither JSON nor, where files are sent, a form",
     429: "A limit or a budget is used up",
     502: "The upstream failed, and so did all others that were tried",
     503: "No upstream takes requests now: Retry-After says when",
-    504: "A clock ran out; `code` says which",
+    504: "A timeout expired; `code` says which",
 }
 ERRORS: Final = {status: (text, ErrorAnswer) for status, text in _TEXTS.items()}
 

@@ -1,4 +1,4 @@
-"""What a request asks for: its endpoint, its body, its meaning, and what it wants of the cache."""
+"""Parses a request: its endpoint, body, model, cache key and Cache-Control header."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -92,7 +92,7 @@ def parse_body(raw: bytes) -> dict[str, Any]:
         message = f"We could not parse the JSON body of your request: {str(error)[:200]}"
         raise ApiError(400, None, message) from None
     if not isinstance(body, dict):
-        raise ApiError(400, None, "the body of a request is a JSON object")
+        raise ApiError(400, None, "the request body must be a JSON object")
     for name, (kind, expected) in _TYPES.items():
         if name in body and not isinstance(body[name], kind) and body[name] is not None:
             raise ApiError(400, "invalid_type", f"Invalid type for '{name}': expected {expected}.", param=name)

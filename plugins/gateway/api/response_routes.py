@@ -1,4 +1,4 @@
-"""`/v1/responses/{id}`: responses that are there already, or on their way."""
+"""`/v1/responses/{id}`: gets, cancels and deletes stored responses."""
 
 import time
 from dataclasses import replace
@@ -50,16 +50,14 @@ class Responses:
             elif (method, action) != ("GET", ""):
                 raise ApiError(405, "method_not_allowed", f"{path} does not take {method}")
             elif b"stream=true" in exchange.scope["query_string"].lower():
-                message = (
-                    "a response that is kept does not come as a stream: ask for it without, again while it is under way"
-                )
+                message = "A stored response cannot be streamed. Poll for it without stream=true."
                 raise ApiError(400, "unsupported_parameter", message, param="stream")
         exchange.status = 200
         await send_whole(exchange.send, to_json(document), ())
 
     async def _cancel(self, tenant: str, document: dict[str, Any]) -> dict[str, Any]:
         if not document.get("background"):
-            message = "only a response that is made in the background can be cancelled"
+            message = "only a background response can be cancelled"
             raise ApiError(400, None, message, param="response_id")
         if document["status"] in UNDER_WAY:
             document["status"] = "cancelled"
@@ -85,7 +83,7 @@ def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str,
     asked = dict(parse_qsl(query.decode("latin-1")))
     limit = asked.get("limit", "20")
     if not limit.isdecimal() or not 1 <= int(limit) <= PAGE_MAX:
-        raise ApiError(400, "invalid_value", f"limit is from 1 to {PAGE_MAX}", param="limit")
+        raise ApiError(400, "invalid_value", f"limit must be from 1 to {PAGE_MAX}", param="limit")
     shown = [{"type": "message", "id": f"{response}_{at}", **_spelled_out(item)} for at, item in enumerate(items)]
     if asked.get("order") != "asc":
         shown.reverse()

@@ -1,7 +1,7 @@
-"""Answers on their way to the client, by ASGI: whole, as a stream, out of the cache, or as an error.
+"""Sends answers, streams and errors to the client over ASGI.
 
-A stream that failed never looks whole: it ends with an error event, without [DONE], and its body is left unfinished, so
-that the server breaks the connection off.
+A failed stream ends with an error event and without [DONE]. Its body stays unfinished, so the server aborts the
+connection.
 """
 
 from collections.abc import Sequence

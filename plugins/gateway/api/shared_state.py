@@ -1,4 +1,4 @@
-"""What lasts as long as a run of the plugin, whatever its configuration becomes."""
+"""The parts that survive a reload of the configuration."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from plugins.gateway.api.response_routes import Responses
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.keys.admission import Admission
-from plugins.gateway.keys.limits import OwnLimits
+from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.telemetry.counters import Telemetry
@@ -29,7 +29,7 @@ class SharedState:
     store: Store
     responses: Responses
     admission: Admission
-    limits: OwnLimits
+    limits: LocalLimits
     telemetry: Telemetry
     disconnects: DisconnectWatcher
     request_log: RequestLog

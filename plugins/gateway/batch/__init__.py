@@ -1,1 +1,1 @@
-"""Files and batches, as OpenAI's API has them, carried out by the gateway itself for every provider."""
+"""OpenAI's Files and Batches APIs, implemented by the gateway for every provider."""

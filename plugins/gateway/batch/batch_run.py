@@ -1,7 +1,7 @@
-"""One batch worked off: each line is asked as any request of its key, and its result is kept before the next begins.
+"""Runs one batch. Each line is an ordinary request of its key, and its result is saved before the next starts.
 
-So a kill costs no more than the lines that were under way: their answers may have been paid for, and nobody has them. A
-stop in good order begins no more lines and waits for those.
+A kill therefore loses only the lines in progress. A graceful stop starts no new lines and waits for the running
+ones.
 """
 
 import time
@@ -46,9 +46,9 @@ class BatchRun:
         self._ends_as: Literal["completed", "expired", "cancelled"] = "completed"
         self._is_left = False
         self._stopped = trio.Event()
-        self.note_status(batch.status)
+        self.update_status(batch.status)
 
-    def note_status(self, status: Status | None) -> None:
+    def update_status(self, status: Status | None) -> None:
         """Its state in the store; None: another host has it."""
         if status is None:
             self.leave()
@@ -78,7 +78,7 @@ class BatchRun:
         known = await self._store.batch(batch.tenant, batch.id)
         if known is None:
             return
-        self.note_status(known.status)
+        self.update_status(known.status)
         done = await self._store.lines_done(batch.id)
         left = {line.number: line for line in lines if line.number not in done}
         await self._ask_all(left)

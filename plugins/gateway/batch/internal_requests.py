@@ -1,4 +1,4 @@
-"""Requests that the gateway makes to itself: by the app that serves `/v1`, without a socket, as one of its keys."""
+"""Sends requests to the gateway's own `/v1` app on behalf of a key, without a socket."""
 
 from dataclasses import dataclass, field
 from typing import Any

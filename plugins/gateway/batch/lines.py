@@ -1,4 +1,4 @@
-"""The lines of a batch: its requests, and what became of them. Pure."""
+"""Parses the input lines of a batch and formats its output lines."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass

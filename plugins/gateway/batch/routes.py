@@ -42,7 +42,7 @@ FILE_OPERATIONS: Final = (
     _operation("GET", FILES, "The files of the key", "A list"),
     _operation("GET", f"{FILES}/{{file_id}}", "One file", "The file"),
     _operation("DELETE", f"{FILES}/{{file_id}}", "Delete a file", "Deleted"),
-    _operation("GET", f"{FILES}/{{file_id}}/content", "What is in it", "Its bytes"),
+    _operation("GET", f"{FILES}/{{file_id}}/content", "Download a file", "Its bytes"),
 )
 
 
@@ -58,10 +58,10 @@ class NewBatch(BaseModel):
 
 
 BATCH_OPERATIONS: Final = (
-    _operation("POST", BATCHES, "Have a file of requests answered", "The batch", request=NewBatch),
+    _operation("POST", BATCHES, "Create a batch", "The batch", request=NewBatch),
     _operation("GET", BATCHES, "The batches of the key", "A list"),
     _operation("GET", f"{BATCHES}/{{batch_id}}", "One batch", "The batch"),
-    _operation("POST", f"{BATCHES}/{{batch_id}}/cancel", "Begin no more of its requests", "The batch"),
+    _operation("POST", f"{BATCHES}/{{batch_id}}/cancel", "Cancel a batch", "The batch"),
 )
 
 

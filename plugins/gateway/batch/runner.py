@@ -1,4 +1,4 @@
-"""Takes batches in hand, one host each, and gives them back when the gateway stops."""
+"""Leases batches, runs them, and releases them when the gateway stops."""
 
 import secrets
 import time
@@ -86,7 +86,7 @@ class Runner:
             with trio.move_on_after(POLL_S):
                 await self._news.wait()
             try:
-                run.note_status(await self._store.renew(run.batch.id, self._holder, LEASE_S))
+                run.update_status(await self._store.renew(run.batch.id, self._holder, LEASE_S))
             except (ServiceUnavailable, OutcomeUnknown):
                 continue
 

@@ -1,4 +1,4 @@
-"""Files and batches put together, for one run of the gateway."""
+"""Connects the store, the runner and the routes of files and batches."""
 
 from host.api import ASGIApp, OutcomeUnknown, PluginContext, ServiceUnavailable
 from plugins.gateway.api.keyed_routes import KeyedRoutes

@@ -1,7 +1,7 @@
-"""Where files and batches are kept: in Postgres for all hosts, or else in the memory of this one.
+"""The storage interface for files and batches.
 
-A batch is worked on by one host at a time, which holds it for some seconds and renews that. When a host dies, another
-one, or the same after its restart, takes the batch over once that time is up, with all results that were kept.
+One host at a time holds a lease on a batch and renews it. When that host dies, the lease expires, and another host
+resumes from the saved results.
 """
 
 from collections.abc import Sequence

@@ -1,4 +1,4 @@
-"""Complete answers, in either form: what the cache keeps, and how it is served again."""
+"""Cache entries: complete answers that can be served whole or as a stream."""
 
 from dataclasses import dataclass, field
 from typing import Final

@@ -1,12 +1,11 @@
-"""Answers under way that several clients may read: identical requests share one call of an upstream.
+"""Flights: upstream calls that identical requests share.
 
-A flight runs in the plugin's nursery and writes into a log; each subscriber reads that log at its own pace, a late one
-from its beginning. The leader is a subscriber like any other: its leaving stops nothing while others read. When the
-last one has left, the flight is cancelled, and with it the call of the upstream.
+A flight runs in the plugin's nursery and writes frames into a log. Each subscriber reads the log from the start, at
+its own pace. The flight is cancelled when its last subscriber leaves.
 
-Bounds. A flight waits for its fastest reader to be within `WINDOW_BYTES`, so nobody is read ahead of for ever. The log
-holds the whole answer up to `log_bytes_max`; beyond that it is no longer kept for the cache or for late joiners, what
-everybody has read is dropped, and a reader further behind than the bound is cut, unless it is the only one.
+A flight stays within `WINDOW_BYTES` of its fastest reader. An answer above `log_bytes_max` can no longer be cached
+or joined. The log then drops the frames that everybody has read, and cuts off readers that lag behind the others by
+more than that limit.
 """
 
 from collections.abc import Callable

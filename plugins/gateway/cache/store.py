@@ -1,7 +1,7 @@
-"""The cache: answers in memory and, when the host has a shared one, in Redis.
+"""Stores cached answers in memory and, optionally, in Redis.
 
-Redis is asked only after a miss in memory, and its absence costs nothing but the miss. An entry that comes from there
-is kept in memory too, for the rest of its life there.
+Redis is read only after a miss in memory, and its failures count as misses. An entry from Redis stays in memory
+until it expires.
 """
 
 import time
@@ -51,14 +51,14 @@ class Store:
     async def find(self, key: bytes, now_ms: int, age_ms_max: int | None) -> tuple[Entry, int] | None:
         """The same, and then out of Redis."""
         found = self.get(key, now_ms, age_ms_max)
-        if found is not None or self._redis is None or self._redis.is_away:
+        if found is not None or self._redis is None or self._redis.is_unavailable:
             return found
         value: Any = None
         try:
             with trio.move_on_after(REDIS_TIMEOUT_S):
                 value = await self._redis.client.get(_PREFIX + key)
         except (ServiceUnavailable, OutcomeUnknown):
-            self._redis.is_away = True
+            self._redis.is_unavailable = True
         if value is None:
             return None
         stored_unix_ms, _, packed = value.partition(b"\n")
@@ -76,7 +76,7 @@ class Store:
         if entry is None or not outcome.is_final or not flight.is_whole:
             return
         self.memory.put(flight.key, entry, entry.size_bytes, _now_ms(), self._ttl_ms)
-        if self._redis is not None and not self._redis.is_away:
+        if self._redis is not None and not self._redis.is_unavailable:
             with suppress(trio.WouldBlock):
                 self._to_write.send_nowait((flight.key, b"%d\n" % _unix_ms() + entry.pack()))
 
@@ -97,7 +97,7 @@ class Store:
             try:
                 await self._redis.client.set(_PREFIX + key, value, px=self._ttl_ms)
             except (ServiceUnavailable, OutcomeUnknown):
-                self._redis.is_away = True
+                self._redis.is_unavailable = True
 
     def headers_of(self, entry: Entry) -> tuple[tuple[bytes, bytes], ...]:
         """What our headers say of an answer out of the cache."""

@@ -1,7 +1,6 @@
-"""Amazon's credentials: where they come from, and how a request is signed with them.
+"""Finds AWS credentials and signs requests with them.
 
-They are revealed for no longer than a signature takes. There is no looking for roles or profiles: whoever has temporary
-credentials gives them by reference, to files for one, and has the configuration read anew when they have changed.
+Roles and profiles are not looked up. To renew temporary credentials, refer to files and reload the configuration.
 """
 
 import time
@@ -59,7 +58,7 @@ class AwsSettings(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     region: str = Field(default="", pattern=r"^[a-z0-9-]*$", description="Else that of AWS_REGION.")
-    access_key_id: Secret | None = Field(default=None, description="Else, with the next two, that of the environment.")
+    access_key_id: Secret | None = Field(default=None, description="Defaults to the environment, like the next two.")
     secret_access_key: Secret | None = Field(default=None, description="What signs.")
     session_token: Secret | None = Field(default=None, description="Of temporary credentials.")
 

@@ -1,7 +1,4 @@
-"""Values of the configuration that may hold a secret and may still be written out: headers, and addresses.
-
-Both take a reference to a secret, too, and are shown without what is secret in them.
-"""
+"""Headers and URLs in the configuration. Each is text or a reference, and is shown without its secret parts."""
 
 from typing import Annotated, Any
 

@@ -1,4 +1,4 @@
-"""The gateway's section of the configuration, `[plugins.gateway]`. Every default is one to run with."""
+"""The settings of `[plugins.gateway]` and their defaults."""
 
 import os
 from collections.abc import Mapping
@@ -40,17 +40,17 @@ class PriceSettings(Part):
 
 
 class ProviderSettings(Part):
-    """One upstream. Of a provider that is known by its name, only what differs needs to be said."""
+    """One provider. A known provider needs only the settings that differ from its defaults."""
 
-    kind: Dialect | None = Field(default=None, description="The dialect it speaks.")
+    kind: Dialect | None = Field(default=None, description="The API that it speaks.")
     base_url: BaseUrl = Field(
         default=UrlSecret(""),
-        description="Text or a secret, up to and with /v1; of Bedrock only when it is not the region's own.",
+        description="The address including /v1, as text or a secret. Bedrock defaults to that of its region.",
     )
     api_key: Secret | None = Field(default=None, description="Its key; known providers have theirs in the environment.")
-    models: tuple[ModelName, ...] = Field(default=(), description="Models it is asked for by their bare names.")
-    api_version: str = Field(default="2024-10-21", description="Of Azure OpenAI.")
-    aws: AwsSettings = Field(default=AwsSettings(), description="Of Amazon Bedrock.")
+    models: tuple[ModelName, ...] = Field(default=(), description="Models that need no provider prefix.")
+    api_version: str = Field(default="2024-10-21", description="The API version, for Azure OpenAI.")
+    aws: AwsSettings = Field(default=AwsSettings(), description="The region and credentials, for Amazon Bedrock.")
     headers: dict[str, Header] = Field(default={}, description="Sent with every request; each is text or a secret.")
     enabled: bool = True
 
@@ -64,8 +64,8 @@ class TargetSettings(Part):
 
     model: Annotated[str, Field(pattern=r"^[^/\s]+/\S+$")]
     weight: float = Field(default=1.0, ge=0)
-    context: int | None = Field(default=None, gt=0, description="How many tokens its window has.")
-    lacks: frozenset[Need] = Field(default=frozenset(), description="What it cannot do: it is not asked for that.")
+    context: int | None = Field(default=None, gt=0, description="Its context window, in tokens.")
+    lacks: frozenset[Need] = Field(default=frozenset(), description="Requests that need these skip the target.")
 
 
 def _to_target(value: object) -> object:
@@ -98,10 +98,10 @@ class LimitedSettings(Part):
     """What a key or a team may use: these models and tools, so often, for so much."""
 
     models: tuple[str, ...] = Field(
-        default=(), description="Names it may ask for; none is all. A final * matches any rest."
+        default=(), description="Allowed model names, with * as a wildcard. Empty allows all."
     )
     tools: tuple[str, ...] = Field(
-        default=(), description="Tools of `tool_servers` that it may call, such as github_*; none is all."
+        default=(), description="Tools of `tool_servers` that it may call, such as github_*. Empty allows all."
     )
     requests_per_minute: int | None = Field(default=None, gt=0, le=LIMIT_MAX)
     tokens_per_minute: int | None = Field(default=None, gt=0, le=LIMIT_MAX)
@@ -110,7 +110,7 @@ class LimitedSettings(Part):
 
 
 class TeamSettings(LimitedSettings):
-    """A team: all of its keys together may use so much."""
+    """A team. Its limits apply to all of its keys together."""
 
 
 class KeySettings(LimitedSettings):
@@ -164,7 +164,7 @@ class RetrySettings(Part):
 
 
 class BreakerSettings(Part):
-    """When a target is left alone, and for how long."""
+    """When a circuit breaker opens, and for how long."""
 
     failures: int = Field(default=5, ge=1)
     window: int = Field(default=20, ge=2, le=1000)
@@ -173,7 +173,7 @@ class BreakerSettings(Part):
 
 
 class HedgeSettings(Part):
-    """Second requests for those that are slow to begin; groups switch it on."""
+    """Hedging sends a second request when the first token is late. Each group switches it on."""
 
     after: Duration = Field(
         default=0.0, ge=0, description="0: the 95th percentile of the target's recent first tokens."
@@ -183,7 +183,7 @@ class HedgeSettings(Part):
 
 
 class SemanticSettings(Part):
-    """Answers to questions that mean the same, by the embeddings of another distribution."""
+    """The semantic cache. It needs an embedder from another package."""
 
     embedder: str = Field(default="", description="The entry point of quartet.gateway.embedders; none: off.")
     threshold: float = Field(default=0.95, gt=0, le=1, description="The least cosine of two questions.")
@@ -211,7 +211,7 @@ class ToolServerSettings(Part):
     headers: dict[str, Header] = Field(default={}, description="Sent with every request; each is text or a secret.")
     command: tuple[str, ...] = Field(default=(), description="A program and its arguments, for stdio.")
     env: dict[str, Header] = Field(default={}, description="Variables for the program; each is text or a secret.")
-    tools: tuple[str, ...] = Field(default=(), description="Tools that are offered, such as read_*; none is all.")
+    tools: tuple[str, ...] = Field(default=(), description="Tools that are offered, such as read_*. Empty allows all.")
     timeout: Duration = Field(default=120.0, gt=0, description="How long a call may take.")
 
     @model_validator(mode="after")
@@ -255,7 +255,7 @@ class TracesSettings(Part):
 
 
 class Settings(Part):
-    """Everything the gateway can be told."""
+    """All settings of the gateway."""
 
     providers: dict[Name, ProviderSettings] = {}
     providers_from_environment: bool = True
@@ -288,11 +288,11 @@ class Settings(Part):
                 if provider.enabled and not access_to_bedrock(provider, environment).is_complete:
                     raise ValueError(
                         f"providers.{name} needs aws.region and, as api_key or as aws.access_key_id and "
-                        "aws.secret_access_key, its credentials; what is not said is looked for in AWS_REGION, "
+                        "aws.secret_access_key, its credentials; missing values are read from AWS_REGION, "
                         "AWS_BEARER_TOKEN_BEDROCK, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
                     )
             elif name not in KNOWN and not provider.base_url:
-                raise ValueError(f"providers.{name} needs a base_url: it is none that is known by its name")
+                raise ValueError(f"providers.{name} needs a base_url, because it is not a known provider")
         return self
 
 

@@ -1,8 +1,8 @@
-"""What providers and models refuse of a request that others take, and how it is made to suit them.
+"""The table of what providers and models accept, and the function that adapts requests to it.
 
-One table for every way out: a parameter is renamed where it goes by another name, and left out where it is only a hint
-or can have one value. What would change the answer is sent, so that the provider refuses it and another target is
-asked. A model that the table does not know gets the request as it is.
+A parameter is renamed where the provider uses another name. It is dropped where it is only a hint or has one
+possible value. A parameter that would change the answer is sent, so that the provider refuses it and the next target
+is tried. Unknown models get the request unchanged.
 """
 
 import re

@@ -1,6 +1,6 @@
-"""One answer of Chat Completions (or Completions) in both forms: chunks put together, a whole taken apart.
+"""Converts an answer of Chat Completions or Completions between its whole and its streamed form.
 
-So that an entry of the cache serves streaming clients and others alike, whichever of them it came from.
+One cache entry can then serve both kinds of client.
 """
 
 from collections.abc import Iterable

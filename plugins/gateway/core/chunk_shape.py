@@ -1,7 +1,6 @@
-"""Chunks that differ from the one before in their text alone, known by their bytes.
+"""Recognises, without parsing, a chunk that differs from the previous one only in its text.
 
-Nearly every chunk of a stream is of that kind. To parse it, to look at each of its members, and to find all in order
-costs ten times as much as to see that its bytes around the text are those of a chunk that was in order.
+Nearly all chunks are like that. Comparing the bytes around the text costs a tenth of parsing and checking the chunk.
 """
 
 import re

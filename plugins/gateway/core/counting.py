@@ -12,9 +12,9 @@ from plugins.gateway.core.reading import (
     Reader,
     Seed,
     Whole,
-    clients_shape,
     parse_object,
     raise_if_error,
+    reading_client_input,
 )
 from plugins.gateway.core.translation.codec import READERS, written_for
 from plugins.gateway.core.translation.conversation import Api, Call, Media, Part, Result, schema_of
@@ -92,7 +92,7 @@ def count_document(endpoint: str, tokens: int) -> bytes:
 
 def estimated(endpoint: str, body: dict[str, Any]) -> int:
     """About how many tokens a request to `endpoint` has. Raises `ApiError` 400."""
-    with clients_shape():
+    with reading_client_input():
         conversation = READERS[endpoint](body)
         tokens = sum(_tokens_of(part) for turn in conversation.turns for part in turn.parts)
         tools = [tool.name + tool.description + to_json(schema_of(tool)).decode() for tool in conversation.tools]

@@ -26,7 +26,7 @@ def _packed(numbers: list[float]) -> str:
     try:
         return b64encode(struct.pack(f"<{len(numbers)}f", *numbers)).decode()
     except struct.error as error:
-        raise ValueError("an embedding is not one of numbers") from error
+        raise ValueError("an embedding is not a list of numbers") from error
 
 
 def _unpacked(text: str) -> list[float]:

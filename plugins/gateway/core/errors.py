@@ -148,12 +148,12 @@ _CLOCKS: Final[Mapping[str, tuple[str, str]]] = {
     "first_token": ("first_token_timeout", "did not send a first token in time"),
     "between_chunks": ("idle_timeout", "fell silent in the middle of its answer"),
     "pool": ("pool_timeout", "has all its connections in use"),
-    "total": ("total_timeout", "took longer than the whole request may"),
+    "total": ("total_timeout", "exceeded the total timeout"),
 }
 
 
 def failure_of_clock(provider: str, clock: str) -> Failure:
-    """A clock ran out; each has a code of its own. The total leaves no time for another attempt, and says as little of
+    """A timeout expired; each has a code of its own. The total leaves no time for another attempt, and says as little of
     the target as a full pool does: a good answer may be long."""
     code, words = _CLOCKS[clock]
     error = ApiError(504, code, f"{provider} {words}")

@@ -73,7 +73,7 @@ class EventStreamDecoder:
         if size > self._message_bytes_max:
             raise EventTooLarge(f"a message of more than {self._message_bytes_max} bytes")
         if headers_size > HEADERS_BYTES_MAX or size < headers_size + _OVERHEAD_BYTES:
-            raise Malformed("the lengths of a message are none")
+            raise Malformed("the lengths of a message are invalid")
         return size, headers_size
 
 
@@ -131,7 +131,7 @@ def _headers_of(block: bytes) -> dict[str, str]:
             else:
                 at += _FIXED_BYTES[kind]
     except (IndexError, KeyError, UnicodeDecodeError, struct.error):
-        raise Malformed("the headers of a message are none") from None
+        raise Malformed("the headers of a message are invalid") from None
     if at != len(block):
-        raise Malformed("the headers of a message are none")
+        raise Malformed("the headers of a message are invalid")
     return headers

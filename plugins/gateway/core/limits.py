@@ -1,4 +1,4 @@
-"""How much a key may use: so many requests and tokens a minute, and so much money a period."""
+"""Token buckets for rate limits, and spending per budget period."""
 
 from dataclasses import dataclass, field
 
@@ -31,7 +31,7 @@ class Bucket:
         self._refill(now_ms)
         self.level -= amount
 
-    def go_on_from(self, before: "Bucket") -> None:
+    def inherit_usage(self, before: "Bucket") -> None:
         """Have used what another bucket has used."""
         self.level = min(float(self.per_minute), self.per_minute - (before.per_minute - before.level))
         self._at_ms = before._at_ms
@@ -67,6 +67,6 @@ class Spending:
             self.spent_nano_usd = 0
         self.spent_nano_usd += amount_nano_usd
 
-    def go_on_from(self, before: "Spending") -> None:
+    def inherit_usage(self, before: "Spending") -> None:
         """Have spent what was spent before."""
         self.period, self.spent_nano_usd = before.period, before.spent_nano_usd

@@ -1,4 +1,4 @@
-"""Which of the texts seen before is nearest to this one, by the angle between their vectors."""
+"""Finds the most similar stored vector by cosine similarity."""
 
 import math
 from collections import OrderedDict

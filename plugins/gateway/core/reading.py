@@ -122,7 +122,7 @@ def read_event(reader: Reader, name: str, data: bytes) -> list[bytes]:
     try:
         return reader.feed(name, data)
     except _SHAPE_ERRORS as error:
-        raise Malformed(f"an event of another shape ({type(error).__name__})") from None
+        raise Malformed(f"a malformed event ({type(error).__name__})") from None
 
 
 def read_end(reader: Reader) -> list[bytes]:
@@ -130,7 +130,7 @@ def read_end(reader: Reader) -> list[bytes]:
     try:
         return reader.end()
     except _SHAPE_ERRORS as error:
-        raise Malformed(f"an event of another shape ({type(error).__name__})") from None
+        raise Malformed(f"a malformed event ({type(error).__name__})") from None
 
 
 def read_whole(codec: Codec, content: bytes, seed: Seed) -> Whole:
@@ -138,7 +138,7 @@ def read_whole(codec: Codec, content: bytes, seed: Seed) -> Whole:
     try:
         return codec.whole(content, seed)
     except _SHAPE_ERRORS as error:
-        raise Malformed(f"a body of another shape ({type(error).__name__})") from None
+        raise Malformed(f"a malformed body ({type(error).__name__})") from None
 
 
 def make_request(codec: Codec, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
@@ -154,7 +154,7 @@ def make_request(codec: Codec, body: dict[str, Any], raw: bytes, model: str, *, 
 
 
 @contextmanager
-def clients_shape() -> Iterator[None]:
+def reading_client_input() -> Iterator[None]:
     """In here a surprise in the shape of a value is the client's fault: `ApiError` 400."""
     try:
         yield

@@ -1,4 +1,4 @@
-"""The items of a response: what a request gives, and what of an answer goes back to a model with the next request."""
+"""The input and output items of Responses, and which of them go back to the model in the next turn."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any, Final

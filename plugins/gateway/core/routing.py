@@ -38,7 +38,7 @@ class Candidate:
     """What the choice knows of a target. `is_open`: its breaker lets nothing through now.
 
     `cost` is of a typical request, in any unit common to all; `context_tokens` None is a window of unknown size.
-    `is_doubtful`: by what is published of its model it cannot do this, which may be out of date.
+    `is_unlikely_to_fit`: by what is published of its model it cannot do this, which may be out of date.
     """
 
     weight: float = 1.0
@@ -48,7 +48,7 @@ class Candidate:
     context_tokens: int | None = None
     is_open: bool = False
     is_capable: bool = True
-    is_doubtful: bool = False
+    is_unlikely_to_fit: bool = False
 
 
 def order(
@@ -70,7 +70,7 @@ def order(
         # None is said to be wide enough: the widest may still say so itself, better than we can estimate.
         wide = [max(usable, key=lambda index: candidates[index].context_tokens or 0)]
     ordered = _by_strategy(strategy, candidates, wide, randoms, sticky)
-    return sorted(ordered, key=lambda index: (candidates[index].is_open, candidates[index].is_doubtful))
+    return sorted(ordered, key=lambda index: (candidates[index].is_open, candidates[index].is_unlikely_to_fit))
 
 
 def _fits(candidate: Candidate, prompt_tokens: int) -> bool:

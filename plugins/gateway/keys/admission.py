@@ -1,8 +1,7 @@
-"""Who may ask: virtual keys, and what an open gateway lets in. `limits` holds keys to what they may use.
+"""Authenticates requests by virtual key and checks which models they may use. `limits` enforces the quotas.
 
-A gateway that needs no keys is open to whoever the host takes for its administrator, and its simulated models to all,
-because they cost nothing. Whether it needs them is a setting; "auto" needs them from the first key on, also when that
-key is revoked and after a restart.
+A gateway that needs no keys lets the host's administrator use all models, and everybody use the simulated ones. With
+`require_keys = "auto"`, keys are needed once one has existed, also after a restart.
 """
 
 import hashlib
@@ -83,14 +82,14 @@ class Key:
         """Whether it has not expired and its team still exists."""
         return not self.has_expired and (self.team is not None or not self.team_name)
 
-    def go_on_from(self, before: "Key") -> None:
+    def inherit_usage(self, before: "Key") -> None:
         """Take over what another key has used."""
         if self.requests is not None and before.requests is not None:
-            self.requests.go_on_from(before.requests)
+            self.requests.inherit_usage(before.requests)
         if self.tokens is not None and before.tokens is not None:
-            self.tokens.go_on_from(before.tokens)
+            self.tokens.inherit_usage(before.tokens)
         if self.budget_period == before.budget_period:
-            self.spending.go_on_from(before.spending)
+            self.spending.inherit_usage(before.spending)
 
     def may_use(self, *names: str) -> bool:
         """Whether it may ask for a model that has these names."""
@@ -132,7 +131,7 @@ class Admission:
         """Whether every request must show a key."""
         return self._has_had_keys if self._require_keys == "auto" else self._require_keys
 
-    def note_keys(self) -> None:
+    def remember_keys_existed(self) -> None:
         """There is a key, or there was one."""
         if not self._has_had_keys:
             self._has_had_keys = True
@@ -159,11 +158,11 @@ class Admission:
         known = self.by_name.get(key.tenant)
         if known is not None:
             self._by_digest.pop(known.digest, None)
-            key.go_on_from(known)
+            key.inherit_usage(known)
         key.team = self.teams.get(key.team_name)
         self._by_digest[key.digest] = key
         self.by_name[key.tenant] = key
-        self.note_keys()
+        self.remember_keys_existed()
 
     def remove(self, name: str) -> bool:
         """Let it in no more; False when there is none of that name."""
@@ -178,7 +177,7 @@ class Admission:
         team = account_of(f"{TEAM}{name}", settings)
         known = self.teams.get(name)
         if known is not None:
-            team.go_on_from(known)
+            team.inherit_usage(known)
         self.teams[name] = team
         self._note_team(name)
 
@@ -217,7 +216,7 @@ class Admission:
         if key is None or key.has_expired:
             raise ApiError(401, "invalid_api_key", "Incorrect API key provided, or it has expired")
         if key.team is None and key.team_name:
-            raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key is no longer there")
+            raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key no longer exists")
         return key
 
     def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
@@ -234,9 +233,7 @@ class Admission:
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:
-            message = (
-                f"This key has a budget, and {target.name[:200]} has no price: plugins.gateway.prices can give it one"
-            )
+            message = f"This key has a budget, and {target.name[:200]} has no price. Set one in plugins.gateway.prices."
             raise ApiError(403, "model_without_price", message, param="model")
 
     def check_fallbacks(self, key: Key, body: Mapping[str, Any]) -> None:

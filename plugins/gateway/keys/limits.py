@@ -1,7 +1,7 @@
-"""What keys and teams may use, held to: by this host's own counts, or by counts that all hosts of one Redis share.
+"""Enforces the rate limits and budgets of keys and teams, per host or across hosts through Redis.
 
-What an answer used is known when it is there, so requests are charged before and tokens and money billed after. Shared
-bills are written by one task; until they are, a few requests more may get in, as they may beside any answer under way.
+A request is counted when it starts. Its tokens and cost are billed when it ends, and one task writes these bills to
+Redis. Requests in progress may therefore exceed a limit slightly.
 """
 
 from dataclasses import dataclass
@@ -25,7 +25,7 @@ RETRY_S: Final = 1.0
 LAST_WRITE_S: Final = 1.0
 
 
-class OwnLimits:
+class LocalLimits:
     """The limits of keys by the counts of this host alone. Never waits."""
 
     def configure(self, settings: LimitsSettings) -> None:
@@ -69,7 +69,7 @@ class _Bill:
     nano_usd: int = 0
 
 
-class SharedLimits(OwnLimits):
+class SharedLimits(LocalLimits):
     """The same, counted in Redis for all of its hosts. `run` writes the bills, and must run.
 
     While Redis does not serve, or not within `redis_timeout`, `without_redis` decides: "open" goes by this host's own
@@ -86,7 +86,7 @@ class SharedLimits(OwnLimits):
         self._has_bills = trio.Event()
 
     def configure(self, settings: LimitsSettings) -> None:
-        """See `OwnLimits`."""
+        """See `LocalLimits`."""
         self._settings = settings
 
     @property
@@ -95,7 +95,7 @@ class SharedLimits(OwnLimits):
         return len(self._bills)
 
     async def charge(self, key: Key, now_ms: int) -> None:
-        """See `OwnLimits`. Cancelled, the request may have been taken all the same.
+        """See `LocalLimits`. Cancelled, the request may have been taken all the same.
 
         Raises:
             ApiError: also 503, Redis is away and `without_redis` is "closed".
@@ -132,18 +132,18 @@ class SharedLimits(OwnLimits):
     async def _ask(self, verb: str, account: Key) -> tuple[str, int] | None:
         """Have Redis charge or return a request: what is used up and for how long, or None when it does not say in
         time."""
-        if self._redis.is_away:
+        if self._redis.is_unavailable:
             return None
         try:
             with trio.move_on_after(self._settings.redis_timeout):
                 what, wait_ms = await self._call(verb, account, period_of(account.budget_period), 0, 0)
                 return what.decode() if isinstance(what, bytes) else what, wait_ms
         except (ServiceUnavailable, OutcomeUnknown):
-            self._redis.is_away = True
+            self._redis.is_unavailable = True
         return None
 
     def bill(self, key: Key, usage: Usage, cost_nano_usd: int, now_ms: int) -> None:
-        """See `OwnLimits`; also has it written to Redis soon."""
+        """See `LocalLimits`; also has it written to Redis soon."""
         super().bill(key, usage, cost_nano_usd, now_ms)
         for account in key.accounts:
             if account.tokens is None and account.spending.budget_nano_usd is None:
@@ -200,5 +200,5 @@ def refusal(account: Key, what: str, wait_ms: int) -> ApiError:
     if what == "budget":
         message = f"{who} has used up its budget"
         return ApiError(429, "insufficient_quota", message, type="insufficient_quota", should_retry=False)
-    message = f"Rate limit reached: {who[0].lower()}{who[1:]} has so many {what} a minute"
+    message = f"Rate limit reached: {who[0].lower()}{who[1:]} has used up its {what} per minute"
     return ApiError(429, "rate_limit_exceeded", message, retry_after_s=wait_ms / 1000)

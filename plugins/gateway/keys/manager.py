@@ -1,7 +1,7 @@
-"""Virtual keys made while the gateway runs, and the ledger of what all keys have used.
+"""Creates and revokes virtual keys at run time, and keeps the ledger of usage.
 
-Both live in memory and, when the gateway may use Postgres, there: keys as SHA-256 digests of 256 random bits, which
-cannot be guessed or turned back. The ledger is written every few seconds; what a kill -9 takes with it is that much.
+Both are in memory and, optionally, in Postgres. A key has 256 random bits and is stored as its SHA-256 digest. The
+ledger is written every `WRITE_INTERVAL_S`, so a kill -9 loses at most that much usage.
 """
 
 import hashlib
@@ -21,7 +21,7 @@ from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, Name
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import PREFIX, TEAM, Admission, Key, key_of, period_of
-from plugins.gateway.keys.limits import OwnLimits
+from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.teams import TeamManager, limits_of
 from plugins.gateway.workers import Workers
 
@@ -47,7 +47,9 @@ class NewKey(LimitedSettings):
 class KeyManager:
     """Makes, lists and revokes keys, and keeps the ledger. `run` must run when there is a Postgres."""
 
-    def __init__(self, admission: Admission, limits: OwnLimits, postgres: "Postgres | None", workers: Workers) -> None:
+    def __init__(
+        self, admission: Admission, limits: LocalLimits, postgres: "Postgres | None", workers: Workers
+    ) -> None:
         self.teams = TeamManager(admission, postgres)
         self._admission = admission
         self._limits = limits
@@ -114,7 +116,7 @@ class KeyManager:
             HttpProblem: 404 there is none, 409 it is in the configuration.
         """
         if name in self._admission.configured:
-            raise HttpProblem(409, f"the key {name} is in the configuration: take it out there")
+            raise HttpProblem(409, f"the key {name} is in the configuration: remove it there")
         if self._postgres is not None:
             # First: with the last key gone nothing else would say that there was one.
             await self._postgres.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
@@ -178,7 +180,7 @@ class KeyManager:
         await self.teams.load()
         rows = await self._postgres.fetch_all("SELECT name, digest, limits::text FROM gateway.keys")
         if await self._postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
-            self._admission.note_keys()
+            self._admission.remember_keys_existed()
         present = {row[0] for row in rows} | self._admission.configured
         for name, digest, limits in rows:
             known = self._admission.by_name.get(name)

@@ -27,7 +27,7 @@ class TeamManager:
         self._loaded: dict[str, str] = {}
 
     async def put(self, name: str, limits: TeamSettings) -> None:
-        """Make a team, or give it other limits. What it has used stays.
+        """Create a team, or replace its limits. What it has used stays.
 
         Raises:
             HttpProblem: 409 it is in the configuration, 429 there are too many.

@@ -24,7 +24,7 @@ from mcp.types import (
 from host.api import Request
 from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.keys.admission import Key
-from plugins.gateway.mcp.tool_servers import ToolServer, ToolServerAway, log
+from plugins.gateway.mcp.tool_servers import ToolServer, ToolServerUnavailable, log
 
 KEY: Final = "quartet.gateway.key"
 """Where the scope of a request has the key that it is for."""
@@ -60,7 +60,7 @@ class McpEndpoint:
         async def look(server: ToolServer) -> None:
             try:
                 found[server.name] = await server.tools()
-            except (ToolServerAway, MCPError) as error:
+            except (ToolServerUnavailable, MCPError) as error:
                 log.warning("the tools of an MCP server are missing", server=server.name, reason=str(error))
 
         async with trio.open_nursery() as nursery:
@@ -80,7 +80,7 @@ class McpEndpoint:
             raise MCPError(INVALID_PARAMS, f"Unknown tool: {params.name[:200]}")
         try:
             return await server.call(tool, params.arguments, context.session.report_progress)
-        except ToolServerAway as error:
+        except ToolServerUnavailable as error:
             # For the model to read, which may go on without it.
             return CallToolResult(content=[TextContent(text=str(error))], is_error=True)
 

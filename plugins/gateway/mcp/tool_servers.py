@@ -1,4 +1,4 @@
-"""The MCP servers whose tools the gateway offers: one lasting connection to each, made again when it is lost."""
+"""Keeps one connection to each configured MCP server, and reconnects when it is lost."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
@@ -28,7 +28,7 @@ _T = TypeVar("_T")
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
-class ToolServerAway(Exception):
+class ToolServerUnavailable(Exception):
     """There is no connection to it, or it did not answer in time."""
 
 
@@ -54,7 +54,7 @@ class ToolServer:
                 continue
             except Exception as error:
                 # Whatever it is: the others are still there, and this one may come back.
-                log.warning("an MCP server is away", server=self.name, reason=self._redacted(_reason_of(error)))
+                log.warning("an MCP server is unreachable", server=self.name, reason=self._redacted(_reason_of(error)))
                 self._tried.set()
             await trio.sleep(retry_s)
             retry_s = min(retry_s * 2, RETRY_S_MAX)
@@ -88,7 +88,7 @@ class ToolServer:
         """Call one of its tools. A cancellation cancels the call there.
 
         Raises:
-            ToolServerAway: it cannot be reached, or takes longer than it may.
+            ToolServerUnavailable: it cannot be reached, or takes longer than it may.
             MCPError: its own refusal.
         """
         result = await self._ask(lambda client: client.call_tool(tool, arguments, progress_callback=progress))
@@ -106,7 +106,7 @@ class ToolServer:
             await self._tried.wait()
             client = self._client
             if client is None:
-                raise ToolServerAway(f"the MCP server {self.name} is unreachable: try again later")
+                raise ToolServerUnavailable(f"the MCP server {self.name} is unreachable: try again later")
             lost = self._lost
             try:
                 return await act(client)
@@ -115,8 +115,10 @@ class ToolServer:
                     data = orjson.loads(self._redacted(orjson.dumps(error.data).decode()))
                     raise MCPError(error.code, self._redacted(error.message), data) from None
                 lost.set()
-                raise ToolServerAway(f"the connection to the MCP server {self.name} was lost: ask again") from None
-        raise ToolServerAway(f"the MCP server {self.name} did not answer within {self._settings.timeout:g} s")
+                raise ToolServerUnavailable(
+                    f"the connection to the MCP server {self.name} was lost: ask again"
+                ) from None
+        raise ToolServerUnavailable(f"the MCP server {self.name} did not answer within {self._settings.timeout:g} s")
 
     @asynccontextmanager
     async def _open(self) -> AsyncIterator[Client]:

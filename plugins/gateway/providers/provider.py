@@ -1,4 +1,4 @@
-"""A provider: where it is asked, and with which secrets."""
+"""A provider's address, credentials and headers."""
 
 from base64 import b64encode
 from collections.abc import Mapping

@@ -1,5 +1,4 @@
-"""What providers charge, and how much their models read, where the configuration does not say it: by the lists of the
-package `genai-prices`."""
+"""Published prices and context windows, from the package `genai-prices`."""
 
 from functools import lru_cache
 from typing import Final

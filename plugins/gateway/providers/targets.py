@@ -1,7 +1,7 @@
-"""The upstreams: providers, the models at them that were ever asked for, and how a name is resolved to some of these.
+"""Resolves model names to targets, and keeps each target's health and figures.
 
-Names, the first that fits: an alias or group of the configuration; `provider/model`; the bare name of a model that a
-provider lists, or whose beginning belongs to one.
+A name is looked up in this order: a configured alias or group, `provider/model`, a model that a provider lists, a
+provider's known prefix.
 """
 
 import os
@@ -112,7 +112,7 @@ class Member:
         """What it lacks by the configuration, and by what is known of its model."""
         return self.lacks if self.target.accepted is None else self.lacks | self.target.accepted.lacks
 
-    def is_doubtful(self, prompt_tokens: int, needs: frozenset[Need]) -> bool:
+    def is_unlikely_to_fit(self, prompt_tokens: int, needs: frozenset[Need]) -> bool:
         """Whether, by what is known of its model, it cannot answer. What the configuration says goes first."""
         window = self.target.window if self.context is None else None
         return bool(needs & self.all_lacks) or (window is not None and prompt_tokens > window)
@@ -135,7 +135,7 @@ class Route:
         return " ".join((self.name, *(member.target.name for member in self.members)))
 
     @cached_property
-    def is_choosy(self) -> bool:
+    def depends_on_needs(self) -> bool:
         """Whether what a request needs decides who may be asked."""
         has_choice = len(self.members) > 1
         return any(member.all_lacks if has_choice else member.lacks for member in self.members)
@@ -289,7 +289,7 @@ class Targets:
         raise self._not_found(name)
 
     def _not_found(self, name: str) -> ApiError:
-        message = f"The model {name[:200]!r} does not exist here: GET /v1/models has those that do"
+        message = f"The model {name[:200]!r} does not exist. GET /v1/models lists the available models."
         return ApiError(404, "model_not_found", message, param="model")
 
     def _price(self, provider: Provider, model: str) -> Price:
@@ -343,14 +343,14 @@ def plan(
             context_tokens=member.context,
             is_open=member.target.breaker.wait_ms(now_ms) > 0,
             is_capable=member.target.codec(endpoint) is not None and not needs & member.lacks,
-            is_doubtful=member.is_doubtful(prompt_tokens, needs),
+            is_unlikely_to_fit=member.is_unlikely_to_fit(prompt_tokens, needs),
         )
         for member in route.members
     ]
     ordered = order(route.strategy, candidates, randoms=randoms, sticky=sticky, prompt_tokens=prompt_tokens)
     if not ordered and needs:
-        message = f"no target of {route.name} can do all that this request needs: {', '.join(sorted(needs))}"
+        message = f"no target of {route.name} supports all that this request needs: {', '.join(sorted(needs))}"
         raise ApiError(400, "unsupported_capability", message, param="model")
     if not ordered:
-        raise ApiError(400, "unsupported_endpoint", f"{route.name} cannot be asked at this endpoint", param="model")
+        raise ApiError(400, "unsupported_endpoint", f"{route.name} does not support this endpoint", param="model")
     return [route.members[index].target for index in ordered]

@@ -16,7 +16,7 @@ from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import Admission, Key
-from plugins.gateway.keys.limits import OwnLimits
+from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.realtime.opener import SessionOpener
 from plugins.gateway.realtime.session import Session
@@ -37,7 +37,7 @@ class Realtime:
         self,
         app: ASGIApp,
         admission: Admission,
-        limits: OwnLimits,
+        limits: LocalLimits,
         telemetry: Telemetry,
         request_log: RequestLog,
         opener: SessionOpener,
@@ -75,7 +75,7 @@ class Realtime:
             record = exchange.record()
             # Sessions last as long as people talk: they are counted, and kept out of the figures of latency.
             self._telemetry.requests["realtime", "bypass", record.status] += 1
-            self._request_log.note(record, {}, b"", None)
+            self._request_log.append(record, {}, b"", None)
 
     async def _serve(self, exchange: Exchange) -> None:
         scope = exchange.scope

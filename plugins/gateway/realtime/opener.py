@@ -1,4 +1,4 @@
-"""Opening a Realtime session at a provider: the address, the credentials, and who is asked next."""
+"""Opens a Realtime session at the first target that accepts it."""
 
 import ssl
 from collections.abc import Awaitable, Callable, Mapping, Sequence

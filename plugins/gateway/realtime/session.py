@@ -14,7 +14,7 @@ from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
-from plugins.gateway.keys.limits import OwnLimits, refusal
+from plugins.gateway.keys.limits import LocalLimits, refusal
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.realtime.opener import CLOSE_S
 from plugins.gateway.realtime.usage import billed
@@ -35,7 +35,7 @@ class Session:
         authorize: Callable[[], Key],
         target: Target,
         upstream: WebSocketConnection,
-        limits: OwnLimits,
+        limits: LocalLimits,
         telemetry: Telemetry,
     ) -> None:
         self._exchange = exchange

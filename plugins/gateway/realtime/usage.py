@@ -1,4 +1,4 @@
-"""What the responses of a Realtime session used and cost: sound is dearer than text."""
+"""The tokens and the cost of a Realtime response. Audio has its own price."""
 
 from collections.abc import Mapping
 from typing import Any

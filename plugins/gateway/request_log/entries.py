@@ -1,4 +1,4 @@
-"""What the log keeps of a request, and what it can be searched by."""
+"""Entries of the request log, and the filters for searching it."""
 
 from typing import Annotated, Any, Final, Literal, NamedTuple
 

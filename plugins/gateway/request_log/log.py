@@ -1,6 +1,6 @@
-"""The log of requests: in Postgres where the gateway may use it, else the newest in memory.
+"""The request log, in Postgres or in memory.
 
-Noting a request costs an append. What is noted is written once a second; a kill takes that second with it.
+Logging a request appends it to a queue. The queue is written once per second, so a kill loses at most that second.
 """
 
 import time
@@ -85,7 +85,7 @@ class RequestLog:
         settings = self._settings
         return Capture(send, settings.body_bytes_max) if settings.enabled and settings.bodies else None
 
-    def note(self, record: Record, headers: Mapping[bytes, bytes], raw: bytes, capture: Capture | None) -> None:
+    def append(self, record: Record, headers: Mapping[bytes, bytes], raw: bytes, capture: Capture | None) -> None:
         """A request has ended."""
         settings = self._settings
         if not settings.enabled:

@@ -120,7 +120,7 @@ def _search_of(given: Mapping[str, str]) -> Search:
                 made[name] = datetime.strptime(given[name][:16], _DATE).replace(tzinfo=UTC).timestamp()
         return Search.model_validate(made)
     except ValueError:
-        raise HttpProblem(422, "this is no search: times are written 2027-01-31T12:00, in UTC") from None
+        raise HttpProblem(422, "invalid search: write times in UTC, as 2027-01-31T12:00") from None
 
 
 def _shown(logged: Logged) -> dict[str, Any]:

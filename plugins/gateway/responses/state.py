@@ -1,6 +1,6 @@
-"""What a request for a response goes on from, and the response kept for the next one.
+"""The earlier responses that a request continues.
 
-A provider that made the last response itself, and keeps it, is asked as the client asks. Any other gets the whole
+A provider that stores the previous response itself gets the request unchanged. Any other provider gets the whole
 conversation.
 """
 

@@ -1,4 +1,4 @@
-"""Responses that clients can ask for again, or go on from: in memory, or in Postgres for all hosts that share it."""
+"""Stores responses by id, in memory or in Postgres."""
 
 import re
 from collections import OrderedDict
@@ -197,5 +197,5 @@ def _unavailable() -> "Iterator[None]":
     try:
         yield
     except (ServiceUnavailable, OutcomeUnknown):
-        message = "the responses that are kept cannot be reached now"
+        message = "Stored responses are unavailable. Try again."
         raise ApiError(503, "responses_unavailable", message, retry_after_s=1.0) from None

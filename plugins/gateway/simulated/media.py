@@ -1,4 +1,4 @@
-"""Images and sound of the simulated providers: as little as is a picture or a recording at all."""
+"""Minimal valid images and audio for the simulated providers."""
 
 import struct
 from collections.abc import Iterator

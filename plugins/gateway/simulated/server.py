@@ -224,7 +224,7 @@ class SimulatedProvider:
                 await trio.sleep(DRIP_S)
             if fault.kind in ("cut", "stall"):
                 await answer.part_of(whole, fault.cut_bytes)
-                await self._break_off(fault)
+                await self._abort_stream(fault)
             await answer.whole(whole)
             return
         kind = CONTENT_TYPE if self.dialect == "bedrock" else b"text/event-stream"
@@ -307,7 +307,7 @@ class SimulatedProvider:
         for data, is_token in events:
             if is_token:
                 if breaks and fault.cut_bytes is None and tokens >= fault.after_tokens:
-                    await self._break_off(fault)
+                    await self._abort_stream(fault)
                 usual_s = self.token_interval_s if tokens else self.first_token_s
                 delay_s = DRIP_S if fault.kind == "drip" and tokens else usual_s
                 if delay_s:
@@ -315,7 +315,7 @@ class SimulatedProvider:
                 tokens += 1
             if breaks and fault.cut_bytes is not None and answer.sent_bytes + len(data) > fault.cut_bytes:
                 await answer.chunk(data[: fault.cut_bytes - answer.sent_bytes])
-                await self._break_off(fault)
+                await self._abort_stream(fault)
             await answer.chunk(data)
         await answer.end()
 
@@ -324,7 +324,7 @@ class SimulatedProvider:
         with trio.move_on_after(seconds):
             await self._hastened.wait()
 
-    async def _break_off(self, fault: Fault) -> None:
+    async def _abort_stream(self, fault: Fault) -> None:
         if fault.kind == "stall":
             await trio.sleep(fault.duration)
         raise Cut

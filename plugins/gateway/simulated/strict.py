@@ -1,6 +1,6 @@
-"""What a simulated provider refuses, as the real one documents it: what a gateway must not send is found here.
+"""Makes the simulated providers refuse what the real ones document that they refuse.
 
-Parameters are those of the table that the gateway suits its requests to; the rest is the shape of a request.
+The parameter rules come from `core.accepted`. The other rules check the structure of a request.
 """
 
 import re

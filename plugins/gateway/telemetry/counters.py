@@ -1,6 +1,6 @@
-"""What the gateway counts: for Prometheus, for the dashboard, and for the log. Never a prompt, never an answer.
+"""Counters for Prometheus, the dashboard and the request log.
 
-The hot path adds to plain integers; `publish` turns them into metrics once a second.
+The hot path adds to plain integers. `publish` copies them into the metrics once per second.
 """
 
 from bisect import bisect_left
@@ -34,15 +34,15 @@ def metrics() -> Iterable[Metric]:
     yield Metric("counter", "client_disconnects_total", "Clients that left before their answer was complete")
     yield Metric("counter", "upstream_requests_total", "Attempts at upstreams", ("provider",))
     yield Metric("counter", "upstream_failures_total", "Attempts that failed, by cause", ("provider", "cause"))
-    yield Metric("counter", "fallbacks_total", "Requests answered by another than their first attempt")
+    yield Metric("counter", "fallbacks_total", "Requests that needed more than one attempt")
     yield Metric("counter", "hedges_total", "Second requests sent because the first was slow to begin")
     yield Metric("counter", "tokens_total", "Tokens billed by upstreams, or estimated", ("provider", "kind"))
-    yield Metric("counter", "cost_usd_total", "What that cost, by the prices of the configuration", ("provider",))
+    yield Metric("counter", "cost_usd_total", "Cost of the billed tokens, in US dollars", ("provider",))
     yield Metric("counter", "saved_tokens_total", "Tokens served from the cache")
-    yield Metric("counter", "saved_usd_total", "What these would have cost")
+    yield Metric("counter", "saved_usd_total", "Cost of the tokens served from the cache")
     yield Metric("gauge", "cache_bytes", "Size of the cache in memory")
-    yield Metric("gauge", "cache_entries", "Answers in it")
-    yield Metric("counter", "cache_evictions_total", "Answers thrown out for want of room")
+    yield Metric("gauge", "cache_entries", "Answers in the cache")
+    yield Metric("counter", "cache_evictions_total", "Answers evicted from the full cache")
     yield Metric("gauge", "breaker_state", "0 closed, 1 half open, 2 open: the worst of its models", ("provider",))
     yield Metric("gauge", "flights", "Upstream calls that clients share or may share")
     yield Metric("counter", "semantic_hits_total", "Answers from the cache to questions that only mean the same")

@@ -1,7 +1,7 @@
-"""One attempt at one target: the request out, and the answer up to the point of no return.
+"""One attempt at one target.
 
-For a stream that point is the first token: everything before it can still be thrown away and asked elsewhere. For any
-other answer it is the last byte. What goes wrong before is an `AttemptFailed`, with all the next decision needs.
+An attempt lasts until the first token of a stream, or the last byte of any other answer. Until then a failure raises
+`AttemptFailed`, and another target can take over.
 """
 
 import math

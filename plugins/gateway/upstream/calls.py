@@ -1,4 +1,4 @@
-"""One request of a client as the gateway carries it out, and who takes its answer."""
+"""The record of one call to providers, and the interface that receives its answer."""
 
 from dataclasses import dataclass, field
 from typing import Any, Protocol

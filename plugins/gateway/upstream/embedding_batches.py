@@ -1,4 +1,4 @@
-"""Embeddings of more texts than a target takes in one request: asked for in several, and put together again."""
+"""Splits a large embedding request into batches, and joins their results."""
 
 from dataclasses import replace
 

@@ -1,6 +1,6 @@
-"""A call carried out: targets in their order, attempts, waits, hedges, and the answer handed to its sink.
+"""Runs a call: tries its targets in order, retries, hedges, and passes the answer to a sink.
 
-The decisions are `core.retry.RetryState`'s and `core.breaker.Breaker`'s; here they meet clocks and sockets.
+`core.retry` and `core.breaker` make the decisions. This module adds clocks and sockets.
 """
 
 import random
@@ -91,7 +91,7 @@ class Pipeline:
             randoms=randoms,
             sticky=call.sticky,
             prompt_tokens=call.prompt_tokens,
-            needs=needs_of(call.body) if call.route.is_choosy else frozenset(),
+            needs=needs_of(call.body) if call.route.depends_on_needs else frozenset(),
         )
         configured = self._settings.retries
         retries = RetryState(
@@ -242,26 +242,26 @@ class Pipeline:
 
     def _given_up(self, call: Call, step: GiveUp) -> ApiError:
         if step.failure is not None:
-            error = _told(step.failure.error)
+            error = _without_sdk_retries(step.failure.error)
             if step.failure.verdict == "final" and error.status < 500:
                 error.should_retry = None
             return error
         wait_s = (step.retry_after_ms or 1000) / 1000
         held = [member.target.name for member in call.route.members]
         message = f"no target of {call.route.name} takes requests now ({', '.join(held)}); try again in {wait_s:.1f} s"
-        return _told(ApiError(503, "breaker_open", message, retry_after_s=wait_s))
+        return _without_sdk_retries(ApiError(503, "breaker_open", message, retry_after_s=wait_s))
 
 
 async def send_shadow(pipeline: Pipeline, call: Call, route: Route) -> None:
     """Carry out a copy of a call on another route and throw its answer away: shadow traffic."""
     try:
-        await pipeline.execute(replace(call, route=route, attempts=0, failures=[]), _Nowhere())
+        await pipeline.execute(replace(call, route=route, attempts=0, failures=[]), _DiscardingSink())
     except (ApiError, StreamInterrupted):
         # It is counted as the target's failure; nobody waits for it.
         return
 
 
-class _Nowhere:
+class _DiscardingSink:
     async def begin(self, meta: Meta) -> None:
         pass
 
@@ -275,7 +275,7 @@ class _Nowhere:
         pass
 
 
-def _told(error: ApiError) -> ApiError:
+def _without_sdk_retries(error: ApiError) -> ApiError:
     """The error as the client gets it: our attempts are spent, so its SDK must not begin its own."""
     if error.should_retry is None:
         error.should_retry = False

@@ -1,4 +1,4 @@
-"""What providers have to offer, asked of themselves: `/v1/models` for who has configured nothing but a key."""
+"""Fetches the model lists of providers that have none in the configuration."""
 
 from collections.abc import Mapping
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""An answer of an upstream that has begun: all of it, or a stream of which the first token is there."""
+"""A provider's response: a complete answer, or a stream whose first token has arrived."""
 
 import time
 from collections.abc import AsyncGenerator, AsyncIterator

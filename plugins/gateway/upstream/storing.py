@@ -55,4 +55,4 @@ class _StoringSink:
             await self._state.store.keep(stored)
         except ApiError as error:
             # The answer is good all the same.
-            log.warning("a response was not kept, so that no request can go on from it", reason=error.message)
+            log.warning("a response could not be stored, so no request can continue it", reason=error.message)

@@ -1,2 +1,1 @@
-"""The languages of upstreams, each a translation without I/O. `table` has one codec for each pair of endpoint and
-dialect that is spoken."""
+"""Codecs for the providers' APIs. `table` selects the codec for each endpoint and dialect."""

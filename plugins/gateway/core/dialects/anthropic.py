@@ -1,4 +1,4 @@
-"""Anthropic's Messages to a provider that speaks them: as they are. Shapes: version 2023-06-01."""
+"""Passes Messages requests (version 2023-06-01) unchanged to providers that speak that API."""
 
 from typing import Any, Final
 

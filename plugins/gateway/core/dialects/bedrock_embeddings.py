@@ -1,4 +1,4 @@
-"""Embeddings by Bedrock's InvokeModel, where each family of models has words of its own: Titan's and Cohere's."""
+"""Translates embedding requests for Titan and Cohere on Bedrock's InvokeModel."""
 
 from typing import Any
 
@@ -30,7 +30,7 @@ class EmbeddingsOverInvokeCodec:
             request = {"texts": texts, "input_type": body.get("input_type") or "search_document"}
             request |= {"output_dimension": dimensions} if dimensions else {}
         else:
-            message = f"of Bedrock's embeddings those of Titan and Cohere can be asked for, not those of {model[:200]}"
+            message = f"Bedrock embeddings support Titan and Cohere models, not {model[:200]}"
             raise ApiError(400, "unsupported_endpoint", message, param="model")
         return Outgoing(path_of(model, "invoke"), to_json(request))
 

@@ -1,4 +1,4 @@
-"""Embeddings of Gemini, which has its own name for all of them. Shapes: Gemini API v1beta."""
+"""Translates embedding requests for the Gemini API (v1beta)."""
 
 from typing import Any
 from urllib.parse import quote

@@ -1,7 +1,7 @@
-"""Images and audio: bodies of any kind to an upstream of OpenAI's dialect and back, but for the name of the model.
+"""Relays image and audio requests to OpenAI-compatible providers. Only the model's name changes.
 
-An answer of JSON or text is taken whole, so that another upstream can be asked when it is none. Events (partial images,
-words of a transcript) and sound go to the client as they come.
+A JSON or text answer is read completely, so that another target can take over if it is broken. Events and audio go
+to the client as they arrive.
 """
 
 from typing import Any, Final

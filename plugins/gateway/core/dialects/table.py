@@ -1,4 +1,4 @@
-"""Who serves an endpoint at a provider: its dialect as it is, or else a translation."""
+"""Selects the codec for an endpoint at a provider: pass-through or translation."""
 
 from collections.abc import Mapping
 from functools import cache

@@ -1,7 +1,7 @@
-"""An answer in the form that all translations share: what is said, in the order in which it comes.
+"""The internal form of an answer, shared by all translations.
 
-Who reads an upstream's answer says it to an `AnswerWriter`, piece by piece. `Collector` keeps it whole; others make the
-events of a client's stream. A whole answer is read the same way, in larger pieces.
+A reader passes the provider's answer to an `AnswerWriter`, piece by piece. `Collector` assembles a whole answer, and
+the other writers produce the events of a stream.
 """
 
 from dataclasses import dataclass, field

@@ -131,7 +131,7 @@ def _tool(tool: dict[str, Any]) -> Tool:
         return Tool(custom["name"], custom.get("description") or "", kind="custom", options=options, cache=cache)
     function = tool.get("function")
     if not isinstance(function, dict):
-        raise ApiError(400, "unsupported_parameter", f"a tool of type {kind!r} is not there", param="tools")
+        raise ApiError(400, "unsupported_parameter", f"a tool of type {kind!r} cannot be translated", param="tools")
     return Tool(
         function["name"],
         function.get("description") or "",

@@ -1,4 +1,4 @@
-"""An endpoint served by a provider that speaks another API: its requests written anew, and its answers."""
+"""The codec that translates requests and answers between a client's API and a provider's."""
 
 from collections.abc import Callable, Mapping
 from typing import Any, Final

@@ -53,7 +53,7 @@ class MediaBlocks:
             written, "txt" if media_type.startswith("text/") else ""
         )
         if format_ not in _DOCUMENTS.values():
-            raise _unsupported(f"a file of type {media_type or written[:20]!r} is no document that Bedrock reads")
+            raise _unsupported(f"a file of type {media_type or written[:20]!r} is not supported by Bedrock")
         made = {"format": format_, "name": self._name(stem or filename), "source": _source(media)}
         return made | ({"citations": {"enabled": True}} if media.is_cited else {})
 
@@ -81,7 +81,7 @@ def _source(media: Media) -> dict[str, Any]:
         return {"bytes": media.data}
     if media.url.startswith("s3://"):
         return {"s3Location": {"uri": media.url}}
-    raise _unsupported("Bedrock fetches nothing: send images and files as data: URLs, or as s3:// ones")
+    raise _unsupported("Bedrock does not fetch URLs: send images and files as data: URLs, or as s3:// ones")
 
 
 def _unsupported(message: str) -> ApiError:

@@ -1,4 +1,4 @@
-"""How much a model is to think: by an effort, or by tokens, as its family wants to be told."""
+"""Converts between reasoning efforts and token budgets, for each model family."""
 
 import re
 from typing import Final

@@ -138,7 +138,9 @@ def _tool(tool: dict[str, Any]) -> Tool:
     if str(tool.get("type")).startswith("web_search_"):
         return Tool("web_search", kind="web_search", options=tool, cache=cache_in(tool))
     if "input_schema" not in tool:
-        raise ApiError(400, "unsupported_parameter", f"a tool of type {tool.get('type')!r} is not there", param="tools")
+        raise ApiError(
+            400, "unsupported_parameter", f"a tool of type {tool.get('type')!r} cannot be translated", param="tools"
+        )
     return Tool(
         tool["name"], tool.get("description") or "", tool["input_schema"], tool.get("strict"), cache=cache_in(tool)
     )

@@ -137,7 +137,7 @@ def _tool(tool: dict[str, Any]) -> Tool:
         return Tool(tool["name"], tool.get("description") or "", kind="custom", options=tool.get("format") or {})
     if kind.startswith(_SEARCHES):
         return Tool("web_search", kind="web_search", options=tool)
-    raise ApiError(400, "unsupported_parameter", f"a tool of type {kind!r} is not there", param="tools")
+    raise ApiError(400, "unsupported_parameter", f"a tool of type {kind!r} cannot be translated", param="tools")
 
 
 def _tool_choice(choice: Any) -> ToolChoice:

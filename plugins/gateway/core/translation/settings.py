@@ -1,7 +1,7 @@
-"""Settings that are one value each: where every API has them, and what is done where it has none.
+"""Maps single-value parameters between the APIs, using the names of Chat Completions.
 
-A setting is called as Chat Completions calls it. One that would change the answer is refused where it has no place. Any
-other is a hint, for one of sampling or of billing: it is left out, and the answer's headers name it.
+A parameter without an equivalent is refused if it would change the answer. Otherwise it is left out, and a response
+header names it.
 """
 
 from collections.abc import Mapping

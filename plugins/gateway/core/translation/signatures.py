@@ -1,7 +1,7 @@
-"""What a model thought before it calls a tool has to come back to it, word by word and with its signature.
+"""Carries a model's signed reasoning through a tool call, because the model needs it back unchanged.
 
-Chat Completions have no place for that. It travels in `extra_content` of the call, under the name of the model's maker,
-and comes back with the conversation. Google's own API of this kind does the same.
+Chat Completions has no field for it. It travels in the call's `extra_content` under the maker's name, as in Google's
+OpenAI-compatible API.
 """
 
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""Turns as providers want them that know two roles, which must alternate."""
+"""Merges turns for providers that need two alternating roles."""
 
 from plugins.gateway.core.translation.conversation import Part, Text, Thought, Turn
 
