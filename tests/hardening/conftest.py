@@ -30,7 +30,8 @@ def host(
             postgres_url=database,
             redis_url=redis_server_url,
             data_dir=tmp_path_factory.mktemp("host"),
-            sets=("plugins.gateway.simulated={first_token=0, token_interval=0}",),
+            # Some tests create keys. The others must still get past the gateway's 401.
+            sets=("plugins.gateway.simulated={first_token=0, token_interval=0}", "plugins.gateway.require_keys=false"),
         ) as host,
     ):
         yield host

@@ -9,7 +9,7 @@ import re
 import socket
 from collections.abc import Iterator
 from typing import Any
-from urllib.parse import quote, urlsplit
+from urllib.parse import urlsplit
 
 import httpx
 import pytest
@@ -109,13 +109,6 @@ def documented(http: httpx.Client) -> Documented:
     return Documented(http.get("/openapi.json").json())
 
 
-@pytest.fixture
-def open_gateway(http: httpx.Client) -> None:
-    """A gateway without keys, which answers everybody: others may have made some."""
-    for key in http.get("/api/gateway/keys").json()["keys"]:
-        assert http.delete(f"/api/gateway/keys/{quote(key['name'], safe='')}").status_code == 204
-
-
 def is_experiment(path: str) -> bool:
     """Whether what it does when asked rightly takes long: then it is not asked with what could be right."""
     return any(re.search(pattern, path) for pattern in LEFT_OUT)
@@ -135,7 +128,8 @@ def check(answer: httpx.Response, operation: dict[str, Any], told: str) -> None:
 def test_every_body_that_is_not_json_is_refused(http: httpx.Client, documented: Documented) -> None:
     asked = 0
     for method, path, operation in documented.operations:
-        if method not in UNSAFE:
+        # An experiment that reads no body would simply run, once for each of them.
+        if method not in UNSAFE or (is_experiment(path) and "requestBody" not in operation):
             continue
         for name, body in {**NOT_JSON, **NO_OBJECT}.items():
             told = f"{method} {path} with {name}"
@@ -164,7 +158,6 @@ def test_every_member_may_hold_anything(http: httpx.Client, documented: Document
     assert asked > 500
 
 
-@pytest.mark.usefixtures("open_gateway")
 def test_a_prompt_may_hold_anything(http: httpx.Client) -> None:
     """The gateway's requests have no model in the document: they are others' formats."""
     paths = ("chat/completions", "completions", "embeddings", "responses", "messages", "moderations")
@@ -178,6 +171,7 @@ def test_a_prompt_may_hold_anything(http: httpx.Client) -> None:
     }
     for path in paths:
         documented = http.get("/openapi.json").json()["paths"][f"/v1/{path}"]["post"]["responses"]
+        assert http.post(f"/v1/{path}", json=base).status_code == 200, path
         for member in members:
             for name, value in VALUES.items():
                 told = f"{path}: {member} is {name}"
@@ -189,7 +183,7 @@ def test_no_body_is_larger_than_its_route_takes(http: httpx.Client, documented: 
     body = b'{"name": "' + b"x" * (17 * 2**20) + b'"}'
     for method, path, operation in documented.operations:
         # Prompts may be larger: what the gateway takes is its own setting.
-        if method in UNSAFE and not path.startswith("/v1/"):
+        if method in UNSAFE and not path.startswith(("/v1/", "/v2/")):
             answer = http.request(method, filled(path), content=body, headers={"content-type": "application/json"})
             assert answer.status_code in (413, 415), f"{method} {path}: {answer.status_code} {answer.text[:200]}"
             assert str(answer.status_code) in operation["responses"]

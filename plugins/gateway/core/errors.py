@@ -153,7 +153,7 @@ _CLOCKS: Final[Mapping[str, tuple[str, str]]] = {
 
 
 def failure_of_clock(provider: str, clock: str) -> Failure:
-    """A timeout expired; each has a code of its own. The total leaves no time for another attempt, and says as little of
+    """A timeout expired; each has its own code. The total leaves no time for another attempt, and says as little of
     the target as a full pool does: a good answer may be long."""
     code, words = _CLOCKS[clock]
     error = ApiError(504, code, f"{provider} {words}")

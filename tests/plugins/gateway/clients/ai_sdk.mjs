@@ -7,12 +7,13 @@ import { generateText, Output, stepCountIs, streamText, tool } from "ai";
 import { z } from "zod";
 
 const settings = { baseURL: `${process.env.GATEWAY_URL}/v1`, apiKey: "anything" };
+const id = process.env.GATEWAY_MODEL;
 const openai = createOpenAI(settings);
 const models = {
-  responses: openai.responses("simulated/echo"),
-  chat: openai.chat("simulated/echo"),
-  anthropic: createAnthropic(settings)("simulated-b/echo"),
-  compatible: createOpenAICompatible({ name: "quartet", includeUsage: true, ...settings })("simulated/echo"),
+  responses: openai.responses(id),
+  chat: openai.chat(id),
+  anthropic: createAnthropic(settings)(id),
+  compatible: createOpenAICompatible({ name: "quartet", includeUsage: true, supportsStructuredOutputs: true, ...settings })(id),
 };
 
 for (const [name, model] of Object.entries(models)) {

@@ -18,6 +18,7 @@ from tests.plugins.gateway.clients.installed import NODE, program
 
 WORD = "pineapple"
 RUN_S = 110
+every_provider = pytest.mark.parametrize("model", [f"simulated{suffix}/echo" for suffix in ("", "-b", "-c", "-d")])
 pytestmark = pytest.mark.timeout(RUN_S + 10)
 
 
@@ -76,7 +77,8 @@ def test_aider(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
     assert WORD in run("aider", *quiet, *asked, folder=tmp_path, environment=environment)
 
 
-def test_codex(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
+@every_provider
+def test_codex(url: str, model: str, tmp_path: Path, environment: dict[str, str]) -> None:
     provider = f'{{ name = "quartet", base_url = "{url}/v1", env_key = "QUARTET_KEY", wire_api = "responses" }}'
     settings = ("-c", "model_provider=quartet", "-c", f"model_providers.quartet={provider}")
     quiet = (
@@ -90,7 +92,7 @@ def test_codex(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
         "exec",
         "--skip-git-repo-check",
         "-m",
-        "simulated/echo",
+        model,
         *settings,
         *(f"--config={each}" for each in quiet),
         f"Say {WORD}",
@@ -98,7 +100,8 @@ def test_codex(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
     assert WORD in run("codex", *asked, folder=tmp_path, environment=environment)
 
 
-def test_claude_code(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
+@every_provider
+def test_claude_code(url: str, model: str, tmp_path: Path, environment: dict[str, str]) -> None:
     environment |= {
         "ANTHROPIC_BASE_URL": url,
         "ANTHROPIC_API_KEY": "anything",
@@ -109,11 +112,12 @@ def test_claude_code(url: str, tmp_path: Path, environment: dict[str, str]) -> N
     # The model repeats the end of what it is told, and that is where the program is run.
     folder = tmp_path / WORD
     folder.mkdir()
-    asked = ("--model", "simulated-b/echo", "--print", "Where are you?")
+    asked = ("--model", model, "--print", "Where are you?")
     assert WORD in run("claude", *asked, folder=folder, environment=environment)
 
 
-def test_ai_sdk(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
+@every_provider
+def test_ai_sdk(url: str, model: str, tmp_path: Path, environment: dict[str, str]) -> None:
     # Its packages are found from where the script is.
     node = shutil.which("node")
     if node is None or not (NODE / "node_modules" / "ai").exists():
@@ -121,7 +125,7 @@ def test_ai_sdk(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
     script = shutil.copy(Path(__file__).with_name("ai_sdk.mjs"), NODE)
     done = subprocess.run(
         [node, script],
-        env=environment | {"GATEWAY_URL": url},
+        env=environment | {"GATEWAY_URL": url, "GATEWAY_MODEL": model},
         capture_output=True,
         text=True,
         timeout=RUN_S,
