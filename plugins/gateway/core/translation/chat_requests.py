@@ -29,6 +29,7 @@ from plugins.gateway.core.translation.conversation import (
 )
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import extra_content_of, thoughts_in
+from plugins.gateway.core.translation.web_search import search_options
 
 _STRUCTURED: Final = frozenset(
     (
@@ -47,6 +48,7 @@ def read_chat(body: dict[str, Any]) -> Conversation:
     """The request of a client. Raises `ApiError` 400, or an error of the shape."""
     made = Conversation([_turn(message) for message in body.get("messages") or ()])
     made.settings = {name: value for name, value in body.items() if name not in _STRUCTURED}
+    made.left_out = ["messages.name" for turn in made.turns if turn.name]
     tokens = body.get("max_completion_tokens") or body.get("max_tokens")
     if tokens is not None:
         made.settings["max_tokens"] = tokens
@@ -183,7 +185,7 @@ def write_chat(conversation: Conversation, model: str, *, stream: bool) -> dict[
             request["parallel_tool_calls"] = conversation.is_parallel
     if len(functions) < len(conversation.tools):
         if _SEARCHES in model:
-            request["web_search_options"] = {}
+            request["web_search_options"] = search_options(conversation, "chat")
         else:
             conversation.leave_out_search("chat")
     if (form := conversation.format) is not None:

@@ -22,6 +22,7 @@ from plugins.gateway.core.translation.conversation import (
 from plugins.gateway.core.translation.efforts import BUDGETS, THREE
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.turns import split_system
+from plugins.gateway.core.translation.web_search import search_options
 
 _WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
 _WITH_BUDGET: Final = re.compile(r"gemini-2\.5")
@@ -58,7 +59,7 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
     if config:
         request["generationConfig"] = config
     if conversation.tools:
-        request["tools"] = _tools(conversation.tools)
+        request["tools"] = _tools(conversation)
         if conversation.tool_choice is not None:
             request["toolConfig"] = {"functionCallingConfig": _calling(conversation.tool_choice)}
     if conversation.is_parallel is False:
@@ -115,10 +116,11 @@ def _part(part: Part, names: dict[str, str]) -> dict[str, Any]:
     return {"fileData": {"fileUri": part.url or part.file_id}}
 
 
-def _tools(tools: list[Tool]) -> list[dict[str, Any]]:
+def _tools(conversation: Conversation) -> list[dict[str, Any]]:
+    tools = conversation.tools
     functions = [_declaration(tool) for tool in tools if tool.kind != "web_search"]
     made: list[dict[str, Any]] = [{"functionDeclarations": functions}] if functions else []
-    return made + ([{"googleSearch": {}}] if len(functions) < len(tools) else [])
+    return made + ([{"googleSearch": search_options(conversation, "gemini")}] if len(functions) < len(tools) else [])
 
 
 def _declaration(tool: Tool) -> dict[str, Any]:

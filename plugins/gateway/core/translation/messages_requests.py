@@ -1,6 +1,8 @@
 """Requests of Anthropic's Messages: read from clients, and written for providers."""
 
 import re
+from base64 import b64decode
+from hashlib import sha256
 from typing import Any, Final
 
 from pydantic_core import to_json
@@ -30,11 +32,14 @@ from plugins.gateway.core.translation.efforts import budget_of, effort_of, has_b
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import thinking_block
 from plugins.gateway.core.translation.turns import split_system
+from plugins.gateway.core.translation.web_search import search_options
 
 MAX_TOKENS: Final = 16_384
 """Messages must say how long an answer may get, thoughts included; other APIs need not."""
 MAX_TOKENS_OF_CLAUDE_3: Final = 4096
 """The most that its first models take."""
+USER_LENGTH_MAX: Final = 64
+"""Claude Code sends a user id of about 150 characters, which several providers refuse."""
 WEB_SEARCH: Final = "web_search_20250305"
 _STRUCTURED: Final = frozenset(
     ("model", "messages", "system", "tools", "tool_choice", "thinking", "output_config", "metadata", "stream")
@@ -60,14 +65,14 @@ def read_messages(body: dict[str, Any]) -> Conversation:
         made.settings["service_tier"] = "default"
     made.names = {"stop": "stop_sequences", "user": "metadata", "reasoning_effort": "thinking"}
     if user := (body.get("metadata") or {}).get("user_id"):
-        made.settings["user"] = user
+        made.settings["user"] = user if len(user) <= USER_LENGTH_MAX else sha256(user.encode()).hexdigest()
     made.tools = [_tool(tool) for tool in body.get("tools") or ()]
     if choice := body.get("tool_choice"):
         names = (choice["name"],) if choice.get("type") == "tool" else ()
         made.tool_choice = ToolChoice(_MODES.get(choice.get("type"), "auto"), names)  # type: ignore[arg-type]
         made.is_parallel = False if choice.get("disable_parallel_tool_use") else None
     output = body.get("output_config") or {}
-    if (form := output.get("format")) is not None:
+    if (form := made.settings.pop("output_format", None) or output.get("format")) is not None:
         made.format = Format(form["schema"])
     made.reasoning = _reasoning(body.get("thinking") or {}, output.get("effort"))
     return made
@@ -94,6 +99,11 @@ def _part(block: dict[str, Any]) -> list[Part]:
     kind, cache = block.get("type"), cache_in(block)
     if kind == "text":
         return [Text(block.get("text") or "", cache)]
+    if kind == "document" and block["source"]["type"] == "content":
+        inner = [part for part in _parts(block["source"]["content"]) if isinstance(part, Text | Media)]
+        if inner and cache is not None:
+            inner[-1].cache = cache
+        return [*inner]
     if kind in ("image", "document"):
         return [_media(block, cache)]
     if kind == "thinking":
@@ -121,8 +131,6 @@ def cache_in(holder: dict[str, Any]) -> dict[str, Any] | None:
 def _media(block: dict[str, Any], cache: dict[str, Any] | None) -> Part:
     source, name = block["source"], str(block.get("title") or "")
     is_cited = bool((block.get("citations") or {}).get("enabled"))
-    if source["type"] == "content":
-        return Text("".join(part.text for part in _parts(source["content"]) if isinstance(part, Text)), cache)
     if source["type"] == "text":
         return Text(f"{name}\n{source['data']}" if name else source["data"], cache)
     kind: Any = "image" if block["type"] == "image" else "file"
@@ -159,7 +167,7 @@ def write_messages(conversation: Conversation, model: str, *, stream: bool) -> d
         request["system"] = "\n\n".join(part.text for part in system) if is_plain else [_block(part) for part in system]
     put_settings(conversation, request, "messages")
     if conversation.tools:
-        request["tools"] = [_written_tool(tool) for tool in conversation.tools]
+        request["tools"] = [_written_tool(tool, conversation) for tool in conversation.tools]
         if choice := _written_choice(conversation):
             request["tool_choice"] = choice
     if (form := conversation.format) is not None:
@@ -241,13 +249,15 @@ def _source(media: Media) -> dict[str, Any]:
         return {"type": "file", "file_id": media.file_id}
     if media.url:
         return {"type": "url", "url": media.url}
+    if media.media_type.startswith("text/"):
+        # Only PDF documents may be base64.
+        return {"type": "text", "media_type": "text/plain", "data": b64decode(media.data).decode("utf-8", "replace")}
     return {"type": "base64", "media_type": media.media_type, "data": media.data}
 
 
-def _written_tool(tool: Tool) -> dict[str, Any]:
+def _written_tool(tool: Tool, conversation: Conversation) -> dict[str, Any]:
     if tool.kind == "web_search":
-        options = tool.options if str(tool.options.get("type")).startswith("web_search_2") else {}
-        return {"name": "web_search", **options, "type": options.get("type") or WEB_SEARCH}
+        return {"type": WEB_SEARCH, "name": "web_search", **search_options(conversation, "messages")}
     made: dict[str, Any] = {"name": tool.name, "input_schema": schema_of(tool)}
     if tool.description:
         made["description"] = tool.description

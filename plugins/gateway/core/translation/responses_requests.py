@@ -24,7 +24,9 @@ from plugins.gateway.core.translation.conversation import (
     unsupported_part,
     url_of,
 )
+from plugins.gateway.core.translation.namespaces import flat_name, flat_tools
 from plugins.gateway.core.translation.settings import put_settings
+from plugins.gateway.core.translation.web_search import search_options
 
 _STRUCTURED: Final = frozenset(
     (
@@ -51,7 +53,7 @@ def read_responses(body: dict[str, Any]) -> Conversation:
         made.settings["max_tokens"] = tokens
     if body.get("top_logprobs"):
         made.settings |= {"top_logprobs": body["top_logprobs"]}
-    made.tools = [_tool(tool) for tool in body.get("tools") or ()]
+    made.tools = [_tool(tool) for tool in flat_tools(body)]
     if (choice := body.get("tool_choice")) is not None:
         made.tool_choice = _tool_choice(choice)
     made.is_parallel = body.get("parallel_tool_calls")
@@ -92,9 +94,9 @@ def _read_item(kind: str, item: dict[str, Any]) -> tuple[Role, list[Part]]:
     if kind == "message":
         return _ROLES.get(str(item.get("role")), "user"), [*_parts(item.get("content"))]
     if kind == "function_call":
-        return "assistant", [Call(item["call_id"], item["name"], item.get("arguments") or "{}")]
+        return "assistant", [Call(item["call_id"], flat_name(item), item.get("arguments") or "{}")]
     if kind == "custom_tool_call":
-        return "assistant", [Call(item["call_id"], item["name"], item.get("input") or "", is_custom=True)]
+        return "assistant", [Call(item["call_id"], flat_name(item), item.get("input") or "", is_custom=True)]
     if kind in ("function_call_output", "custom_tool_call_output"):
         return "user", [Result(item["call_id"], _parts(item.get("output")))]
     if kind == "reasoning":
@@ -132,9 +134,9 @@ def _part(part: dict[str, Any]) -> Text | Media:
 def _tool(tool: dict[str, Any]) -> Tool:
     kind = str(tool.get("type"))
     if kind == "function":
-        return Tool(tool["name"], tool.get("description") or "", tool.get("parameters"), tool.get("strict"))
+        return Tool(flat_name(tool), tool.get("description") or "", tool.get("parameters"), tool.get("strict"))
     if kind == "custom":
-        return Tool(tool["name"], tool.get("description") or "", kind="custom", options=tool.get("format") or {})
+        return Tool(flat_name(tool), tool.get("description") or "", kind="custom", options=tool.get("format") or {})
     if kind.startswith(_SEARCHES):
         return Tool("web_search", kind="web_search", options=tool)
     raise ApiError(400, "unsupported_parameter", f"a tool of type {kind!r} cannot be translated", param="tools")
@@ -144,9 +146,9 @@ def _tool_choice(choice: Any) -> ToolChoice:
     if isinstance(choice, str):
         return ToolChoice(choice if choice in ("required", "none") else "auto")  # type: ignore[arg-type]
     if choice.get("type") == "allowed_tools":
-        names = tuple(tool.get("name") or tool["type"] for tool in choice["tools"])
+        names = tuple(flat_name(tool) if tool.get("name") else tool["type"] for tool in choice["tools"])
         return ToolChoice("required" if choice.get("mode") == "required" else "auto", names)
-    return ToolChoice("required", (choice.get("name") or "web_search",))
+    return ToolChoice("required", (flat_name(choice) if choice.get("name") else "web_search",))
 
 
 def write_responses(conversation: Conversation, model: str, *, stream: bool) -> dict[str, Any]:
@@ -161,11 +163,15 @@ def write_responses(conversation: Conversation, model: str, *, stream: bool) -> 
         "store": False,
         "include": ["reasoning.encrypted_content"],
     }
+    custom_calls = {item["call_id"] for item in request["input"] if item["type"] == "custom_tool_call"}
+    for item in request["input"]:
+        if item["type"] == "function_call_output" and item["call_id"] in custom_calls:
+            item["type"] = "custom_tool_call_output"
     if not marks:
         conversation.leave_out_cache()
     put_settings(conversation, request, "responses")
     if conversation.tools:
-        request["tools"] = [_written_tool(tool) for tool in conversation.tools]
+        request["tools"] = [_written_tool(tool, conversation) for tool in conversation.tools]
         if (choice := conversation.tool_choice) is not None:
             request["tool_choice"] = _written_choice(choice)
         if conversation.is_parallel is not None:
@@ -239,9 +245,9 @@ def _part_alone(part: Text | Media, role: Role) -> dict[str, Any]:
     return {"type": "input_file", "filename": part.name or "document", "file_data": url_of(part)}
 
 
-def _written_tool(tool: Tool) -> dict[str, Any]:
+def _written_tool(tool: Tool, conversation: Conversation) -> dict[str, Any]:
     if tool.kind == "web_search":
-        return {"type": "web_search"}
+        return {"type": "web_search", **search_options(conversation, "responses")}
     made: dict[str, Any] = {"type": "function", "name": tool.name, "parameters": schema_of(tool)}
     if tool.kind == "custom":
         made = {"type": "custom", "name": tool.name} | ({"format": dict(tool.options)} if tool.options else {})

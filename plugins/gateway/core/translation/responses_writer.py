@@ -8,8 +8,9 @@ from pydantic_core import to_json
 from plugins.gateway.core.reading import Seed
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop
-from plugins.gateway.core.translation.chat_writer import custom_tools, input_of
+from plugins.gateway.core.translation.chat_writer import input_of
 from plugins.gateway.core.translation.conversation import Call, Thought, pack_signature
+from plugins.gateway.core.translation.namespaces import tools_by_flat_name
 from plugins.gateway.core.usage import Usage
 
 _ECHOED: Final[Mapping[str, Any]] = {
@@ -68,8 +69,8 @@ def empty_response(seed: Seed, status: str) -> dict[str, Any]:
 
 def response_of(answer: Collector, seed: Seed) -> dict[str, Any]:
     """A whole answer."""
-    custom = custom_tools(seed.body)
-    items = [_item(part, f"{seed.id[-24:]}_{index}", custom) for index, part in enumerate(answer.parts)]
+    tools = tools_by_flat_name(seed.body) if answer.calls else {}
+    items = [_item(part, f"{seed.id[-24:]}_{index}", tools) for index, part in enumerate(answer.parts)]
     status = "incomplete" if answer.stop in ("length", "context", "filter") else "completed"
     made = empty_response(seed, status)
     if status == "incomplete":
@@ -78,7 +79,7 @@ def response_of(answer: Collector, seed: Seed) -> dict[str, Any]:
     return made | {"model": answer.model or seed.model, "output": items, "usage": usage}
 
 
-def _item(part: Said | Thought | Call, suffix: str, custom: frozenset[str]) -> dict[str, Any]:
+def _item(part: Said | Thought | Call, suffix: str, tools: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
     if isinstance(part, Said):
         item = {"id": f"msg_{suffix}", "type": "message", "role": "assistant", "status": "completed"}
         return item | {"content": [_content(part)]}
@@ -87,7 +88,10 @@ def _item(part: Said | Thought | Call, suffix: str, custom: frozenset[str]) -> d
         encrypted = part.signature if part.maker == "openai" else pack_signature(part)
         return {"id": f"rs_{suffix}", "type": "reasoning", "summary": summary, "encrypted_content": encrypted or None}
     item = {"id": f"fc_{suffix}", "type": "function_call", "status": "completed", "call_id": part.id, "name": part.name}
-    if part.name in custom:
+    tool = tools.get(part.name, {})
+    if tool.get("namespace"):
+        item |= {"name": tool["name"], "namespace": tool["namespace"]}
+    if tool.get("type") == "custom":
         return item | {"id": f"ctc_{suffix}", "type": "custom_tool_call", "input": input_of(part.arguments)}
     return item | {"arguments": part.arguments or "{}"}
 
@@ -111,7 +115,8 @@ class ResponsesWriter(Collector):
         super().__init__()
         self.usage_frame = self.trailer = b""
         self._seed = seed
-        self._custom = custom_tools(seed.body)
+        self._tools = tools_by_flat_name(seed.body)
+        self._custom = {name for name, tool in self._tools.items() if tool.get("type") == "custom"}
         self._frames: list[bytes] = []
         self._number = 0
         # How many parts have their last event.
@@ -232,7 +237,7 @@ class ResponsesWriter(Collector):
 
     def _item(self) -> dict[str, Any]:
         """The newest part."""
-        return _item(self.parts[-1], f"{self._seed.id[-24:]}_{len(self.parts) - 1}", self._custom)
+        return _item(self.parts[-1], f"{self._seed.id[-24:]}_{len(self.parts) - 1}", self._tools)
 
     def _open(self, nothing: dict[str, Any]) -> None:
         index = len(self.parts) - 1
@@ -262,7 +267,9 @@ class ResponsesWriter(Collector):
             self._event("response.custom_tool_call_input.delta", **place, delta=item["input"])
             self._event("response.custom_tool_call_input.done", **place, input=item["input"])
         elif isinstance(part, Call):
-            self._event("response.function_call_arguments.done", **place, name=part.name, arguments=item["arguments"])
+            self._event(
+                "response.function_call_arguments.done", **place, name=item["name"], arguments=item["arguments"]
+            )
         self._event("response.output_item.done", output_index=place["output_index"], item=item)
 
     def _prepare(self) -> None:

@@ -129,6 +129,7 @@ FIELDS: Final[Mapping[str, Mapping[str, Mapping[str, Any]]]] = {
         "tool_choice": {"tools": [TOOL], "tool_choice": "required"},
         "tools: function": {"tools": [TOOL]},
         "tools: custom": {"tools": [{"type": "custom", "name": "patch"}]},
+        "tools: namespace": {"tools": [{"type": "namespace", "name": "maps", "tools": [TOOL]}]},
         "tools: web_search": {"tools": [{"type": "web_search"}]},
         "tools: others": {"tools": [{"type": "file_search", "vector_store_ids": ["x"]}]},
         "top_logprobs": {"top_logprobs": 2},
