@@ -28,7 +28,8 @@ def message_of(answer: Collector, seed: Seed) -> dict[str, Any]:
     for part in answer.parts:
         if isinstance(part, Said):
             cited = [_citation(citation, part.text[start:end]) for start, end, citation in part.citations]
-            blocks.append({"type": "text", "text": part.text, "citations": cited or None})
+            # The AI SDK rejects "citations": null.
+            blocks.append({"type": "text", "text": part.text} | ({"citations": cited} if cited else {}))
         elif isinstance(part, Thought):
             blocks.append(_thinking(part))
         else:

@@ -109,10 +109,10 @@ def test_claude_code(url: str, model: str, tmp_path: Path, environment: dict[str
         "DISABLE_AUTOUPDATER": "1",
         "DISABLE_TELEMETRY": "1",
     }
-    # The model repeats the end of what it is told, and that is where the program is run.
+    # The model repeats the last message. Depending on the API, that has the question or the working directory.
     folder = tmp_path / WORD
     folder.mkdir()
-    asked = ("--model", model, "--print", "Where are you?")
+    asked = ("--model", model, "--print", f"Say {WORD}")
     assert WORD in run("claude", *asked, folder=folder, environment=environment)
 
 

@@ -52,6 +52,12 @@ def test_a_web_search_keeps_its_domains_or_is_refused() -> None:
         sent("responses", "gemini", body)
 
 
+def test_a_text_block_without_citations_omits_the_member() -> None:
+    answer = b'{"choices": [{"index": 0, "message": {"content": "Hi"}, "finish_reason": "stop"}]}'
+    whole = TranslatingCodec("messages", "chat").whole(answer, Seed("id", 1, "m"))
+    assert json.loads(whole.body)["content"] == [{"type": "text", "text": "Hi"}]
+
+
 def test_a_long_user_id_is_replaced_by_its_digest() -> None:
     users = [sent("messages", "responses", asking(metadata={"user_id": "x" * size}))["user"] for size in (3, 150, 151)]
     assert [len(user) for user in users] == [3, 64, 64]
