@@ -131,6 +131,8 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
             rate_limit="none",
         )
     yield Mount(BASE, state.admin.router, (*OPERATIONS, *LOG_OPERATIONS), request_timeout_s=PROOF_S_MAX)
+    # One worker runs all proofs, so that only one runs at a time.
+    yield Mount(f"{BASE}/proof", state.admin.router, (), request_timeout_s=PROOF_S_MAX, workers="one")
     yield Page("/gateway", "Gateway", WEB, context=state.admin.page, nav=True)
     yield Page("/gateway/requests", "Requests", WEB, "requests.html", request_context=state.requests.search_page)
     yield Page("/gateway/requests/{number}", "Request", WEB, "request.html", request_context=state.requests.one_page)

@@ -185,13 +185,15 @@ class Gateway:
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:
-        """Requests, hit rate and latency, in four numbers."""
-        total = sum(self.telemetry.requests.values())
+        """Requests, hit rate and latency, in four numbers. Only the leading worker collects the last three."""
+        at = time.time()
+        requests = Figure("requests", sum(self.telemetry.requests.values()), "", at, adds_up=True)
+        if not self.ctx.siblings.is_leader:
+            return [requests]
         document = await self._dashboard.document(with_latest=False)
         hit_rate, hit_p50_ms = document["requests"]["hit_rate"], document["latency_ms"]["hit"]["p50"]
-        at = time.time()
         return [
-            Figure("requests", total, "", at, adds_up=True),
+            requests,
             Figure("cache hit rate", None if hit_rate is None else round(100 * hit_rate, 1), "%", at),
             Figure("hit, median", hit_p50_ms, "ms", at),
             Figure("from a provider, 99th percentile", self.telemetry.provider_p99_ms(), "ms", at),
