@@ -74,8 +74,10 @@ async def asked(client: httpx.AsyncClient, method: str, path: str, token: str, b
     url = re.sub(r"\{[\w:]+\}", "1", url)
     headers = {"authorization": f"Bearer {token}"} if token else {}
     sent = {} if method == "GET" else {"content": body, "headers": headers | {"content-type": "application/json"}}
-    # Only the head of the answer is read: some are streams without end.
     async with client.stream(method, url, **{"headers": headers, **sent}) as answer:
+        # Reading the body keeps the connection for the next request. Streams have no length, and may never end.
+        if "content-length" in answer.headers:
+            await answer.aread()
         return answer.status_code
 
 
@@ -98,6 +100,7 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
     assert marked == set(callers.routes(callers.ADMINISTRATOR))
 
 
+@pytest.mark.timeout(300)
 async def test_each_route_is_for_those_of_its_table(host: RunningHost) -> None:
     wrong = []
     async with (

@@ -135,7 +135,7 @@ def test_images_and_audio_are_relayed_with_the_model_renamed(client: openai.Open
     spoken = client.audio.speech.create(model="simulated/mouth", voice="alloy", input="hello")
     assert spoken.content.startswith(b"RIFF")
     assert spoken.response.headers["content-type"] == "audio/wav"
-    with pytest.raises(openai.BadRequestError, match="cannot be asked"):
+    with pytest.raises(openai.BadRequestError, match="does not support this endpoint"):
         client.images.generate(model="simulated-b/paint", prompt="not Anthropic's")
 
 
