@@ -254,7 +254,7 @@ def test_unknown_model_is_refused_in_the_gateways_own_words(open_page: Open) -> 
     ask(page, "Hello", "nothing/here")
     note = page.locator("gateway-playground problem-note")
     expect(note).to_contain_text("The gateway refused this")
-    expect(note).to_contain_text("'nothing/here' does not exist here")
+    expect(note).to_contain_text("'nothing/here' does not exist.")
 
 
 def test_no_note_of_a_figure_leaves_a_phones_screen(open_page: Open) -> None:

@@ -19,6 +19,9 @@ ADMIN = {"authorization": f"Bearer {TOKEN}"}
 PATIENCE_S = 90
 CHAT = {"model": "simulated/echo", "messages": [{"role": "user", "content": "Hello"}]}
 
+# The first test also waits for the host, its two workers and its Redis to start.
+pytestmark = pytest.mark.timeout(300)
+
 Workers = list[httpx.Client]
 
 
