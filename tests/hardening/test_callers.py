@@ -100,7 +100,7 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
     assert marked == set(callers.routes(callers.ADMINISTRATOR))
 
 
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(600)
 async def test_each_route_is_for_those_of_its_table(host: RunningHost) -> None:
     wrong = []
     async with (

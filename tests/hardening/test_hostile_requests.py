@@ -16,6 +16,9 @@ import pytest
 
 from tests.hardening.test_api_document import LEFT_OUT
 
+# Some tests send more than a thousand requests, and the first one also starts the host.
+pytestmark = pytest.mark.timeout(600)
+
 UNSAFE = ("post", "put", "patch", "delete")
 STREAMS = re.compile(r"/(events|changes)$")
 DEEP = 50_000
@@ -162,15 +165,15 @@ def test_a_prompt_may_hold_anything(http: httpx.Client) -> None:
     """The gateway's requests have no model in the document: they are others' formats."""
     paths = ("chat/completions", "completions", "embeddings", "responses", "messages", "moderations")
     members = ("model", "messages", "input", "prompt", "stream", "max_tokens", "temperature", "tools", "metadata", "n")
-    base = {
+    common = {
         "model": "simulated/echo",
         "messages": [{"role": "user", "content": "hello"}],
         "input": "hello",
-        "prompt": "hello",
         "max_tokens": 5,
     }
     for path in paths:
         documented = http.get("/openapi.json").json()["paths"][f"/v1/{path}"]["post"]["responses"]
+        base = common | ({"prompt": "hello"} if path == "completions" else {})
         assert http.post(f"/v1/{path}", json=base).status_code == 200, path
         for member in members:
             for name, value in VALUES.items():

@@ -74,7 +74,7 @@ export class GatewayPlayground extends HTMLElement {
     this.#key.id = "playground-key";
     this.#key.type = "password";
     this.#key.autocomplete = "off";
-    this.#key.placeholder = "only where keys are configured";
+    this.#key.placeholder = "if required";
     this.#send.type = "submit";
     this.#send.className = "button button-primary";
     this.#send.textContent = "Ask";
