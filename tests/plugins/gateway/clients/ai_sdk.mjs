@@ -39,11 +39,16 @@ for (const [name, model] of Object.entries(models)) {
   assert.equal(cities.length, 1, `${name}: the tool is called once`);
   assert.ok(done.text.length > 0, `${name}: and an answer follows`);
 
-  const object = await generateText({
+  const object = generateText({
     model,
     output: Output.object({ schema: z.object({ answer: z.string() }) }),
     prompt: "An object, please",
   });
-  assert.equal(typeof object.output.answer, "string", `${name}: object`);
+  if (name === "anthropic" && id.startsWith("simulated-d/")) {
+    // This provider forbids parallel calls for an object. On Bedrock only Claude supports that, as the manual says.
+    await assert.rejects(object, /parallel_tool_calls has no equivalent/);
+  } else {
+    assert.equal(typeof (await object).output.answer, "string", `${name}: object`);
+  }
 }
 console.log("pineapple");
