@@ -13,7 +13,8 @@ from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.needs import missing
 
-NAMES = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable")
+# The headless shell comes first: the full browser draws its own toolbar for each context, which slows every test.
+NAMES = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "google-chrome-stable")
 ARGUMENTS = [
     "--no-sandbox",
     "--disable-gpu",
