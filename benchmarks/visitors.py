@@ -29,40 +29,46 @@ GET: Final = "GET {} HTTP/1.1\r\nhost: 127.0.0.1\r\naccept-encoding: gzip\r\nacc
 PATHS: Final = ("/frontrow/events/{}", "/api/frontrow/events/{}/map", "/api/frontrow/events/{}/state")
 
 
-def ask_all(sockets: list[socket.socket], path: str) -> int:
-    """Send the same request on every socket and read all answers. Returns how many were not 200."""
-    waiting = {sock.fileno(): (sock, b"") for sock in sockets}
+def visit(port: int, visitors: int, event_id: int) -> int:
+    """Let each visitor ask for one path after the other. Returns how many answers were not 200."""
+    first, *others = (GET.format(path.format(event_id)).encode() for path in PATHS)
+    waiting: dict[int, tuple[socket.socket, bytes, list[bytes]]] = {}
     failed = 0
-    with select.epoll() as poll:
-        for sock in sockets:
+    with select.epoll() as poll, ExitStack() as stack:
+        for _ in range(visitors):
+            sock = stack.enter_context(connect(port))
+            sock.sendall(first)
             poll.register(sock, select.EPOLLIN)
-            sock.sendall(GET.format(path).encode())
+            waiting[sock.fileno()] = sock, b"", others
         while waiting:
             if not (ready := poll.poll(WAIT_S)):
                 raise LoadError(f"no answer within {WAIT_S:g} s")
             for number, _ in ready:
-                sock, data = waiting.pop(number)
+                sock, data, left = waiting.pop(number)
                 if not (more := sock.recv(READ_BYTES)):
                     raise LoadError("the host closed a connection")
                 if end_of(data := data + more) is None:
-                    waiting[number] = sock, data
+                    waiting[number] = sock, data, left
+                    continue
+                failed += not data.startswith(b"HTTP/1.1 200")
+                if left:
+                    sock.sendall(left[0])
+                    waiting[number] = sock, b"", left[1:]
                 else:
                     poll.unregister(number)
-                    failed += not data.startswith(b"HTTP/1.1 200")
     return failed
 
 
 def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path) -> dict[str, Any]:
     """All rounds. The first one meets a host that has never shown the event."""
     where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": data_dir}
-    with host_process({"frontrow": {"samples": False}}, **where) as host, ExitStack() as stack:
+    with host_process({"frontrow": {"samples": False}}, **where) as host:
         event = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Gala", "sample": "theatre"}, timeout=60)
         event_id, port = event.raise_for_status().json()["id"], int(host.url.rpartition(":")[2])
-        sockets = [stack.enter_context(connect(port)) for _ in range(arguments.visitors)]
         failed, rounds_ms, cpu_before = 0, [], cpu_seconds(host.pid)
         for _ in range(arguments.rounds):
             began = time.perf_counter()
-            failed += sum(ask_all(sockets, path.format(event_id)) for path in PATHS)
+            failed += visit(port, arguments.visitors, event_id)
             rounds_ms.append((time.perf_counter() - began) * 1e3)
         cpu_s = cpu_seconds(host.pid) - cpu_before
     return {
