@@ -5,14 +5,10 @@ from dataclasses import astuple, dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
-from fpdf import FPDF
-from fpdf.fonts import FontFace
-
 from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.office.journal import Entry, Part, by_tax
 from plugins.frontrow.office.order_search import FoundOrder
 from plugins.frontrow.sale.performances import Organiser
-from plugins.frontrow.tickets.typefaces import FAMILY, add_fonts, write_lines
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -50,6 +46,12 @@ def invoice_pdf(
     invoice: Invoice, words: Mapping[str, str], day: str, performed: str, fonts: Sequence[str] = ()
 ) -> bytes:
     """The page. `words` are `WORDS` in the buyer's language, `day` and `performed` dates in words. For a thread."""
+    # Imported at first use: the PDF library would slow the start of every host.
+    from fpdf import FPDF
+    from fpdf.fonts import FontFace
+
+    from plugins.frontrow.tickets.typefaces import FAMILY, add_fonts, write_lines
+
     order, organiser = invoice.order, invoice.organiser
 
     def sums(amount: int) -> str:

@@ -1,5 +1,6 @@
 """Builds the ticket routes and starts the e-mail queue."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from email.message import EmailMessage
 from typing import Final
@@ -16,7 +17,6 @@ from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.calendar import calendar_file
 from plugins.frontrow.tickets.mail_queue import MailQueue
 from plugins.frontrow.tickets.messages import WITH_TICKETS, Kind, message
-from plugins.frontrow.tickets.pdf import tickets_pdf
 from plugins.frontrow.tickets.routes import TicketRoutes
 from plugins.frontrow.tickets.tickets import Tickets, TicketSet
 
@@ -41,7 +41,9 @@ def open_tickets(
     tickets = Tickets(ctx.postgres, sale.venues, sale.performances, seats.installation.secret)
 
     async def print_tickets(booked: TicketSet, language: Language) -> bytes:
-        return await trio.to_thread.run_sync(tickets_pdf, booked, language, settings.ticket_fonts, limiter=ctx.threads)
+        return await trio.to_thread.run_sync(
+            _print_tickets, booked, language, settings.ticket_fonts, limiter=ctx.threads
+        )
 
     async def compose(booking_id: str, kind: Kind) -> EmailMessage | None:
         try:
@@ -73,3 +75,10 @@ def open_tickets(
     if settings.mail_server:
         nursery.start_soon(mails.run)
     return TicketOffice(tickets, mails)
+
+
+def _print_tickets(booked: TicketSet, language: Language, fonts: Sequence[str]) -> bytes:
+    # Imported at first use, in the thread: the PDF library would slow the start of every host.
+    from plugins.frontrow.tickets.pdf import tickets_pdf
+
+    return tickets_pdf(booked, language, fonts)
