@@ -6,14 +6,14 @@ import { exportBoard, importBoard } from "../../web/liveboard/client/board_file.
 import { withSettings } from "../../web/liveboard/client/settings.js";
 import { Replica } from "../../web/liveboard/client/replica.js";
 import { keyOf } from "../../web/liveboard/core/operations.js";
-import { withGroups } from "../../web/liveboard/page/groups.js";
-import { resized, scaled } from "../../web/liveboard/page/scaling.js";
-import { Scene } from "../../web/liveboard/page/scene.js";
-import { doingBytes } from "../../web/liveboard/page/doing.js";
-import { Others } from "../../web/liveboard/page/presence.js";
-import { rowsOf, tableOf } from "../../web/liveboard/page/tables.js";
-import { Ties } from "../../web/liveboard/page/ties.js";
-import { rewritten } from "../../web/liveboard/page/writing.js";
+import { withGroups } from "../../web/liveboard/geometry/groups.js";
+import { resized, scaled } from "../../web/liveboard/geometry/scaling.js";
+import { Scene } from "../../web/liveboard/geometry/scene.js";
+import { encodePreview } from "../../web/liveboard/client/previews.js";
+import { Others } from "../../web/liveboard/client/presence.js";
+import { rowsOf, tableOf } from "../../web/liveboard/formats/tables.js";
+import { Bindings } from "../../web/liveboard/geometry/bindings.js";
+import { textEdits } from "../../web/liveboard/editor/text_diff.js";
 
 /** @typedef {import("../../web/liveboard/core/types.d.ts").Body} Body */
 
@@ -36,7 +36,7 @@ function pages() {
 /** @param {Replica} page @param {string} key @param {string} text */
 function write(page, key, text) {
   const [site = "", seq] = key.split(":");
-  for (const body of rewritten({ site, seq: Number(seq) }, page.picture.letters(key), text)) page.make(body);
+  for (const body of textEdits({ site, seq: Number(seq) }, page.picture.letters(key), text)) page.make(body);
 }
 
 /** @param {Replica} page */
@@ -61,7 +61,7 @@ test("what two people write into one note at once is all there, on both pages", 
 test("words that were not changed are no operation, and long ones come whole", () => {
   const { one } = pages();
   const key = keyOf(one.make(shape("rectangle", 0, 0, 800, 400)).entry.operation);
-  assert.deepEqual(rewritten(/** @type {any} */ ({ site: "a".repeat(16), seq: 1 }), one.picture.letters(key), ""), []);
+  assert.deepEqual(textEdits(/** @type {any} */ ({ site: "a".repeat(16), seq: 1 }), one.picture.letters(key), ""), []);
   const long = Array.from({ length: 20_000 }, (_, at) => String.fromCodePoint(0x4e00 + (at % 5000))).join("");
   write(one, key, long);
   assert.deepEqual(textsOf(one), [long]);
@@ -90,7 +90,7 @@ test("a line ends at the edge of what it is tied to, also when that is moved, tu
   const line = one.make(shape("arrow", 400, 200, 3000, 200)).entry.operation;
   const idOf = (/** @type {import("../../web/liveboard/core/types.d.ts").OpId} */ { site, seq }) => ({ site, seq });
   one.make({ kind: "bind", targets: [idOf(line)], ends: 1, anchor: { ...idOf(box), x: 500, y: 500 } });
-  const ties = new Ties(measure);
+  const ties = new Bindings(measure);
   const startOf = () => {
     const shown = /** @type {any} */ (ties.looks([keyOf(box), keyOf(line)], one.picture).get(keyOf(line)));
     return [shown.operation.x0, shown.operation.y0];
@@ -145,14 +145,14 @@ test("others see what somebody is about to do, until it is done or let go", () =
   const others = new Others();
   others.listed({ whole: true, people: [{ number: 2, site: "b".repeat(16), name: "B" }], left: [] });
   const hear = (/** @type {Uint8Array} */ bytes) => others.moved({ moves: [{ person: 2, state: new Uint8Array(), inks: [bytes] }] }, 1);
-  const kinds = () => others.doing.get(2)?.operations.map(({ kind }) => kind);
+  const kinds = () => others.previews.get(2)?.operations.map(({ kind }) => kind);
   const move = /** @type {Body} */ ({ kind: "move", targets: [{ site: "a".repeat(16), seq: 1 }], dx: 8, dy: 0 });
-  hear(doingBytes([move, shape("ellipse", 0, 0, 8, 8), { ...move, targets: [] }]));
+  hear(encodePreview([move, shape("ellipse", 0, 0, 8, 8), { ...move, targets: [] }]));
   assert.deepEqual(kinds(), ["move", "shape"]);
   assert.equal(others.ink.size, 0);
-  hear(doingBytes([]));
+  hear(encodePreview([]));
   assert.deepEqual(kinds(), []);
-  hear(doingBytes([move]));
+  hear(encodePreview([move]));
   others.did("b".repeat(16));
   assert.equal(kinds(), undefined);
 });

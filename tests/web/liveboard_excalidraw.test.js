@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32, deflateSync } from "node:zlib";
 
-import { toExcalidraw } from "../../web/liveboard/excalidraw/exporting.js";
-import { importAny, textInPicture } from "../../web/liveboard/excalidraw/importing.js";
+import { toExcalidraw } from "../../web/liveboard/formats/excalidraw/export.js";
+import { importAny, textInPicture } from "../../web/liveboard/formats/import.js";
 
 /** Letters as wide as half their height. @param {string} text @param {number} size */
 const measure = (text, size) => [...text].length * size * 0.5;

@@ -10,7 +10,7 @@ import { keyOf } from "../../web/liveboard/core/operations.js";
 import { entryOf, OperationSet } from "../../web/liveboard/core/opset.js";
 import { Picture } from "../../web/liveboard/core/picture.js";
 import { sha256 } from "../../web/liveboard/core/sha256.js";
-import { pdfOf } from "../../web/liveboard/page/pdf.js";
+import { pdfOf } from "../../web/liveboard/formats/pdf_export.js";
 
 const ABOUT = { title: "A board", rev: 3, digest: "ab".repeat(32) };
 const STROKE = /** @type {any} */ ({ kind: "stroke", tool: "pen", color: 1, size: 8, opacity: 100, points: [0, 0, 8, 0, 16, 8, 24, 8, 32, 0], pressures: [1, 2, 3, 4, 5] });

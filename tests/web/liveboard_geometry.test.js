@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { BoxIndex } from "../../web/liveboard/page/box_index.js";
-import { boxOf, distanceToSegment, pointsNear, touches, united } from "../../web/liveboard/page/geometry.js";
-import { layoutOf } from "../../web/liveboard/page/layout.js";
-import { runsOf, traceLine, traceOutline } from "../../web/liveboard/page/outline.js";
-import { isProportional, scaled } from "../../web/liveboard/page/scaling.js";
-import { Scene } from "../../web/liveboard/page/scene.js";
-import { dense, Smoother } from "../../web/liveboard/page/smoothing.js";
-import { texts } from "../../web/liveboard/page/long_text.js";
-import { svgOf } from "../../web/liveboard/page/svg.js";
-import { View } from "../../web/liveboard/page/view.js";
-import { seeded } from "../../web/liveboard/page/place.js";
+import { BoxIndex } from "../../web/liveboard/geometry/box_index.js";
+import { boxOf, distanceToSegment, pointsNear, touches, united } from "../../web/liveboard/geometry/boxes.js";
+import { layoutOf } from "../../web/liveboard/geometry/text_layout.js";
+import { runsOf, traceLine, traceOutline } from "../../web/liveboard/geometry/outline.js";
+import { isProportional, scaled } from "../../web/liveboard/geometry/scaling.js";
+import { Scene } from "../../web/liveboard/geometry/scene.js";
+import { dense, Smoother } from "../../web/liveboard/geometry/smoothing.js";
+import { texts } from "../../web/liveboard/geometry/long_text.js";
+import { svgOf } from "../../web/liveboard/formats/svg_export.js";
+import { View } from "../../web/liveboard/geometry/view.js";
+import { seeded } from "../../web/liveboard/page/address.js";
 
 /** Letters as wide as half their height. @param {string} text @param {number} size */
 const measure = (text, size) => [...text].length * size * 0.5;

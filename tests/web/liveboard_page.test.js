@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { fillOf, inkOf } from "../../web/liveboard/page/colours.js";
-import { middleOf, shifted } from "../../web/liveboard/page/clipboard.js";
+import { fillOf, inkOf } from "../../web/liveboard/render/colours.js";
+import { middleOf, shifted } from "../../web/liveboard/editor/clipboard.js";
 import { colourWord, counted, describe, together } from "../../web/liveboard/page/describe.js";
-import { initials } from "../../web/liveboard/page/people.js";
-import { headersOf, placeOf, seeded } from "../../web/liveboard/page/place.js";
-import { inkBytes, Others, readState, stateBytes } from "../../web/liveboard/page/presence.js";
-import { restyled } from "../../web/liveboard/page/restyle.js";
-import { meaningOf } from "../../web/liveboard/page/shortcuts.js";
-import { UndoHistory } from "../../web/liveboard/page/undo_history.js";
+import { initials } from "../../web/liveboard/panels/people.js";
+import { headersOf, placeOf, seeded } from "../../web/liveboard/page/address.js";
+import { inkBytes, Others, readState, stateBytes } from "../../web/liveboard/client/presence.js";
+import { restyled } from "../../web/liveboard/editor/restyle.js";
+import { shortcutOf } from "../../web/liveboard/page/shortcuts.js";
+import { UndoHistory } from "../../web/liveboard/client/undo_history.js";
 
 const SITE = "aaaaaaaaaaaaaaaa";
 
@@ -38,7 +38,7 @@ test("a step that was taken back by doing the opposite is done again by hiding t
   steps.did([{ site: "bb", seq: 1 }]);
   steps.tookBack();
   const next = new UndoHistory();
-  next.goOn(JSON.parse(JSON.stringify(steps)));
+  next.continueAs(JSON.parse(JSON.stringify(steps)));
   assert.deepEqual([next.canUndo, next.canRedo], [false, true]);
   assert.equal(next.redo()?.visible, false);
   assert.equal(next.undo()?.visible, true);
@@ -82,7 +82,7 @@ test("colours have contrast on a dark board, and keep their order", () => {
 });
 
 test("keys mean what the sheet says, and browsers keep theirs", () => {
-  const key = (/** @type {string} */ name, more = {}) => meaningOf({ key: name, code: "", ctrlKey: false, metaKey: false, altKey: false, shiftKey: false, ...more });
+  const key = (/** @type {string} */ name, more = {}) => shortcutOf({ key: name, code: "", ctrlKey: false, metaKey: false, altKey: false, shiftKey: false, ...more });
   assert.deepEqual(key("p"), { tool: "pen" });
   assert.deepEqual(key("3"), { colour: 2 });
   assert.deepEqual(key("?", { shiftKey: true }), { command: "help" });

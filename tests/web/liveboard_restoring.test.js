@@ -7,7 +7,7 @@ import { Replica } from "../../web/liveboard/client/replica.js";
 import { fromHex } from "../../web/liveboard/core/bytes.js";
 import { entryOf } from "../../web/liveboard/core/opset.js";
 import { Picture } from "../../web/liveboard/core/picture.js";
-import { restoring } from "../../web/liveboard/page/restoring.js";
+import { restoring } from "../../web/liveboard/editor/restore.js";
 
 const ABOUT = { title: "", rev: 0, digest: "" };
 const identity = () => ({ site: "f".repeat(16), token: "0".repeat(32) });

@@ -1,11 +1,11 @@
 // What a page has drawn and the server has not saved, kept in the browser: it survives a reload, and being offline.
 
 import { CodecError } from "../core/bytes.js";
-import { openKept } from "./kept.js";
+import { openKept } from "./storage.js";
 
 /** @typedef {import("./replica.js").Replica} Replica */
-/** @typedef {import("./kept.js").Kept} Kept */
-/** @typedef {import("./kept.js").Row} Row */
+/** @typedef {import("./storage.js").Kept} Kept */
+/** @typedef {import("./storage.js").Row} Row */
 
 /** As much of the Web Locks API as is needed here. @typedef {Pick<LockManager, "request">} Locks */
 

@@ -76,7 +76,7 @@ export class Replica {
    * Goes on as a page that is gone, before anything was made here: its site speaks of what it did.
    * @param {Identity} identity @param {number} seq the last number that it gave
    */
-  goOn(identity, seq) {
+  continueAs(identity, seq) {
     this.identity = identity;
     this.#seq = seq;
   }
@@ -276,7 +276,7 @@ export class Replica {
 const highest = (entries) => entries.reduce((most, { operation }) => Math.max(most, operation.lamport), 0);
 
 /** @param {Entry[]} entries @returns {Frame[]} */
-const offersOf = (entries) => parts(entries).map((part) => ({ type: "offer", operations: part.map(({ bytes }) => bytes) }));
+export const offersOf = (entries) => parts(entries).map((part) => ({ type: "offer", operations: part.map(({ bytes }) => bytes) }));
 
 /**
  * Lists that fit a frame each.

@@ -2,7 +2,7 @@
 
 import { compare } from "./operations.js";
 import { FEATURES } from "./properties.js";
-import { woven } from "./words.js";
+import { mergeText } from "./words.js";
 
 /** @typedef {import("./types.d.ts").Operation} Operation */
 /** @typedef {import("./types.d.ts").Features} Features */
@@ -19,7 +19,7 @@ export const NAMES = ["words", "box", "points", "start", "end", "said", ...Objec
  * @param {T} mark @param {Change[]} changes
  * @returns {{operation: T, features: Features | null}}
  */
-export function featured(mark, changes) {
+export function applyProperties(mark, changes) {
   /** @type {any} */
   const features = { by: {}, words: "", points: null, start: null, end: null, said: [], values: {} };
   const { by, values } = features;
@@ -50,7 +50,7 @@ export function featured(mark, changes) {
   if (shape && "points" in operation && mark.kind === "shape") features.points = operation.points;
   const writes = changes.filter((change) => change.operation.kind === "write");
   if (writes.length) {
-    const words = woven(mark, mark.kind === "text" ? mark.text : "", writes).map(({ letter }) => letter).join("");
+    const words = mergeText(mark, mark.kind === "text" ? mark.text : "", writes).map(({ letter }) => letter).join("");
     if (operation.kind === "text") operation.text = words;
     else features.words = words;
   }

@@ -1,10 +1,10 @@
 // What a board shows: the fold of its operations in their order, kept up to date one at a time, in whatever order.
 
 import { INTEGER_MAX, Writer, toHex } from "./bytes.js";
-import { compareRanks, featured, NAMES } from "./features.js";
+import { compareRanks, applyProperties, NAMES } from "./features.js";
 import { compare, isMark, keyOf, rankIn, STAND_IN_SITE } from "./operations.js";
 import { sha256 } from "./sha256.js";
-import { woven } from "./words.js";
+import { mergeText } from "./words.js";
 
 /** @typedef {import("./types.d.ts").Operation} Operation */
 /** @typedef {import("./types.d.ts").Shown} Shown */
@@ -113,7 +113,7 @@ export class Picture {
   letters(key) {
     const mark = this.#operations.get(key);
     const writes = this.#changesOf(key).filter(({ operation }) => operation.kind === "write");
-    return mark ? woven(mark, mark.kind === "text" ? mark.text : "", writes) : [];
+    return mark ? mergeText(mark, mark.kind === "text" ? mark.text : "", writes) : [];
   }
 
   /** The mark that one stands in for, or itself. @param {string} key */
@@ -189,7 +189,7 @@ export class Picture {
     const { color, size, opacity } = mark.kind === "image" ? { color: 0, size: 1, opacity: 100 } : mark;
     const fill = "fill" in mark ? mark.fill : null;
     const changes = this.#changesOf(key);
-    const { operation, features } = featured(mark, changes.filter((change) => !["move", "restyle", "erase"].includes(change.operation.kind)));
+    const { operation, features } = applyProperties(mark, changes.filter((change) => !["move", "restyle", "erase"].includes(change.operation.kind)));
     const shown = { operation, dx: 0, dy: 0, color, size, opacity, fill, removed: /** @type {Range[]} */ ([]), features };
     for (const { operation: change, at, counts } of changes) {
       if (!counts) continue;

@@ -11,7 +11,7 @@ import { keyOf } from "./operations.js";
  * @param {OpId} mark @param {string} text that it was made with @param {Written[]} writes in the board's order
  * @returns {Letter[]}
  */
-export function woven(mark, text, writes) {
+export function mergeText(mark, text, writes) {
   /** @typedef {{id: OpId, letters: string[], gone: Set<number>}} Source */
   /** @type {Map<string, Source>} */
   const sources = new Map();

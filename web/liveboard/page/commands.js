@@ -1,10 +1,9 @@
 // What the menu, the buttons and the keys do, by name. What is rarely needed is loaded when it is.
 
-import { one } from "/assets/dom.js";
 import { keyOf } from "../core/operations.js";
-import { byId } from "./elements.js";
+import { byId, showSheet } from "./elements.js";
 
-/** @typedef {import("./editor_state.js").EditorState} EditorState */
+/** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 
 /** Tools whose marks Enter puts into the middle, and half how wide, in pixels. */
 const PLACED = ["text", "note", "line", "arrow", "rectangle", "ellipse"];
@@ -13,66 +12,55 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
 
 /**
  * What commands work with.
- * @typedef {object} Around
+ * @typedef {object} App
  * @property {HTMLElement} frame
  * @property {EditorState} editor
- * @property {import("./toolbar.js").Toolbar} toolbar
- * @property {() => Promise<ReturnType<typeof import("./editing.js").editingOf>>} editing
- * @property {import("./pictures.js").Pictures} pictures
- * @property {import("./minimap.js").Minimap} map
- * @property {import("./pointers.js").Pointers} pointers
- * @property {(name: string) => import("./editor_state.js").Tool} toolOf
- * @property {ReturnType<typeof import("./place.js").placeOf>} place
+ * @property {import("../panels/toolbar.js").Toolbar} toolbar
+ * @property {() => Promise<ReturnType<typeof import("./editing_tools.js").editingOf>>} editing
+ * @property {import("./board_images.js").BoardImages} pictures
+ * @property {import("../panels/minimap.js").Minimap} map
+ * @property {import("../editor/pointers.js").Pointers} pointers
+ * @property {(name: string) => import("../editor/editor_state.js").Tool} toolOf
+ * @property {ReturnType<typeof import("./address.js").placeOf>} place
  * @property {(isByHand: boolean) => void} look the view has changed
  * @property {() => void} follow stops following
  */
 
-/** @param {Around} around @returns {Record<string, () => void>} */
-export function commandsOf(around) {
-  const { editor, toolbar } = around;
+/** @param {App} app @returns {Record<string, () => void>} */
+export function commandsOf(app) {
+  const { editor, toolbar } = app;
   return {
-    ...viewing(around),
-    ...editing(around),
+    ...viewing(app),
+    ...editing(app),
     undo: () => turn(editor, editor.board.undo()),
     redo: () => turn(editor, editor.board.redo()),
     thinner: () => toolbar.widthBy(-1),
     broader: () => toolbar.widthBy(1),
-    image: () => void import("./files.js").then(({ chooseImage }) => chooseImage(around)),
-    "open-file": () => void import("./files.js").then(({ openFile }) => openFile(around)),
-    "save-json": () => void import("./files.js").then(({ saveJson }) => saveJson(around)),
-    "save-excalidraw": () => void import("./files.js").then(({ saveExcalidraw }) => saveExcalidraw(around)),
-    "save-svg": () => void import("./files.js").then(({ saveSvg }) => saveSvg(around)),
-    "save-png": () => void import("./files.js").then(({ savePng }) => savePng(around)),
-    "save-pdf": () => void import("./files.js").then(({ savePdf }) => savePdf(around)),
-    rooms: () => void import("./rooms.js").then(({ showRooms }) => showRooms(around.place.room)),
-    "new-board": () => void import("./rooms.js").then(({ makeRoom }) => makeRoom(editor, {})),
-    share: () => void import("./rooms.js").then(({ showSharing }) => showSharing(editor, around.place.room)),
-    travel: () => void import("./travel.js").then(({ travel }) => travel(around)),
-    present: () => void import("./presenting.js").then(({ present }) => present(around)),
-    listing: () => void import("./listing.js").then(({ showListing }) => showListing(around)),
-    proof: () => void import("./proof.js").then(({ toggleProof }) => toggleProof(editor, around.place)),
+    image: () => void import("./files.js").then(({ chooseImage }) => chooseImage(app)),
+    "open-file": () => void import("./files.js").then(({ openFile }) => openFile(app)),
+    "save-json": () => void import("./files.js").then(({ saveJson }) => saveJson(app)),
+    "save-excalidraw": () => void import("./files.js").then(({ saveExcalidraw }) => saveExcalidraw(app)),
+    "save-svg": () => void import("./files.js").then(({ saveSvg }) => saveSvg(app)),
+    "save-png": () => void import("./files.js").then(({ savePng }) => savePng(app)),
+    "save-pdf": () => void import("./files.js").then(({ savePdf }) => savePdf(app)),
+    rooms: () => void import("../panels/boards.js").then(({ showRooms }) => showRooms(app.place.room)),
+    "new-board": () => void import("../panels/boards.js").then(({ makeRoom }) => makeRoom(editor, {})),
+    share: () => void import("../panels/boards.js").then(({ showSharing }) => showSharing(editor, app.place.room)),
+    travel: () => void import("../panels/history.js").then(({ showHistory }) => showHistory(app)),
+    present: () => void import("../panels/presentation.js").then(({ present }) => present(app)),
+    listing: () => void import("../panels/object_list.js").then(({ showObjectList }) => showObjectList(app)),
+    proof: () => void import("../panels/proof.js").then(({ toggleProof }) => toggleProof(editor, app.place)),
     help: () => showSheet("help"),
-    ...Object.fromEntries(ARRANGED.map((name) => [name, () => void import("./arranging.js").then(({ arrange }) => arrange(editor, name))])),
+    ...Object.fromEntries(ARRANGED.map((name) => [name, () => void import("../editor/arrange.js").then(({ arrange }) => arrange(editor, name))])),
   };
 }
 
-/** Where the server took a site from this page, what was done under it is turned by doing the opposite. @param {EditorState} editor @param {import("./undo_history.js").Turn | null} step */
+/** Where the server took a site from this page, what was done under it is turned by doing the opposite. @param {EditorState} editor @param {import("../client/undo_history.js").Turn | null} step */
 function turn(editor, step) {
-  if (step) void import("./restoring.js").then(({ turnOtherwise }) => turnOtherwise(editor, step));
+  if (step) void import("../editor/restore.js").then(({ undoByRestoring }) => undoByRestoring(editor, step));
 }
 
-/** Opens a sheet that is closed by its button, by Escape, and by a press beside it. @param {string} id */
-export function showSheet(id) {
-  const sheet = one(`#${id}`, HTMLDialogElement);
-  sheet.querySelector("[data-close]")?.addEventListener("click", () => sheet.close(), { once: true });
-  sheet.onclick = (event) => {
-    if (event.target === sheet) sheet.close();
-  };
-  if (!sheet.open) sheet.showModal();
-  return sheet;
-}
-
-/** @param {Around} around @returns {Record<string, () => void>} */
+/** @param {App} app @returns {Record<string, () => void>} */
 function viewing({ editor, look, map }) {
   const { view, stage } = editor;
   /** @param {number} factor */
@@ -80,7 +68,7 @@ function viewing({ editor, look, map }) {
     view.zoomBy(factor);
     look(true);
   };
-  /** @param {import("./geometry.js").Box | null} box */
+  /** @param {import("../geometry/boxes.js").Box | null} box */
   const fit = (box) => {
     if (box) view.fit(box);
     else view.reset();
@@ -99,40 +87,40 @@ function viewing({ editor, look, map }) {
   };
 }
 
-/** @param {Around} around @returns {Record<string, () => void>} */
-function editing(around) {
-  const { editor, pointers } = around;
+/** @param {App} app @returns {Record<string, () => void>} */
+function editing(app) {
+  const { editor, pointers } = app;
   return {
     delete: () => {
-      if (editor.selected.size && editor.isFree) editor.erase(editor.selected);
+      if (editor.selected.size && editor.canEdit) editor.erase(editor.selected);
     },
     duplicate: () => {
-      if (editor.selected.size && editor.isFree) void import("./clipboard.js").then(({ duplicate }) => duplicate(editor));
+      if (editor.selected.size && editor.canEdit) void import("../editor/clipboard.js").then(({ duplicate }) => duplicate(editor));
     },
     "select-all": () => {
-      if (!editor.isFree) return;
+      if (!editor.canEdit) return;
       editor.choose("select");
       editor.select(editor.changeable([...editor.stage.scene.marks()]));
     },
     "edit-words": () => {
       const [key = ""] = editor.selected;
       const shown = editor.stage.scene.get(key);
-      if (!editor.isFree) return;
-      if (editor.selected.size === 1 && shown) void around.editing().then(({ textEditor }) => textEditor.edit(shown));
-      else if (PLACED.includes(editor.tool)) place(around);
+      if (!editor.canEdit) return;
+      if (editor.selected.size === 1 && shown) void app.editing().then(({ textEditor }) => textEditor.edit(shown));
+      else if (PLACED.includes(editor.tool)) place(app);
     },
-    "let-go": () => {
+    "deselect": () => {
       pointers.cancel();
-      around.follow();
+      app.follow();
       editor.select([]);
     },
     clear: () => {
-      if (editor.isFree) askToClear(editor);
+      if (editor.canEdit) askToClear(editor);
     },
   };
 }
 
-/** Without a pointer: the tool in use, in the middle of what one sees. @param {Around} around */
+/** Without a pointer: the tool in use, in the middle of what one sees. @param {App} app */
 function place({ editor, toolOf }) {
   const { view } = editor;
   const spot = (/** @type {number} */ dx, /** @type {number} */ dy) => {

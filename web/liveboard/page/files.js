@@ -3,17 +3,17 @@
 import { exportBoard, ImportError } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";
 import { keyOf } from "../core/operations.js";
-import { toExcalidraw } from "../excalidraw/exporting.js";
-import { textInPicture } from "../excalidraw/importing.js";
-import { textOf } from "./clipboard.js";
+import { toExcalidraw } from "../formats/excalidraw/export.js";
+import { textInPicture } from "../formats/import.js";
+import { textOf } from "../editor/clipboard.js";
 import { fieldById } from "./elements.js";
-import { grown } from "./geometry.js";
-import { marksIn, moved } from "./pasting.js";
-import { pdfOf } from "./pdf.js";
-import { svgOf } from "./svg.js";
+import { grown } from "../geometry/boxes.js";
+import { marksIn, moved } from "./importing.js";
+import { pdfOf } from "../formats/pdf_export.js";
+import { svgOf } from "../formats/svg_export.js";
 
-/** @typedef {import("./commands.js").Around} Around */
-/** @typedef {import("./editor_state.js").EditorState} EditorState */
+/** @typedef {import("./commands.js").App} App */
+/** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 const MARGIN_UNITS = 320;
@@ -26,7 +26,7 @@ const POINTS_PER_UNIT = 0.75 / 8;
 /** Pictures that may hold the drawing that they show. */
 const SCENES = ["image/png", "image/svg+xml"];
 
-/** @param {Around} around */
+/** @param {App} app */
 export async function saveJson({ editor, pictures, place: { room } }) {
   const { board } = editor;
   const marks = chosen({ stage: editor.stage, selected: new Set() });
@@ -35,14 +35,14 @@ export async function saveJson({ editor, pictures, place: { room } }) {
   save(new Blob([JSON.stringify(exportBoard({ shown: () => marks }, about, files))], { type: "application/json" }), `${room}.json`);
 }
 
-/** @param {Around} around */
+/** @param {App} app */
 export async function saveExcalidraw({ editor, pictures, place: { room } }) {
   const marks = chosen(editor);
   const drawing = toExcalidraw(marks, editor.stage.measure, await imageFiles(marks, pictures));
   save(new Blob([JSON.stringify(drawing)], { type: "application/vnd.excalidraw+json" }), `${room}.excalidraw`);
 }
 
-/** @param {Around} around */
+/** @param {App} app */
 export async function saveSvg({ editor, pictures, place: { room } }) {
   const marks = chosen(editor);
   const files = await imageFiles(marks, pictures);
@@ -51,13 +51,13 @@ export async function saveSvg({ editor, pictures, place: { room } }) {
   save(new Blob([svgOf(marks, grown(box, MARGIN_UNITS), editor.stage.measure, files)], { type: "image/svg+xml" }), `${room}.svg`);
 }
 
-/** @param {Around} around */
+/** @param {App} app */
 export async function savePng({ editor, place: { room } }) {
   const picture = await pictured(editor, PNG_SCALE);
   if (picture) save(await picture.canvas.convertToBlob({ type: "image/png" }), `${room}.png`);
 }
 
-/** @param {Around} around */
+/** @param {App} app */
 export async function savePdf({ editor, place: { room } }) {
   const picture = await pictured(editor, PDF_SCALE);
   if (!picture) return;
@@ -70,9 +70,9 @@ export async function savePdf({ editor, place: { room } }) {
 /** What is selected, or everything, in the colours of the theme. @param {EditorState} editor @param {number} most pixels in a unit */
 async function pictured(editor, most) {
   const keys = chosen(editor).map(({ operation }) => keyOf(operation));
-  const around = editor.stage.around(keys);
-  if (!around) return void editor.say("There is nothing on the board.");
-  const box = grown(around, MARGIN_UNITS);
+  const bounds = editor.stage.around(keys);
+  if (!bounds) return void editor.say("There is nothing on the board.");
+  const box = grown(bounds, MARGIN_UNITS);
   const scale = Math.min(most, PNG_SIDE_MAX / Math.max(box.x1 - box.x0, box.y1 - box.y0));
   const part = { x: Math.floor(box.x0 * scale), y: Math.floor(box.y0 * scale), width: Math.ceil((box.x1 - box.x0) * scale), height: Math.ceil((box.y1 - box.y0) * scale) };
   const bitmap = await editor.stage.renderer.picture({ scale, ...part, only: keys, paper: editor.stage.paper });
@@ -81,7 +81,7 @@ async function pictured(editor, most) {
   return { canvas, scale };
 }
 
-/** Copies marks once more, with the files of their images, so that another board can show them. @param {Around} around @param {Shown[]} marks */
+/** Copies marks once more, with the files of their images, so that another board can show them. @param {App} app @param {Shown[]} marks */
 export async function copyWithImages({ editor, pictures }, marks) {
   const text = textOf(editor, marks, await imageFiles(marks, pictures));
   try {
@@ -91,22 +91,22 @@ export async function copyWithImages({ editor, pictures }, marks) {
   }
 }
 
-/** Asks for a file, and puts it onto the board. @param {Around} around */
-export function openFile(around) {
-  choose(".json,.excalidraw,.excalidrawlib,application/json,image/*", (files) => void take(around, files));
+/** Asks for a file, and puts it onto the board. @param {App} app */
+export function openFile(app) {
+  choose(".json,.excalidraw,.excalidrawlib,application/json,image/*", (files) => void take(app, files));
 }
 
-/** @param {Around} around */
-export function chooseImage(around) {
-  if (around.editor.board.role !== 0) choose("image/*", (files) => void take(around, files));
+/** @param {App} app */
+export function chooseImage(app) {
+  if (app.editor.board.role !== 0) choose("image/*", (files) => void take(app, files));
 }
 
 /**
  * Takes files that were chosen or dropped: images and boards.
- * @param {Around} around @param {File[]} files @param {{x: number, y: number}} [at] in units; the middle of the view
+ * @param {App} app @param {File[]} files @param {{x: number, y: number}} [at] in units; the middle of the view
  */
-export async function take(around, files, at) {
-  const { editor, pictures } = around;
+export async function take(app, files, at) {
+  const { editor, pictures } = app;
   const [x, y] = editor.view.toBoard(editor.view.width / 2, editor.view.height / 2);
   const place = at ?? { x, y };
   const images = [];
@@ -114,7 +114,7 @@ export async function take(around, files, at) {
     try {
       const scene = SCENES.includes(file.type) ? await textInPicture(new Uint8Array(await file.arrayBuffer())) : null;
       if (!scene && file.type.startsWith("image/")) images.push(file);
-      else await open(around, scene ?? (await file.text()), place);
+      else await open(app, scene ?? (await file.text()), place);
     } catch (error) {
       if (!(error instanceof ImportError)) throw error;
       editor.say(error.message);
@@ -123,10 +123,10 @@ export async function take(around, files, at) {
   if (images.length) await pictures.add(images, place.x, place.y);
 }
 
-/** @param {Around} around @param {string} text of a file @param {{x: number, y: number}} place for what has none of its own */
-async function open(around, text, place) {
-  const { editor, look } = around;
-  const { bodies, words, isLoose } = await marksIn(around, text);
+/** @param {App} app @param {string} text of a file @param {{x: number, y: number}} place for what has none of its own */
+async function open(app, text, place) {
+  const { editor, look } = app;
+  const { bodies, words, isLoose } = await marksIn(app, text);
   editor.board.doAll(withSettings(isLoose ? moved(bodies, place) : bodies, editor.board.replica));
   if (editor.stage.scene.bounds) editor.view.fit(editor.stage.scene.bounds);
   look(true);
@@ -140,7 +140,7 @@ function chosen({ stage, selected }) {
   return selected.size ? marks.filter(({ operation }) => selected.has(keyOf(operation))) : marks;
 }
 
-/** @param {Shown[]} marks @param {import("./pictures.js").Pictures} pictures @returns {Promise<Map<string, Uint8Array>>} by hash */
+/** @param {Shown[]} marks @param {import("./board_images.js").BoardImages} pictures @returns {Promise<Map<string, Uint8Array>>} by hash */
 async function imageFiles(marks, pictures) {
   /** @type {Map<string, Uint8Array>} */
   const files = new Map();

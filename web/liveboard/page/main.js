@@ -3,26 +3,26 @@
 import "/assets/components/verdict-mark.js";
 import { write } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
-import { Board } from "./board.js";
+import { Board } from "../client/board.js";
 import { commandsOf } from "./commands.js";
-import { EditorState } from "./editor_state.js";
+import { EditorState } from "../editor/editor_state.js";
 import { byId, fieldById } from "./elements.js";
-import { Minimap } from "./minimap.js";
-import { tellNews } from "./news.js";
-import { Overlay } from "./overlay.js";
-import { People } from "./people.js";
-import { Pictures } from "./pictures.js";
-import { placeOf, recall, remember } from "./place.js";
-import { Pointers } from "./pointers.js";
-import { isTyping, meaningOf } from "./shortcuts.js";
-import { Stage } from "./stage.js";
-import { Teller } from "./teller.js";
-import { Toolbar } from "./toolbar.js";
-import { InkTool } from "./tools/ink.js";
-import { LateTool } from "./tools/late.js";
-import { HandTool, LaserTool } from "./tools/pointing.js";
-import { transfers } from "./transfer.js";
-import { View } from "./view.js";
+import { Minimap } from "../panels/minimap.js";
+import { announceChanges } from "./announcements.js";
+import { Overlay } from "../editor/overlay.js";
+import { People } from "../panels/people.js";
+import { BoardImages } from "./board_images.js";
+import { placeOf, recall, remember } from "./address.js";
+import { Pointers } from "../editor/pointers.js";
+import { isTyping, shortcutOf } from "./shortcuts.js";
+import { Stage } from "../render/stage.js";
+import { PresenceSender } from "../editor/presence_sender.js";
+import { Toolbar } from "../panels/toolbar.js";
+import { InkTool } from "../editor/tools/ink.js";
+import { LazyTool } from "../editor/tools/lazy.js";
+import { HandTool, LaserTool } from "../editor/tools/pointing.js";
+import { acceptPasteAndDrop } from "./paste_and_drop.js";
+import { View } from "../geometry/view.js";
 
 const SAID_MS = 2800;
 /** More for each letter: a long message takes longer to read. */
@@ -43,12 +43,12 @@ const pastItem = `liveboard-page-${place.room}`;
 const past = recall(pastItem, "sessionStorage");
 // Taken, not read: a duplicated tab must not go on as this one.
 remember(pastItem, "", "sessionStorage");
-if (past) board.goOn(JSON.parse(past));
+if (past) board.continueAs(JSON.parse(past));
 const view = new View();
 const stage = new Stage(/** @type {HTMLCanvasElement} */ (byId("marks")), above, view);
 const editor = new EditorState(board, view, stage);
 const ink = { pen: new InkTool(editor, "pen"), highlighter: new InkTool(editor, "highlighter") };
-const late = (/** @type {"select" | "eraser" | "line" | "arrow" | "rectangle" | "ellipse" | "text" | "note"} */ name) => new LateTool(async () => (await editing()).tools[name], name === "text" || name === "note" ? listen : undefined);
+const late = (/** @type {"select" | "eraser" | "line" | "arrow" | "rectangle" | "ellipse" | "text" | "note"} */ name) => new LazyTool(async () => (await editing()).tools[name], name === "text" || name === "note" ? listen : undefined);
 /** What is typed before its script is there goes into the field, and not to the keys of the tools. */
 function listen() {
   const field = byId("words");
@@ -59,7 +59,7 @@ function listen() {
     if (key === "Escape" && !isComposing) void editing().then(({ textEditor }) => setTimeout(() => textEditor.close()));
   };
 }
-/** @type {Record<string, import("./editor_state.js").Tool>} */
+/** @type {Record<string, import("../editor/editor_state.js").Tool>} */
 const tools = {
   ...ink,
   select: late("select"),
@@ -77,25 +77,25 @@ const toolOf = (/** @type {string} */ tool) => tools[tool] ?? ink.pen;
 const overlay = new Overlay(stage, view, board);
 const pointers = new Pointers(above, editor, toolOf, (isByHand) => look(isByHand));
 const people = new People(editor, byId("people"), byId("follow"), () => look(false));
-const pictures = new Pictures(editor, place.room, () => draw());
+const pictures = new BoardImages(editor, place.room, () => draw());
 const map = new Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map")), () => look(true));
-const teller = new Teller(editor, pointers, () => {
+const presence = new PresenceSender(editor, pointers, () => {
   const tool = ink.highlighter.line ? ink.highlighter : ink.pen;
   return { strokes: ink.pen.strokes + ink.highlighter.strokes, body: tool.line ? tool.body() : null };
 });
 const toolbar = new Toolbar(frame, editor);
-const around = { frame, editor, toolbar, editing, pictures, map, pointers, toolOf, place, look, follow: () => people.stop() };
-const commands = commandsOf(around);
+const app = { frame, editor, toolbar, editing, pictures, map, pointers, toolOf, place, look, follow: () => people.stop() };
+const commands = commandsOf(app);
 let asked = 0;
 let isAll = true;
 let isWhole = false;
 let sayTimer = 0;
-/** @type {Promise<ReturnType<typeof import("./editing.js").editingOf>> | null} */
+/** @type {Promise<ReturnType<typeof import("./editing_tools.js").editingOf>> | null} */
 let editingParts = null;
 
 /** What needs a selection, or a field to write in. */
 function editing() {
-  editingParts ??= import("./editing.js").then(({ editingOf }) => editingOf(around, /** @type {HTMLTextAreaElement} */ (byId("words"))));
+  editingParts ??= import("./editing_tools.js").then(({ editingOf }) => editingOf(app, /** @type {HTMLTextAreaElement} */ (byId("words"))));
   editingParts.catch(() => (editingParts = null));
   return editingParts;
 }
@@ -125,7 +125,7 @@ function paint() {
   if (isAll) isWhole = stage.drawMarks();
   isAll = false;
   const isMoving = overlay.draw(editor.draft, toolOf(editor.tool));
-  frame.dataset.painted = isWhole && !pictures.areAwaited && !stage.lettersAwaited && !frame.dataset.travel ? board.replica.saved.digest : "";
+  frame.dataset.painted = isWhole && !pictures.areAwaited && !stage.fontsPending && !frame.dataset.travel ? board.replica.saved.digest : "";
   if (isMoving) draw(false);
 }
 
@@ -134,7 +134,7 @@ function look(isByHand) {
   if (isByHand) people.stop();
   write(byId("zoom-reset"), `${Math.round(view.zoom * 100)}%`);
   editor.dispatchEvent(new Event("looked"));
-  teller.tell();
+  presence.tell();
   map.draw();
   draw();
 }
@@ -163,7 +163,7 @@ function showState({ state, words }) {
   byId("title").textContent = board.title || place.room;
   if (state === "live" && board.title) document.title = `${board.title} · Liveboard`;
   if (state !== "connecting") trouble(state === "live" ? "" : words);
-  if (state === "live") setTimeout(() => void import("./offline.js").then(({ keepHere }) => keepHere(board, place)), KEEP_AFTER_MS);
+  if (state === "live") setTimeout(() => void import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place)), KEEP_AFTER_MS);
   else if (["offline", "off"].includes(state) && board.replica.rev === 0) void import("./offline.js").then(({ showCopy }) => showCopy(board, place));
   say();
 }
@@ -184,7 +184,7 @@ function tell(words) {
 /** @param {KeyboardEvent} event */
 function shortcut(event) {
   if (isTyping(event.target)) return;
-  const meaning = meaningOf(event);
+  const meaning = shortcutOf(event);
   // Where a button has the focus, Enter presses it.
   if (!meaning || (meaning.command === "edit-words" && event.target !== above)) return;
   if (meaning.tool && !(board.role === 0 && !["hand", "laser"].includes(meaning.tool))) editor.choose(meaning.tool);
@@ -220,7 +220,7 @@ byId("naming").addEventListener("submit", (event) => {
   // Before the menu closes: that writes the present name into the field.
   const title = fieldById("board-title").value.trim();
   byId("menu").hidePopover();
-  void import("./rooms.js").then(({ renameRoom }) => renameRoom(editor, place.room, title));
+  void import("../panels/boards.js").then(({ renameRoom }) => renameRoom(editor, place.room, title));
 });
 const nameField = fieldById("name");
 nameField.value = name;
@@ -235,7 +235,7 @@ byId("about").addEventListener("submit", (event) => {
 
 board.addEventListener("picture", (event) => {
   const keys = /** @type {CustomEvent<Set<string>>} */ (event).detail;
-  if (!frame.dataset.travel) stage.put(stage.ties.looks(keys, board.replica.picture));
+  if (!frame.dataset.travel) stage.put(stage.bindings.looks(keys, board.replica.picture));
   const gone = [...editor.selected].filter((key) => !stage.scene.get(key));
   if (gone.length) editor.select([...editor.selected].filter((key) => !gone.includes(key)));
   pictures.fetch(keys);
@@ -248,7 +248,7 @@ board.addEventListener("people", () => (people.list(), map.draw(), say(), draw(f
 board.addEventListener("change", () => (say(), draw(false)));
 board.addEventListener("state", (event) => showState(/** @type {CustomEvent} */ (event).detail));
 board.addEventListener("bye", async (event) => {
-  const { passwordFor } = await import("./password.js");
+  const { passwordFor } = await import("../panels/password.js");
   passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
 });
 board.addEventListener("lost", (event) => {
@@ -259,8 +259,8 @@ board.addEventListener("lost", (event) => {
 stage.addEventListener("tiles", () => draw());
 editor.addEventListener("draw", () => draw(false));
 editor.addEventListener("view", () => look(true));
-editor.addEventListener("tool", () => (teller.tell(), draw(false)));
-editor.addEventListener("moved", () => (teller.tell(), draw(false)));
+editor.addEventListener("tool", () => (presence.tell(), draw(false)));
+editor.addEventListener("moved", () => (presence.tell(), draw(false)));
 editor.addEventListener("say", (event) => tell(/** @type {CustomEvent} */ (event).detail));
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
@@ -281,8 +281,8 @@ const retheme = () => (stage.retheme(), toolbar.retheme(), people.list(), map.ch
 new MutationObserver(retheme).observe(document.documentElement, { attributeFilter: ["data-theme"] });
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme);
 setInterval(() => draw(false), 1000);
-transfers(around, above);
-tellNews(board, byId("news"));
+acceptPasteAndDrop(app, above);
+announceChanges(board, byId("news"));
 toolbar.retheme();
 frame.inert = false;
 void board.keep(place.room).finally(() => board.link.connect());

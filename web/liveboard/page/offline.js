@@ -1,9 +1,9 @@
 // The page and its board without their host: both are kept in this browser while it is there.
 
-import { openCopy } from "../client/copy.js";
-import { recall, remember } from "./place.js";
+import { openCopy } from "../client/offline_copy.js";
+import { recall, remember } from "./address.js";
 
-/** @typedef {import("./board.js").Board} Board */
+/** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {{room: string, key: string}} Place */
 
 const WRITE_EVERY_MS = 2000;
@@ -14,7 +14,7 @@ const BOARDS = "liveboard-copies";
 let isKept = false;
 
 /** From now on this browser has the page and a copy of its board. @param {Board} board @param {Place} place */
-export async function keepHere(board, place) {
+export async function cacheForOffline(board, place) {
   if (isKept) return;
   isKept = true;
   void keepPage();
@@ -45,8 +45,12 @@ async function keepPage() {
     const fonts = performance.getEntriesByType("resource").flatMap(({ name }) => (name.endsWith(".woff2") ? new URL(name).pathname : []));
     (await navigator.serviceWorker.ready).active?.postMessage(fonts);
   } catch {
-    // All that is rarely needed is loaded now, while it can be.
-    for (const name of ["arranging", "editing", "files", "listing", "password", "pasting", "presenting", "proof", "restoring", "rooms", "travel"]) void import(`./${name}.js`);
+    // Load the lazy modules now, while the host answers.
+    await Promise.allSettled([
+      import("./editing_tools.js"), import("./files.js"), import("../editor/arrange.js"), import("../panels/boards.js"),
+      import("../panels/certificates.js"), import("../panels/faults.js"), import("../panels/history.js"), import("../panels/object_list.js"),
+      import("../panels/password.js"), import("../panels/presentation.js"), import("../panels/proof.js"),
+    ]);
   }
 }
 

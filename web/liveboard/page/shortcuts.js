@@ -5,7 +5,7 @@ const TOOLS = /** @type {Record<string, string>} */ ({
 });
 const PLAIN = /** @type {Record<string, string>} */ ({
   "+": "zoom-in", "=": "zoom-in", "-": "zoom-out", 0: "zoom-reset", "?": "help", i: "image", delete: "delete", backspace: "delete",
-  enter: "edit-words", escape: "let-go", "[": "thinner", "]": "broader",
+  enter: "edit-words", escape: "deselect", "[": "thinner", "]": "broader",
 });
 const WITH_CONTROL = /** @type {Record<string, string>} */ ({ z: "undo", y: "redo", a: "select-all", d: "duplicate", s: "save-json", o: "open-file", g: "group", "]": "front", "[": "back" });
 const WITH_CONTROL_AND_SHIFT = /** @type {Record<string, string>} */ ({ z: "redo", g: "ungroup", l: "lock" });
@@ -15,7 +15,7 @@ const WITH_CONTROL_AND_SHIFT = /** @type {Record<string, string>} */ ({ z: "redo
  * @param {{key: string, code: string, ctrlKey: boolean, metaKey: boolean, altKey: boolean, shiftKey: boolean}} event
  * @returns {{tool?: string, command?: string, colour?: number} | null}
  */
-export function meaningOf({ key, code, ctrlKey, metaKey, altKey, shiftKey }) {
+export function shortcutOf({ key, code, ctrlKey, metaKey, altKey, shiftKey }) {
   const pressed = key.toLowerCase();
   if (altKey) return null;
   if (ctrlKey || metaKey) {

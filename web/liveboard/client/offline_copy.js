@@ -1,0 +1,66 @@
+// A copy of a board's saved operations in this browser: what one sees when the page is loaded and its host is away.
+
+import { decodeFrame, encodeFrame, FRAME_OPERATIONS_MAX } from "./frames.js";
+import { openKept } from "./storage.js";
+import { keyOf } from "../core/operations.js";
+
+/** @typedef {import("./storage.js").Kept} Kept */
+/** @typedef {import("./replica.js").Replica} Replica */
+/** What the server said of the board and of this page's part in it. @typedef {{title: string, role: number, mayChangeOthers: boolean}} About */
+/** A part of the copy: a frame as the server sends it, under its first revision. @typedef {import("./storage.js").Row & {about: About}} Part */
+
+/** More parts are written as one. */
+const PARTS_MAX = 100;
+
+/** The copy of a board; where the browser keeps nothing, all of it does nothing. @param {string} board */
+export const openCopy = async (board) => new BoardCopy(board, await openKept("liveboard-copies"));
+
+export class BoardCopy {
+  #board;
+  #kept;
+  /** What this page has written. @type {Part[]} */
+  #parts = [];
+  /** The revision up to which that goes. */
+  #rev = 0;
+
+  /** @param {string} board @param {Kept | null} kept */
+  constructor(board, kept) {
+    this.#board = board;
+    this.#kept = kept;
+  }
+
+  /** @returns {Promise<{frames: import("./replica.js").Frame[], about: About} | null>} null when there is none */
+  async read() {
+    const parts = /** @type {Part[]} */ ((await this.#kept?.read(this.#board).catch(() => [])) ?? []);
+    const about = parts.at(-1)?.about;
+    return about ? { frames: parts.map(({ bytes }) => decodeFrame(bytes)), about } : null;
+  }
+
+  /** Writes what has been saved since the last time; the first time, all of it. @param {Replica} replica @param {About} about */
+  async write({ history, receipts }, about) {
+    // A board that was merged after a loss has no revisions; what was written before is a beginning of it, or is merged too.
+    if (!this.#kept || !history || history.length === this.#rev) return;
+    const isWhole = this.#parts.length === 0 || this.#parts.length >= PARTS_MAX;
+    /** @type {Part[]} */
+    const parts = [];
+    for (let first = isWhole ? 0 : this.#rev; first < history.length; first += FRAME_OPERATIONS_MAX) {
+      const operations = history.slice(first, first + FRAME_OPERATIONS_MAX).map(({ operation, bytes }) => ({ receipt: receipts.get(keyOf(operation)) ?? "", bytes }));
+      const bytes = encodeFrame({ type: "committed", rev: first + 1, operations });
+      parts.push({ room: this.#board, site: "", seq: first + 1, token: "", bytes, about });
+    }
+    this.#rev = history.length;
+    try {
+      const old = isWhole ? await this.#kept.read(this.#board) : [];
+      await this.#kept.write(parts, old.filter(({ seq }) => parts.every((part) => part.seq !== seq)));
+      this.#parts = isWhole ? parts : [...this.#parts, ...parts];
+    } catch {
+      // The disk is full: the copy stays as it was.
+      this.#kept = null;
+    }
+  }
+
+  /** Forgets the board. */
+  async remove() {
+    await this.#kept?.write([], await this.#kept.read(this.#board)).catch(() => {});
+  }
+}

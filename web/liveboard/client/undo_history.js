@@ -1,0 +1,88 @@
+// One's own steps, to be undone and done again. A step is all operations that one act made.
+
+import { keyOf } from "../core/operations.js";
+
+/** @typedef {import("../core/types.d.ts").OpId} OpId */
+/**
+ * The numbers by site, ascending: one site, unless the server took that from this page in the middle of the step.
+ * `isReversed`: it took another step back, so doing that again is hiding it.
+ * @typedef {{sites: Record<string, number[]>, isReversed?: boolean}} Step
+ */
+/** A step and whether its operations are to count from now on. @typedef {Step & {visible: boolean}} Turn */
+
+const STEPS_MAX = 500;
+
+export class UndoHistory {
+  /** @type {Step[]} */
+  #done = [];
+  /** @type {Step[]} */
+  #undone = [];
+
+  get canUndo() {
+    return this.#done.length > 0;
+  }
+
+  get canRedo() {
+    return this.#undone.length > 0;
+  }
+
+  /** Something new was done: what was undone is not done again any more. @param {OpId[]} ids */
+  did(ids) {
+    if (ids.length === 0) return;
+    this.#done.push({ sites: bySite(ids) });
+    if (this.#done.length > STEPS_MAX) this.#done.shift();
+    this.#undone = [];
+  }
+
+  /** What was done last took back an earlier step: it is not to be undone, but that step can be done again. */
+  tookBack() {
+    const step = this.#done.pop();
+    if (step) this.#undone.push({ ...step, isReversed: true });
+  }
+
+  /** @returns {Turn | null} */
+  undo() {
+    const step = this.#done.pop();
+    if (!step) return null;
+    this.#undone.push(step);
+    return { ...step, visible: step.isReversed ?? false };
+  }
+
+  /** @returns {Turn | null} */
+  redo() {
+    const step = this.#undone.pop();
+    if (!step) return null;
+    this.#done.push(step);
+    return { ...step, visible: !step.isReversed };
+  }
+
+  /** Operations have other names now, or were lost. @param {Map<string, OpId | null>} names by key */
+  rename(names) {
+    const renamed = (/** @type {Step[]} */ steps) =>
+      steps.flatMap((step) => {
+        const ids = Object.entries(step.sites).flatMap(([site, seqs]) => seqs.map((seq) => ({ site, seq })));
+        const left = ids.flatMap((id) => names.get(keyOf(id)) ?? (names.has(keyOf(id)) ? [] : id));
+        return left.length ? { ...step, sites: bySite(left) } : [];
+      });
+    [this.#done, this.#undone] = [renamed(this.#done), renamed(this.#undone)];
+  }
+
+  /** All of it, for the next load of this page. */
+  toJSON() {
+    return { done: this.#done, undone: this.#undone };
+  }
+
+  /** @param {ReturnType<UndoHistory["toJSON"]>} kept */
+  continueAs({ done, undone }) {
+    [this.#done, this.#undone] = [done, undone];
+  }
+}
+
+/** @param {OpId[]} ids */
+function bySite(ids) {
+  /** @type {Record<string, number[]>} */
+  const sites = {};
+  for (const { site, seq } of ids) (sites[site] ??= []).push(seq);
+  for (const seqs of Object.values(sites)) seqs.sort((one, other) => one - other);
+  return sites;
+}

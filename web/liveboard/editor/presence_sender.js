@@ -1,0 +1,63 @@
+// Tells others where this page's pointer is, what it sees, and the stroke in its hand; a few times a second.
+
+import { encodePreview } from "../client/previews.js";
+import { inkBytes, stateBytes } from "../client/presence.js";
+
+const TELL_EVERY_MS = 40;
+const INK_POINTS_MAX = 400;
+
+export class PresenceSender {
+  #editor;
+  #pointers;
+  #inkOf;
+  #told = 0;
+  #stroke = 0;
+  #toldAt = 0;
+  #timer = 0;
+  #hadPreview = false;
+
+  /**
+   * @param {import("./editor_state.js").EditorState} editor @param {{place: {x: number, y: number}}} pointers
+   * @param {() => {strokes: number, body: import("../core/types.d.ts").Stroke | null}} inkOf the stroke in the hand
+   */
+  constructor(editor, pointers, inkOf) {
+    this.#editor = editor;
+    this.#pointers = pointers;
+    this.#inkOf = inkOf;
+  }
+
+  /** Now, or as soon as it is time again: the last word is always told. */
+  tell() {
+    if (this.#timer) return;
+    const wait = TELL_EVERY_MS - (performance.now() - this.#toldAt);
+    if (wait <= 0) this.#send();
+    else {
+      this.#timer = setTimeout(() => {
+        this.#timer = 0;
+        this.#send();
+      }, wait);
+    }
+  }
+
+  #send() {
+    this.#toldAt = performance.now();
+    const { board, tool, isDown, isLaser, view, preview } = this.#editor;
+    if (!board.replica.isSynced) return;
+    const state = stateBytes({ ...this.#pointers.place, tool, isDown, isLaser, view: view.box });
+    const { strokes, body } = this.#inkOf();
+    if (strokes !== this.#stroke) [this.#stroke, this.#told] = [strokes, 0];
+    let ink = new Uint8Array();
+    const count = body ? body.points.length / 2 : 0;
+    if (body && count > this.#told) {
+      const end = Math.min(count, this.#told + INK_POINTS_MAX);
+      const points = Array.from(body.points).slice(2 * this.#told, 2 * end);
+      const pressures = body.pressures && Array.from(body.pressures).slice(this.#told, end);
+      ink = inkBytes(strokes, this.#told, { ...body, points, pressures });
+      this.#told = end;
+    }
+    // Once more when it is over, so that nobody sees it any longer.
+    if (!ink.length && (preview.length || this.#hadPreview)) ink = encodePreview(preview);
+    this.#hadPreview = preview.length > 0;
+    board.link.send({ type: "presence", state, ink });
+  }
+}

@@ -1,0 +1,36 @@
+// What somebody did to the words of a mark, as operations: what others write there at the same time stays.
+
+import { writing } from "../client/settings.js";
+
+/** @typedef {import("../core/words.js").Letter} Letter */
+/** @typedef {import("../core/types.d.ts").OpId} OpId */
+
+/**
+ * @param {OpId} mark @param {Letter[]} letters as they were when the writing began @param {string} text as it is now
+ * @returns {import("../core/types.d.ts").Body[]} none when nothing was written
+ */
+export function textEdits(mark, letters, text) {
+  const now = [...text];
+  let first = 0;
+  while (first < Math.min(now.length, letters.length) && letters[first]?.letter === now[first]) first += 1;
+  let same = 0;
+  while (same < Math.min(now.length, letters.length) - first && letters[letters.length - 1 - same]?.letter === now[now.length - 1 - same]) same += 1;
+  const gone = letters.slice(first, letters.length - same);
+  const fresh = now.slice(first, now.length - same).join("");
+  if (!gone.length && !fresh) return [];
+  const before = letters[first - 1];
+  const place = before ? { site: before.site, seq: before.seq, at: before.at + 1 } : { site: mark.site, seq: mark.seq, at: 0 };
+  return writing(mark, runsOf(gone), place, fresh);
+}
+
+/** Letters that were put in together, and stand there one after another, are taken out together. @param {Letter[]} letters */
+function runsOf(letters) {
+  /** @type {import("../core/types.d.ts").Write["cuts"]} */
+  const runs = [];
+  for (const { site, seq, at } of letters) {
+    const last = runs.at(-1);
+    if (last && last.site === site && last.seq === seq && last.start + last.length === at) last.length += 1;
+    else runs.push({ site, seq, start: at, length: 1 });
+  }
+  return runs;
+}

@@ -1,0 +1,77 @@
+// Tools whose scripts are loaded when somebody takes them up.
+
+/** @typedef {import("../editor_state.js").Spot} Spot */
+/** @typedef {import("../editor_state.js").Tool} Tool */
+
+/** What is done before the script is there is done when it has come. @implements {Tool} */
+export class LazyTool {
+  #load;
+  #meanwhile;
+  /** @type {Tool | null} */
+  #tool = null;
+  /** What waits for the script, in its order; null before somebody asked for it. @type {((tool: Tool) => void)[] | null} */
+  #waiting = null;
+
+  /** @param {() => Promise<Tool>} load @param {() => void} [meanwhile] done when it was used and is not there yet */
+  constructor(load, meanwhile = () => {}) {
+    this.#load = load;
+    this.#meanwhile = meanwhile;
+  }
+
+  get cursor() {
+    return this.#tool?.cursor ?? "default";
+  }
+
+  /** @param {Spot} spot */
+  press(spot) {
+    this.#do((tool) => tool.press(spot));
+  }
+
+  /** @param {Spot[]} spots */
+  drag(spots) {
+    this.#do((tool) => tool.drag(spots));
+  }
+
+  /** @param {Spot} spot */
+  lift(spot) {
+    this.#do((tool) => tool.lift(spot));
+    if (!this.#tool) this.#meanwhile();
+  }
+
+  cancel() {
+    this.#do((tool) => tool.cancel());
+  }
+
+  /** @param {Spot} spot */
+  twice(spot) {
+    this.#do((tool) => tool.twice?.(spot));
+  }
+
+  /** @param {Spot} spot */
+  hover(spot) {
+    this.#tool?.hover?.(spot);
+  }
+
+  /** The first frame with a tool in use asks for its script. @param {CanvasRenderingContext2D} context */
+  draw(context) {
+    if (!this.#tool) this.#do(() => {});
+    return this.#tool?.draw?.(context) ?? false;
+  }
+
+  /** @param {(tool: Tool) => void} action */
+  #do(action) {
+    if (this.#tool) action(this.#tool);
+    else if (this.#waiting) this.#waiting.push(action);
+    else {
+      this.#waiting = [action];
+      this.#load().then(
+        (tool) => {
+          this.#tool = tool;
+          for (const each of this.#waiting ?? []) each(tool);
+        },
+        // Without the host there is no script: the next use asks again.
+        () => (this.#waiting = null),
+      );
+    }
+  }
+}

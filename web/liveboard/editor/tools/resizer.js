@@ -1,0 +1,144 @@
+// The corners of what is selected: dragging one makes it larger or smaller. And the handle above, which turns a single mark.
+
+import { marksOf } from "../../client/board_file.js";
+import { keyOf } from "../../core/operations.js";
+import { middleOf } from "../../geometry/boxes.js";
+import { isProportional, resized, scaled } from "../../geometry/scaling.js";
+
+/** @typedef {import("../editor_state.js").EditorState} EditorState */
+/** @typedef {import("../editor_state.js").Spot} Spot */
+/** @typedef {import("../../geometry/boxes.js").Box} Box */
+/** @typedef {import("../../core/types.d.ts").Shown} Shown */
+
+const REACH_PX = 11;
+const SIDE_PX = 9;
+const EDGE_PX = 5;
+const LEAST_PX = 6;
+/** The number of the handle that turns, behind those of the corners. */
+export const TURN = 4;
+const TURN_PX = 24;
+const WHOLE_TURN = 36_000;
+/** With Shift it turns in steps of 15°. */
+const STEP = 1500;
+/** A mark on which nothing was set. */
+const PLAIN = { by: {}, values: {}, words: "", points: null, start: null, end: null, said: [] };
+/** More than so many marks keep their size: all of them are drawn at every move of the pointer. */
+const MARKS_MAX = 200;
+
+export class Resizer {
+  #editor;
+  /** @type {{box: Box, corner: number, marks: Shown[]} | null} */
+  #held = null;
+  /** @type {Shown[]} */
+  #made = [];
+
+  /** @param {EditorState} editor */
+  constructor(editor) {
+    this.#editor = editor;
+  }
+
+  /** @param {Spot} spot @param {Box | null} box of what is selected @returns {number} of a corner; -1 for none */
+  cornerAt({ left, top }, box) {
+    const { selected, board } = this.#editor;
+    if (!box || selected.size > MARKS_MAX || board.role === 0) return -1;
+    return this.#handles(box).findIndex(([x, y]) => Math.hypot(x - left, y - top) <= REACH_PX);
+  }
+
+  /** @param {number} corner @param {Box} box */
+  press(corner, box) {
+    const { stage, selected } = this.#editor;
+    const marks = stage.scene.in(box).filter(({ operation }) => selected.has(keyOf(operation)) && !this.#editor.isLocked(operation));
+    this.#held = { box, corner, marks };
+  }
+
+  /** @param {Spot} spot */
+  drag(spot) {
+    if (!this.#held) return;
+    const { box, corner, marks } = this.#held;
+    if (corner === TURN) return this.#show(marks.map((mark) => turnedTo(mark, box, spot)), []);
+    const [fromX, fromY] = [corner % 2 ? box.x0 : box.x1, corner < 2 ? box.y1 : box.y0];
+    const [wide, high] = [Math.max(box.x1 - box.x0, 1), Math.max(box.y1 - box.y0, 1)];
+    const least = LEAST_PX * this.#editor.pixel;
+    let byX = Math.max((corner % 2 ? spot.x - fromX : fromX - spot.x) / wide, Math.min(least / wide, 1));
+    let byY = Math.max((corner < 2 ? fromY - spot.y : spot.y - fromY) / high, Math.min(least / high, 1));
+    if (isProportional(marks) || spot.isStraight) byX = byY = Math.max(byX, byY);
+    this.#show(marks.map((mark) => scaled(mark, { x: fromX, y: fromY, byX, byY })));
+  }
+
+  /** @param {Shown[]} made marks as they are to be @param {import("../../core/types.d.ts").Body[]} [doing] as others see them; a turn only when it is done */
+  #show(made, doing = made.flatMap(marksOf).map(({ set, ...mark }) => mark)) {
+    if (this.#made.length === 0) this.#editor.stage.overrideAppearance(this.#editor.selected, () => undefined);
+    this.#made = made;
+    this.#editor.draft = made.map(passing);
+    this.#editor.preview = doing;
+    this.#editor.draw();
+  }
+
+  lift() {
+    const { board, stage } = this.#editor;
+    const isTurn = this.#held?.corner === TURN;
+    const made = new Map(this.#made.map((shown) => [keyOf(shown.operation), shown]));
+    this.#rest();
+    if (!made.size) return stage.restoreAppearance();
+    stage.lingering = [...made.values()].map(passing);
+    const sorted = this.#editor.idsOf(made.keys()).flatMap((id) => made.get(keyOf(id)) ?? []);
+    const turn = sorted[0]?.features?.values.turn ?? 0;
+    board.doAll(isTurn ? [{ kind: "arrange", targets: this.#editor.idsOf(made.keys()), turn }] : resized(sorted));
+  }
+
+  cancel() {
+    this.#rest();
+    this.#editor.stage.restoreAppearance();
+  }
+
+  get isHeld() {
+    return this.#held !== null;
+  }
+
+  /** @param {CanvasRenderingContext2D} context in CSS pixels @param {Box} box */
+  draw(context, box) {
+    const { stage, selected } = this.#editor;
+    if (selected.size > MARKS_MAX) return;
+    context.fillStyle = stage.paper;
+    for (const [at, [x, y]] of this.#handles(box).entries()) {
+      context.beginPath();
+      context.roundRect(x - SIDE_PX / 2, y - SIDE_PX / 2, SIDE_PX, SIDE_PX, at === TURN ? SIDE_PX / 2 : 2);
+      context.fill();
+      context.stroke();
+    }
+  }
+
+  /** On the canvas: above left, above right, below left, below right, and what turns. @param {Box} box @returns {[number, number][]} */
+  #handles({ x0, y0, x1, y1 }) {
+    const [left, top] = this.#editor.view.toCanvas(x0, y0);
+    const [right, bottom] = this.#editor.view.toCanvas(x1, y1);
+    const [l, t, r, b] = [left - EDGE_PX, top - EDGE_PX, right + EDGE_PX, bottom + EDGE_PX];
+    const { selected, stage } = this.#editor;
+    const [key = ""] = selected;
+    const mark = stage.scene.get(key);
+    return [[l, t], [r, t], [l, b], [r, b], ...(selected.size === 1 && mark && mayTurn(mark) ? /** @type {[number, number][]} */ ([[(l + r) / 2, t - TURN_PX]]) : [])];
+  }
+
+  #rest() {
+    this.#held = null;
+    this.#made = [];
+    this.#editor.draft = [];
+    this.#editor.preview = [];
+  }
+}
+
+/** Lines go from place to place, and frames stand upright. @param {Shown} shown */
+const mayTurn = ({ operation, features }) => !(operation.kind === "shape" && (operation.form === "line" || operation.form === "arrow")) && !features?.values.frame;
+
+/** A mark whose upper side looks at a place. @param {Shown} shown @param {Box} box @param {Spot} spot @returns {Shown} */
+function turnedTo(shown, box, { x, y, isStraight }) {
+  const [middleX, middleY] = middleOf(box);
+  const step = isStraight ? STEP : 1;
+  const angle = (Math.atan2(y - middleY, x - middleX) * WHOLE_TURN) / (2 * Math.PI) + WHOLE_TURN / 4;
+  const turn = (((Math.round(angle / step) * step) % WHOLE_TURN) + WHOLE_TURN) % WHOLE_TURN;
+  const features = shown.features ?? PLAIN;
+  return { ...shown, features: { ...features, values: { ...features.values, turn } } };
+}
+
+/** As it looks for a moment: its shape is not to be kept. @param {Shown} shown @returns {Shown} */
+const passing = (shown) => ({ ...shown, operation: { ...shown.operation, seq: 0 } });

@@ -1,0 +1,67 @@
+// Lines of an Excalidraw element as points of the board: placed, turned, and with their corners or curves. Pure.
+
+import { UNITS_PER_PIXEL } from "../../core/operations.js";
+
+/** In pixels. @typedef {[x: number, y: number]} Point */
+
+const STEPS = 8;
+const ELLIPSE_POINTS = 48;
+
+/** Turns points about the middle of an element. @param {any} element @param {Point[]} points @returns {Point[]} */
+export function turned({ x, y, width, height, angle }, points) {
+  if (!angle) return points;
+  const [middleX, middleY] = [x + width / 2, y + height / 2];
+  const [cosine, sine] = [Math.cos(angle), Math.sin(angle)];
+  return points.map(([px, py]) => [
+    middleX + (px - middleX) * cosine - (py - middleY) * sine,
+    middleY + (px - middleX) * sine + (py - middleY) * cosine,
+  ]);
+}
+
+/**
+ * Where the points of a line or of freehand lie. They are told from the element's place, and may reach to its left, so
+ * the middle that it is turned about is theirs.
+ * @param {any} element @returns {Point[]}
+ */
+export function placed({ x, y, points, angle }) {
+  let [left, top, right, bottom] = [Infinity, Infinity, -Infinity, -Infinity];
+  for (const [dx, dy] of points) [left, top, right, bottom] = [Math.min(left, dx), Math.min(top, dy), Math.max(right, dx), Math.max(bottom, dy)];
+  const box = { x: x + left, y: y + top, width: right - left, height: bottom - top, angle };
+  return turned(box, points.map((/** @type {Point} */ [dx, dy]) => [x + dx, y + dy]));
+}
+
+/** The outline of a diamond, a rectangle or an ellipse. @param {any} element @returns {Point[]} */
+export function outline({ type, x, y, width, height }) {
+  const [right, bottom, middleX, middleY] = [x + width, y + height, x + width / 2, y + height / 2];
+  if (type === "diamond") return [[middleX, y], [right, middleY], [middleX, bottom], [x, middleY], [middleX, y]];
+  if (type !== "ellipse") return [[x, y], [right, y], [right, bottom], [x, bottom], [x, y]];
+  return Array.from({ length: ELLIPSE_POINTS + 1 }, (_, at) => {
+    const turn = (2 * Math.PI * at) / ELLIPSE_POINTS;
+    return [middleX + (width / 2) * Math.cos(turn), middleY + (height / 2) * Math.sin(turn)];
+  });
+}
+
+/** A curve through the points (Catmull and Rom, 1974), as points close to each other. @param {Point[]} points @returns {Point[]} */
+export function curve(points) {
+  const at = (/** @type {number} */ index) => /** @type {Point} */ (points[Math.min(Math.max(index, 0), points.length - 1)]);
+  /** @type {Point[]} */
+  const close = [at(0)];
+  for (let index = 0; index + 1 < points.length; index += 1) {
+    const [a, b, c, d] = [at(index - 1), at(index), at(index + 1), at(index + 2)];
+    for (let step = 1; step <= STEPS; step += 1) {
+      const t = step / STEPS;
+      const along = (/** @type {0 | 1} */ axis) =>
+        0.5 * (2 * b[axis] + (c[axis] - a[axis]) * t + (2 * a[axis] - 5 * b[axis] + 4 * c[axis] - d[axis]) * t * t + (3 * b[axis] - a[axis] - 3 * c[axis] + d[axis]) * t * t * t);
+      close.push([along(0), along(1)]);
+    }
+  }
+  return close;
+}
+
+/** As a stroke has them. With `isSharp` each corner is there twice, for a stroke is smooth between its points. @param {Point[]} points @param {boolean} [isSharp] */
+export function units(points, isSharp = false) {
+  return points.flatMap((point, at) => {
+    const pair = point.map((value) => Math.round(value * UNITS_PER_PIXEL));
+    return isSharp && at > 0 && at + 1 < points.length ? [...pair, ...pair] : pair;
+  });
+}

@@ -1,0 +1,25 @@
+// What changes marks that are there, or is written: loaded when somebody takes up one of these tools.
+
+import { copying } from "./copy_and_cut.js";
+import { EraserTool } from "../editor/tools/eraser.js";
+import { SelectTool } from "../editor/tools/select.js";
+import { ShapeTool } from "../editor/tools/shape.js";
+import { TextEditor, TextTool } from "../editor/tools/text.js";
+
+/** @param {import("./commands.js").App} app @param {HTMLTextAreaElement} field to write in */
+export function editingOf(app, field) {
+  const { editor } = app;
+  const textEditor = new TextEditor(editor, field);
+  copying(app);
+  const tools = {
+    select: new SelectTool(editor, (shown) => textEditor.edit(shown)),
+    eraser: new EraserTool(editor),
+    line: new ShapeTool(editor, "line"),
+    arrow: new ShapeTool(editor, "arrow"),
+    rectangle: new ShapeTool(editor, "rectangle"),
+    ellipse: new ShapeTool(editor, "ellipse"),
+    text: new TextTool(editor, "text", textEditor),
+    note: new TextTool(editor, "note", textEditor),
+  };
+  return { textEditor, tools };
+}

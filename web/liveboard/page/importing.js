@@ -1,0 +1,95 @@
+// What comes from elsewhere, out of a file or the clipboard: marks with their images, else words.
+
+import { ImportError } from "../client/board_file.js";
+import { importAny } from "../formats/import.js";
+import { middleOf, put, shifted } from "../editor/clipboard.js";
+import { texts } from "../geometry/long_text.js";
+import { bounded } from "./board_images.js";
+import { fontSizeOf } from "../editor/restyle.js";
+import { rowsOf, tableOf } from "../formats/tables.js";
+
+/** @typedef {import("./commands.js").App} App */
+/** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
+/** @typedef {import("../client/board_file.js").ImageFile} ImageFile */
+/** @typedef {import("../core/types.d.ts").Mark} Mark */
+
+/** More is no text for a board, but a file that one did not mean to paste. */
+const CHARACTERS_MAX = 400_000;
+/** Longer lines than this share of the view are wrapped. */
+const LINE_SHARE_MAX = 0.6;
+
+/**
+ * The marks in a file's text, their images kept beside this board, and what was not kept as a sentence.
+ * @param {App} app @param {string} text
+ * @throws {ImportError}
+ */
+export async function marksIn({ editor, pictures }, text) {
+  const { bodies, skipped, images, isLoose } = importAny(text, editor.stage.measure);
+  const here = await settled(bodies, images, pictures);
+  const lost = skipped.map(({ what, count }) => `${what} (${count})`);
+  if (here.length < bodies.length) lost.push(`images (${bodies.length - here.length})`);
+  const words = `${here.length === 1 ? "One mark" : `${here.length} marks`} came in.${lost.length ? ` Not kept: ${lost.join(", ")}.` : ""}`;
+  return { bodies: here, words, isLoose };
+}
+
+/**
+ * Puts a text onto the board: marks if it is a file of them, else the words.
+ * @param {App} app @param {string} text @param {{x: number, y: number}} at where their middle is to be
+ */
+export async function pasteText(app, text, at) {
+  const { editor } = app;
+  try {
+    const { bodies, words } = await marksIn(app, text);
+    put(editor, moved(bodies, at));
+    if (words.includes("Not kept")) editor.say(words);
+  } catch (error) {
+    if (!(error instanceof ImportError)) throw error;
+    pasteWords(editor, text.replaceAll("\r", "").replace(/^\n+|\s+$/g, ""), at);
+  }
+}
+
+/** @template {Mark} T @param {T[]} bodies @param {{x: number, y: number}} at where their middle comes */
+export function moved(bodies, at) {
+  const [x, y] = middleOf(bodies);
+  return bodies.map((body) => shifted(body, Math.round(at.x - x), Math.round(at.y - y)));
+}
+
+/** @param {EditorState} editor @param {string} text @param {{x: number, y: number}} at */
+function pasteWords(editor, text, at) {
+  const { stage, view, style } = editor;
+  if (text.length > CHARACTERS_MAX) return editor.say(`This text is too long for a board: it has ${text.length.toLocaleString("en")} letters.`);
+  const size = fontSizeOf(style.width);
+  const rows = rowsOf(text);
+  if (rows) return put(editor, moved(tableOf(rows, { color: style.color, size }, stage.measure), at));
+  const room = Math.round((LINE_SHARE_MAX * view.width) / view.scale);
+  const width = text.split("\n").some((line) => stage.measure(line, size) > room) ? room : 0;
+  put(editor, texts({ kind: "text", form: "text", color: style.color, size, opacity: 100, fill: 0, ...at, width, text }, stage.measure));
+}
+
+/** Marks whose images this room has, or gets now; those without are left out. @param {Mark[]} bodies @param {ImageFile[]} files @param {import("./board_images.js").BoardImages} pictures */
+async function settled(bodies, files, pictures) {
+  /** @type {Map<string, {type: any, sha256: string, fileBytes: number} | null>} */
+  const known = new Map();
+  for (const body of bodies) {
+    if (body.kind !== "image" || known.has(body.sha256)) continue;
+    const file = files.find(({ sha256 }) => sha256 === body.sha256);
+    const isHere = !file && (await pictures.images.file(body.sha256));
+    known.set(body.sha256, isHere ? body : file ? await kept(file, pictures) : null);
+  }
+  return bodies.flatMap((body) => {
+    if (body.kind !== "image") return body;
+    const image = known.get(body.sha256);
+    return image ? { ...body, type: image.type, sha256: image.sha256, fileBytes: image.fileBytes } : [];
+  });
+}
+
+/** @param {ImageFile} file @param {import("./board_images.js").BoardImages} pictures */
+async function kept({ bytes, type }, pictures) {
+  try {
+    const { blob } = await bounded(new Blob([new Uint8Array(bytes)], { type }));
+    const image = await pictures.images.put(blob);
+    return { type: image.type, sha256: image.sha256, fileBytes: image.bytes };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,29 @@
+// Paste and drop on the board.
+
+import { isTyping } from "./shortcuts.js";
+
+/** @param {import("./commands.js").App} app @param {HTMLElement} canvas where things are dropped */
+export function acceptPasteAndDrop(app, canvas) {
+  const { editor, pointers } = app;
+  addEventListener("paste", (event) => {
+    if (isTyping(event.target) || !editor.canEdit || !event.clipboardData) return;
+    event.preventDefault();
+    give(app, event.clipboardData, pointers.place);
+  });
+  canvas.addEventListener("dragover", (event) => event.preventDefault());
+  canvas.addEventListener("drop", (event) => {
+    event.preventDefault();
+    const [x, y] = editor.view.toBoard(event.offsetX, event.offsetY);
+    if (editor.canEdit && event.dataTransfer) give(app, event.dataTransfer, { x, y });
+  });
+}
+
+/** @param {import("./commands.js").App} app @param {DataTransfer} data @param {{x: number, y: number}} at */
+function give(app, data, at) {
+  const files = [...data.files];
+  if (files.length) void import("./files.js").then(({ take }) => take(app, files, at));
+  else {
+    const text = data.getData("text/plain");
+    void import("./importing.js").then(({ pasteText }) => pasteText(app, text, at));
+  }
+}

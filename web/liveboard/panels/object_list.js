@@ -1,0 +1,64 @@
+// The board as a list, for reading aloud, for keyboards, and for finding things again.
+
+import { keyOf } from "../core/operations.js";
+import { counted, describe, short } from "../page/describe.js";
+import { byId } from "../page/elements.js";
+
+/** @typedef {import("../page/commands.js").App} App */
+
+const LISTED_MAX = 200;
+
+/** Opens the list, the latest first; pressing one goes there. @param {App} app */
+export function showObjectList(app) {
+  const drawer = byId("listing");
+  drawer.hidden = false;
+  fill(app);
+  const end = new AbortController();
+  const close = () => {
+    drawer.hidden = true;
+    end.abort();
+    byId("above").focus();
+  };
+  const { signal } = end;
+  app.editor.board.addEventListener("picture", () => fill(app), { signal });
+  drawer.addEventListener("keydown", (event) => event.key === "Escape" && close(), { signal });
+  const button = /** @type {HTMLElement} */ (drawer.querySelector("[data-close]"));
+  button.addEventListener("click", close, { signal });
+  button.focus();
+}
+
+/** @param {App} app */
+function fill({ editor, look }) {
+  const { stage, board, view } = editor;
+  const bounds = stage.scene.bounds;
+  const marks = bounds ? stage.scene.in(bounds).reverse() : [];
+  const count = counted(marks.length, "mark");
+  const rest = marks.length > LISTED_MAX ? `; the latest ${LISTED_MAX} are listed` : "";
+  byId("listing-count").textContent = marks.length ? `${count} on the board${rest}. Press one to go there and select it.` : "Nothing is on the board.";
+  const items = marks.slice(0, LISTED_MAX).map(({ operation, features }) => {
+    const [what, who] = [document.createElement("span"), document.createElement("span")];
+    what.textContent = features?.words ? `${describe(operation)} “${short(features.words)}”` : describe(operation);
+    who.textContent = operation.site === board.replica.identity.site ? "you" : (board.others.names.get(operation.site) ?? "");
+    const button = document.createElement("button");
+    button.type = "button";
+    button.append(what, who);
+    button.addEventListener("click", () => {
+      const key = keyOf(operation);
+      const box = stage.scene.boxOf(key);
+      const shown = stage.scene.get(key);
+      if (!box || !shown) return;
+      view.goTo((box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2);
+      if (editor.mayChange(operation)) {
+        editor.choose("select");
+        editor.select([key]);
+      }
+      look(true);
+    });
+    const item = document.createElement("li");
+    item.append(button);
+    return item;
+  });
+  const at = [...byId("listing-items").querySelectorAll("button")].indexOf(/** @type {HTMLButtonElement} */ (document.activeElement));
+  byId("listing-items").replaceChildren(...items);
+  if (at >= 0) byId("listing-items").querySelectorAll("button")[Math.min(at, items.length - 1)]?.focus();
+}

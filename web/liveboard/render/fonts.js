@@ -1,0 +1,34 @@
+// The letters that boards are drawn with, the same on every machine: files of this site, each loaded when a text needs it.
+// In the page and in its worker. fonts/README.md says where they are from.
+
+const FAMILY = "Quartet Board";
+const FONT = `16px "${FAMILY}"`;
+const BOARD = "/liveboard/fonts/";
+/** Files by the characters that they are for. */
+const FILES = {
+  "/assets/fonts/text.woff2": "U+20-A0, U+A7, U+B0, U+B7, U+D7, U+2013-2014, U+2018-2019, U+201C-201D, U+2026, U+20AC, U+2212",
+  [`${BOARD}latin.woff2`]: "U+A1-A6, U+A8-AF, U+B1-B6, U+B8-D6, U+D8-24F, U+300-36F, U+1E00-1EFF, U+2000-2012, U+2015-2017, U+201A-201B, U+201E-2025, U+2027-20AB, U+20AD-218F",
+  [`${BOARD}greek.woff2`]: "U+370-3FF, U+1F00-1FFF",
+  [`${BOARD}cyrillic.woff2`]: "U+400-52F",
+  [`${BOARD}hebrew.woff2`]: "U+590-5FF, U+FB1D-FB4F",
+  [`${BOARD}arabic.woff2`]: "U+600-6FF, U+750-77F, U+8A0-8FF, U+FB50-FDFF, U+FE70-FEFC",
+  [`${BOARD}symbols.woff2`]: "U+2190-2211, U+2213-27BF, U+2900-2BFF",
+  [`${BOARD}kana.woff2`]: "U+3000-30FF, U+31F0-33FF, U+FE30-FE4F, U+FF00-FFEF",
+  [`${BOARD}hangul.woff2`]: "U+1100-11FF, U+3130-318F, U+AC00-D7A3",
+  [`${BOARD}han.woff2`]: "U+2E80-2FDF, U+3100-312F, U+3400-4DBF, U+4E00-9FFF, U+F900-FAFF",
+};
+
+const fonts = /** @type {FontFaceSet} */ (globalThis.document?.fonts ?? /** @type {any} */ (globalThis).fonts);
+for (const [file, unicodeRange] of Object.entries(FILES)) fonts.add(new FontFace(FAMILY, `url(${file})`, { unicodeRange }));
+
+/**
+ * Waits for the letters of a text, and says whether any were missing. Those that cannot be had, because the host is away,
+ * are the visitor's own.
+ * @param {string} text
+ */
+export async function loadFonts(text) {
+  if (fonts.check(FONT, text)) return false;
+  // One file that fails ends the waiting for all.
+  await fonts.load(FONT, text).catch(() => fonts.ready);
+  return true;
+}

@@ -1,0 +1,233 @@
+// Draws marks into a canvas: the one place that says how they look. Works in the page and in its worker.
+
+import { keyOf } from "../core/operations.js";
+import { fillOf, inkOf } from "./colours.js";
+import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
+import { labelOf } from "../geometry/labels.js";
+import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
+import { radiusOf, runsOf, traceLine, traceOutline } from "../geometry/outline.js";
+
+/** @typedef {import("../core/types.d.ts").Shown} Shown */
+/** @typedef {import("../core/types.d.ts").Shape} Shape */
+/** @typedef {import("../core/types.d.ts").Text} Text */
+/** @typedef {import("../geometry/text_layout.js").Measure} Measure */
+/** @typedef {import("../geometry/outline.js").Sink} Sink */
+/** @typedef {CanvasRenderingContext2D | OffscreenCanvasRenderingContext2D} Context */
+/** @typedef {{isDark: boolean, font: string}} Theme */
+/** @typedef {{origin: [number, number], path: Path2D, isArea: boolean}} Traced */
+
+const PATHS_MAX = 30_000;
+const NOTE_CORNER = 48;
+/** Of dashed and of dotted lines: how much is drawn and how much is not, in widths of the line and units. */
+const DASHES = [[], [3, 60], [0.01, 30]];
+
+export class Painter {
+  /** @type {Map<string, Traced>} */
+  #paths = new Map();
+  #measure;
+  #theme;
+  #imageOf;
+  /** Marks whose shape was set by others than their author: a number for each of their looks. @type {WeakMap<Shown["operation"], number>} */
+  #looks = new WeakMap();
+  #nextLook = 1;
+
+  /**
+   * @param {Theme} theme @param {Measure} measure
+   * @param {(sha256: string) => CanvasImageSource | undefined} imageOf what is there of an image
+   */
+  constructor(theme, measure, imageOf) {
+    this.#theme = theme;
+    this.#measure = measure;
+    this.#imageOf = imageOf;
+  }
+
+  /** @param {Theme} theme */
+  set theme(theme) {
+    this.#theme = theme;
+  }
+
+  /**
+   * Draws one mark where a canvas of `scale` pixels a unit has the board's origin at (left, top).
+   * @param {Context} context @param {Shown} shown
+   * @param {{scale: number, left: number, top: number}} to
+   * @param {number} [strength] 0 to 1
+   */
+  draw(context, shown, { scale, left, top }, strength = 1) {
+    const { operation, color, size, opacity, fill } = shown;
+    const { path, origin, isArea } = this.#traced(shown);
+    // Relative to its own origin: far from the board's, a canvas would run out of digits.
+    const x = left + (origin[0] + shown.dx) * scale;
+    const y = top + (origin[1] + shown.dy) * scale;
+    context.setTransform(scale, 0, 0, scale, x, y);
+    this.#turn(context, shown);
+    context.globalAlpha = (opacity / 100) * strength;
+    if (operation.kind === "image") return this.#image(context, operation);
+    const ink = inkOf(color, this.#theme.isDark);
+    if (operation.kind === "text") return this.#text(context, operation, size, fill, ink);
+    if (fill) {
+      context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
+      context.fill(path);
+    }
+    if (isArea) {
+      context.fillStyle = ink;
+      context.fill(path);
+    } else {
+      context.strokeStyle = ink;
+      context.lineWidth = size;
+      context.lineCap = context.lineJoin = "round";
+      context.setLineDash(dashOf(shown));
+      context.stroke(path);
+      context.setLineDash([]);
+    }
+    const inner = labelOf(shown, this.#measure);
+    if (inner) this.draw(context, inner, { scale, left, top }, strength);
+  }
+
+  /** @param {Context} context @param {Shown} shown */
+  #turn(context, shown) {
+    const turn = rotationOf(shown);
+    if (!turn) return;
+    const [x, y] = middleOf(boxOf({ ...shown, features: shown.features && { ...shown.features, words: "", values: {} } }, this.#measure));
+    const [originX, originY] = originOf(shown.operation);
+    context.translate(x - shown.dx - originX, y - shown.dy - originY);
+    context.rotate(turn);
+    context.translate(originX + shown.dx - x, originY + shown.dy - y);
+  }
+
+  /** @param {Context} context @param {Text} text @param {number} size @param {number | null} fill @param {string} ink */
+  #text(context, text, size, fill, ink) {
+    const { lines, places, margin, width, height } = layoutOf(text, size, this.#measure);
+    if (fill) {
+      context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
+      context.beginPath();
+      context.roundRect(0, 0, width, height, text.form === "note" ? NOTE_CORNER : 0);
+      context.fill();
+    }
+    context.fillStyle = ink;
+    context.font = `${size}px ${this.#theme.font}`;
+    context.textBaseline = "alphabetic";
+    context.textAlign = "left";
+    places.forEach(({ x, direction }, at) => {
+      context.direction = direction;
+      context.fillText(lines[at] ?? "", x, margin + size * (1.02 + LINE_HEIGHT * at));
+    });
+  }
+
+  /** @param {Context} context @param {import("../core/types.d.ts").Image} image */
+  #image(context, { sha256, width, height }) {
+    const bitmap = this.#imageOf(sha256);
+    if (bitmap) {
+      context.imageSmoothingQuality = "high";
+      context.drawImage(bitmap, 0, 0, width, height);
+      return;
+    }
+    // Its frame, while it is on its way.
+    context.strokeStyle = inkOf(0x888888, this.#theme.isDark);
+    context.lineWidth = 8;
+    context.strokeRect(0, 0, width, height);
+  }
+
+  /** @param {Shown} shown */
+  #traced(shown) {
+    const { operation, size, removed, features } = shown;
+    const name = operation.seq ? `${keyOf(operation)}/${size}/${removed.join()}/${features ? this.#lookOf(operation) : ""}` : "";
+    const known = this.#paths.get(name);
+    if (known) return known;
+    const path = new Path2D();
+    const traced = { path, ...trace(path, shown) };
+    if (this.#paths.size > PATHS_MAX) this.#paths.clear();
+    // What is in a hand has no name yet, and changes.
+    if (name) this.#paths.set(name, traced);
+    return traced;
+  }
+
+  /** @param {Shown["operation"]} operation */
+  #lookOf(operation) {
+    const look = this.#looks.get(operation) ?? this.#nextLook++;
+    this.#looks.set(operation, look);
+    return look;
+  }
+}
+
+/**
+ * Writes the shape of a mark, relative to its origin.
+ * @param {Sink} sink @param {Shown} shown
+ * @returns {{origin: [number, number], isArea: boolean}} `isArea`: to be filled with its colour, not lined
+ */
+export function trace(sink, shown) {
+  const { operation, size, removed } = shown;
+  const origin = originOf(operation);
+  if (operation.kind === "shape") traceShape(sink, operation, shown);
+  if (operation.kind !== "stroke") return { origin, isArea: false };
+  const { points, pressures } = operation;
+  for (const [first, end] of runsOf(points.length / 2, removed)) {
+    /** @type {import("../geometry/outline.js").Point[]} */
+    const run = [];
+    for (let at = first; at < end; at += 1) run.push([Number(points[2 * at]) - origin[0], Number(points[2 * at + 1]) - origin[1]]);
+    if (pressures) traceOutline(sink, run, run.map((_, at) => radiusOf(size, Number(pressures[first + at]))));
+    else traceLine(sink, run);
+  }
+  return { origin, isArea: pressures !== null };
+}
+
+/** What the shape of a mark is relative to. @param {Shown["operation"]} operation @returns {[number, number]} */
+function originOf(operation) {
+  if (operation.kind === "shape") return [operation.x0, operation.y0];
+  return operation.kind === "stroke" ? [Number(operation.points[0]), Number(operation.points[1])] : [operation.x, operation.y];
+}
+
+/** Lengths that a line is drawn and left out, in units; none: it is whole. @param {Shown} shown */
+export function dashOf({ size, features }) {
+  const [drawn, open] = DASHES[features?.values.dash ?? 0] ?? [];
+  return drawn && open ? [drawn * size, open + 2 * size] : [];
+}
+
+/** @param {Sink} sink @param {Shape} shape @param {Shown} shown */
+function traceShape(sink, { form, x0, y0, x1, y1 }, { size, features }) {
+  const [width, height] = [x1 - x0, y1 - y0];
+  if (form === "rectangle") {
+    sink.moveTo(0, 0);
+    sink.lineTo(width, 0);
+    sink.lineTo(width, height);
+    sink.lineTo(0, height);
+    sink.closePath();
+  } else if (form === "ellipse") {
+    traceEllipse(sink, width / 2, height / 2);
+  } else {
+    const bends = features?.points ?? [x0, y0, x1, y1];
+    /** @type {[number, number][]} */
+    const points = Array.from({ length: bends.length / 2 }, (_, at) => [Number(bends[2 * at]) - x0, Number(bends[2 * at + 1]) - y0]);
+    points.forEach((point, at) => (at ? sink.lineTo(...point) : sink.moveTo(...point)));
+    const heads = features?.values.heads ?? (form === "arrow" ? 2 : 0);
+    if (heads & 2) traceHead(sink, points.slice(-2), size);
+    if (heads & 1) traceHead(sink, points.slice(0, 2).reverse(), size);
+  }
+}
+
+/** The head of an arrow, at the end of its last part. @param {Sink} sink @param {[number, number][]} part @param {number} size */
+function traceHead(sink, [[fromX, fromY] = [0, 0], [toX, toY] = [0, 0]], size) {
+  const turn = Math.atan2(toY - fromY, toX - fromX);
+  const head = Math.min(headOf(size), 0.6 * Math.hypot(toX - fromX, toY - fromY));
+  if (head === 0) return;
+  for (const side of [-2.62, 2.62]) {
+    sink.moveTo(toX, toY);
+    sink.lineTo(toX + head * Math.cos(turn + side), toY + head * Math.sin(turn + side));
+  }
+}
+
+/** Sixteen curves: as near to an ellipse as a screen can show. @param {Sink} sink @param {number} rx @param {number} ry */
+function traceEllipse(sink, rx, ry) {
+  const step = Math.PI / 8;
+  const out = 1 / Math.cos(step / 2);
+  sink.moveTo(2 * rx, ry);
+  for (let at = 1; at <= 16; at += 1) {
+    const [control, end] = [(at - 0.5) * step, at * step];
+    sink.quadraticCurveTo(
+      rx + rx * out * Math.cos(control),
+      ry + ry * out * Math.sin(control),
+      rx + rx * Math.cos(end),
+      ry + ry * Math.sin(end),
+    );
+  }
+  sink.closePath();
+}

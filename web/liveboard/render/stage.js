@@ -1,0 +1,181 @@
+// What is on the screen: the board as tiles below, hands and pointers above. Says how the theme looks to both.
+
+import { keyOf } from "../core/operations.js";
+import { united } from "../geometry/boxes.js";
+import { measureIn } from "../geometry/text_layout.js";
+import { loadFonts } from "./fonts.js";
+import { Painter } from "./painter.js";
+import { Renderer } from "./renderer.js";
+import { Scene } from "../geometry/scene.js";
+import { Bindings } from "../geometry/bindings.js";
+import { Tiles } from "./tiles.js";
+
+/** @typedef {import("../core/types.d.ts").Shown} Shown */
+/** @typedef {import("../geometry/boxes.js").Box} Box */
+/** @typedef {import("../geometry/view.js").View} View */
+
+export class Stage extends EventTarget {
+  theme = { isDark: false, font: "sans-serif" };
+  /** Colours of the page itself. */
+  ink = "#000";
+  voice = "#000";
+  paper = "#fff";
+  /** What was in a hand, until the tiles show it. @type {Shown[]} */
+  lingering = [];
+  /** Texts that wait for their letters, and how often some have come. */
+  fontsPending = 0;
+  #fontsLoaded = 0;
+  /** Those that texts have had so far. @type {Set<string>} */
+  #letters = new Set();
+  /** @type {Map<string, ImageBitmap>} */
+  #images = new Map();
+  /** Marks shown otherwise than they are, while they are in a hand. @type {Set<string>} */
+  #overridden = new Set();
+  renderer = new Renderer();
+  #tiles;
+  #marks;
+  #above;
+  #view;
+  #measure = measureIn("sans-serif");
+
+  /** Dispatches `tiles` when tiles have come. @param {HTMLCanvasElement} marks @param {HTMLCanvasElement} above @param {View} view */
+  constructor(marks, above, view) {
+    super();
+    this.#marks = marks;
+    this.#above = above;
+    this.#view = view;
+    this.painter = new Painter(this.theme, (text, size) => this.#measure(text, size), (sha256) => this.#images.get(sha256));
+    this.scene = new Scene(this.measure);
+    this.bindings = new Bindings(this.measure);
+    this.#tiles = new Tiles(this.renderer, this.painter, (key) => this.scene.get(key), () => this.dispatchEvent(new Event("tiles")));
+    this.retheme();
+  }
+
+  /** @type {import("../geometry/text_layout.js").Measure} */
+  measure = (text, size) => this.#measure(text, size);
+
+  /** Reads the theme's colours and letters. */
+  retheme() {
+    const style = getComputedStyle(/** @type {Element} */ (this.#marks.parentElement));
+    const isDark = (style.backgroundColor.match(/[\d.]+/g) ?? []).slice(0, 3).every((part) => Number(part) < 128);
+    this.ink = style.color;
+    this.paper = style.backgroundColor;
+    this.voice = getComputedStyle(/** @type {Element} */ (document.querySelector(".board-dot"))).borderTopColor;
+    // Chromium remembers what a canvas drew under a list of fonts, also once more letters have come: a name that no font
+    // has makes it another list.
+    const font = `${getComputedStyle(this.#marks).fontFamily}, "${this.#fontsLoaded}"`;
+    this.theme = { isDark, font };
+    this.painter.theme = this.theme;
+    this.#measure = measureIn(font);
+    this.renderer.setTheme(this.theme);
+    this.#tiles.invalidateAll();
+    // Widths of texts may be others now.
+    for (const shown of [...this.scene.marks()]) this.scene.put(keyOf(shown.operation), shown);
+  }
+
+  resize() {
+    const { clientWidth, clientHeight } = this.#above;
+    const ratio = devicePixelRatio || 1;
+    for (const canvas of [this.#marks, this.#above]) {
+      canvas.width = Math.round(clientWidth * ratio);
+      canvas.height = Math.round(clientHeight * ratio);
+    }
+    Object.assign(this.#view, { width: clientWidth, height: clientHeight, ratio });
+  }
+
+  /** Shows another picture, as of another time. @param {{get: (key: string) => Shown | undefined, shown: () => Iterable<Shown>}} picture */
+  become(picture) {
+    this.put(this.scene.differences([...picture.shown()].map((shown) => this.bindings.look(shown, picture))));
+  }
+
+  /** Takes over how marks look. @param {Map<string, Shown | undefined>} marks */
+  put(marks) {
+    const changes = [...marks].flatMap(([key, shown]) => this.scene.put(key, shown));
+    for (const key of marks.keys()) this.#overridden.delete(key);
+    this.renderer.put(marks);
+    this.#tiles.change(changes);
+    const words = [...marks.values()].map((shown) => (shown?.operation.kind === "text" ? shown.operation.text : (shown?.features?.words ?? ""))).join("");
+    const fresh = [...new Set(words)].filter((letter) => !this.#letters.has(letter));
+    if (fresh.length) void this.#await(fresh);
+  }
+
+  /** Draws texts anew when letters had to be loaded, here or in the worker. @param {string[]} letters */
+  async #await(letters) {
+    for (const letter of letters) this.#letters.add(letter);
+    this.fontsPending += 1;
+    const text = letters.join("");
+    const areNew = await Promise.all([loadFonts(text), this.renderer.letters(text)]);
+    this.fontsPending -= 1;
+    if (areNew.includes(true)) {
+      this.#fontsLoaded += 1;
+      this.retheme();
+    }
+    this.dispatchEvent(new Event("tiles"));
+  }
+
+  /**
+   * Shows marks otherwise than they are, until `restoreAppearance` or until they change.
+   * @param {Iterable<string>} keys
+   * @param {(shown: Shown) => Shown | undefined} look
+   */
+  overrideAppearance(keys, look) {
+    /** @type {Map<string, Shown | undefined>} */
+    const overridden = new Map();
+    for (const key of keys) {
+      const shown = this.scene.get(key);
+      if (!shown) continue;
+      this.#overridden.add(key);
+      overridden.set(key, look(shown));
+    }
+    this.#again(overridden);
+  }
+
+  restoreAppearance() {
+    this.#again(new Map([...this.#overridden].map((key) => [key, this.scene.get(key)])));
+    this.#overridden.clear();
+  }
+
+  /** An image is here: it shows wherever it is. @param {string} sha256 @param {ImageBitmap} bitmap */
+  async image(sha256, bitmap) {
+    this.#images.set(sha256, bitmap);
+    await this.renderer.image(sha256, bitmap);
+    const marks = [...this.scene.marks()].filter(({ operation }) => operation.kind === "image" && operation.sha256 === sha256);
+    this.#tiles.invalidate(marks.flatMap(({ operation }) => this.scene.boxOf(keyOf(operation)) ?? []));
+    this.dispatchEvent(new Event("tiles"));
+  }
+
+  /** @param {string} sha256 */
+  hasImage(sha256) {
+    return this.#images.has(sha256);
+  }
+
+  /** The box around marks; null when none of them shows. @param {Iterable<string>} keys */
+  around(keys) {
+    return united([...keys].flatMap((key) => this.scene.boxOf(key) ?? []));
+  }
+
+  /** Draws the lower canvas; whether it shows the board as it is. */
+  drawMarks() {
+    this.#tiles.draw(contextOf(this.#marks), this.#view);
+    if (this.#tiles.isWhole) this.lingering = [];
+    return this.#tiles.isWhole;
+  }
+
+  /** The upper canvas, empty, in CSS pixels. */
+  clearAbove() {
+    const context = contextOf(this.#above);
+    context.setTransform(1, 0, 0, 1, 0, 0);
+    context.clearRect(0, 0, this.#above.width, this.#above.height);
+    return context;
+  }
+
+  /** @param {Map<string, Shown | undefined>} looks */
+  #again(looks) {
+    const boxes = [...looks.keys()].flatMap((key) => this.scene.boxOf(key) ?? []);
+    this.renderer.put(looks);
+    this.#tiles.invalidate(boxes);
+  }
+}
+
+/** @param {HTMLCanvasElement} canvas */
+const contextOf = (canvas) => /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d"));
