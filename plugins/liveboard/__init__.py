@@ -24,10 +24,10 @@ from host.api import (
 )
 from plugins.liveboard import commands, faults, room_routes
 from plugins.liveboard.core.operations import IMAGE_TYPES
+from plugins.liveboard.pages import pages
 from plugins.liveboard.service import Liveboard
 from plugins.liveboard.settings import Settings
 
-WEB: Final = Path(__file__).parents[2] / "web" / "liveboard"
 BODY_BYTES_MAX: Final = 16 * 1024
 PROOF_TIMEOUT_S: Final = 120.0
 
@@ -97,9 +97,7 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
         request_timeout_s=PROOF_TIMEOUT_S,
         websocket=WebSocketPolicy(high_water_bytes=settings.send_bytes_max),
     )
-    if (WEB / "index.html").exists():
-        yield Page("/liveboard", "Liveboard", WEB, nav=True)
-        yield Page("/liveboard/{room}", "Liveboard", WEB)
+    yield from pages(settings)
 
 
 @hookimpl

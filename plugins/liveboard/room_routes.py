@@ -21,7 +21,7 @@ from plugins.liveboard.room import Room
 from plugins.liveboard.rooms import NoRoom, Rooms, RoomsFull
 from plugins.liveboard.simulation.soak import play
 from plugins.liveboard.store import RoomRow
-from plugins.liveboard.titles import RENAME, renamer
+from plugins.liveboard.titles import RENAME, refresh_title, renamer
 
 ROOMS_LISTED_MAX: Final = 200
 PART_CHARS: Final = 64 * 1024
@@ -146,6 +146,7 @@ class RoomRoutes:
 
     async def show(self, request: Request) -> Response:
         room = await self._enter(request)
+        await refresh_title(room, self.rooms.store)
         await room.settle()
         log = room.log
         role = access.role_of(room.row, request.headers.get("x-liveboard-key", ""))

@@ -1,8 +1,20 @@
 """Liveboard's section of the configuration, `[plugins.liveboard]`. Every default is one to run with."""
 
-from pydantic import BaseModel, ConfigDict, Field
+import re
+from typing import Annotated, Final
+
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from host.api import Duration, Size
+
+_ORIGIN: Final = re.compile(r"https?://(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)*(:\d{1,5})?", re.ASCII)
+
+
+def _origin(text: str) -> str:
+    origin = text.lower().removesuffix("/")
+    if not _ORIGIN.fullmatch(origin):
+        raise ValueError('expected an origin without a path, such as "https://wiki.example.com"')
+    return origin
 
 
 class Settings(BaseModel):
@@ -10,6 +22,9 @@ class Settings(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
+    embed_origins: tuple[Annotated[str, AfterValidator(_origin)], ...] = Field(
+        (), description='Sites that may show boards in an iframe, such as "https://wiki.example.com".'
+    )
     rooms_max: int = Field(10_000, ge=1, description="Rooms that are kept; opening one more is refused.")
     room_ttl: Duration = Field(30 * 86_400.0, gt=0, description="A room that nobody has opened for so long is deleted.")
     room_idle: Duration = Field(60.0, gt=0, description="How long a board stays in memory after the last has left.")

@@ -70,6 +70,11 @@ class Store:
         )
         return None if row is None else _room_of(row)
 
+    async def title(self, room: str) -> str | None:
+        """The room's current title; None when the room does not exist."""
+        row = await self._postgres.fetch_one("SELECT title FROM liveboard.rooms WHERE id = %s", (room,))
+        return str(row[0]) if row else None
+
     async def rename(self, room: str, title: str) -> None:
         """Give a room another name."""
         await self._postgres.execute("UPDATE liveboard.rooms SET title = %s WHERE id = %s", (title, room))

@@ -1,12 +1,13 @@
 """A board's name, which whoever may draw there may change."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, Request, Response, json_response
+from host.api import Operation, OutcomeUnknown, Request, Response, ServiceUnavailable, json_response
 from plugins.liveboard.room import Room
 from plugins.liveboard.store import Store
 
@@ -26,6 +27,13 @@ RENAME: Final = Operation(
     request=TitleRequest,
     responses={200: "The name.", 403: "This needs the key to draw, or the password.", 404: "There is no such room."},
 )
+
+
+async def refresh_title(room: Room, store: Store) -> None:
+    """Read the title again, because another host or worker may have changed it."""
+    with suppress(ServiceUnavailable, OutcomeUnknown):
+        title = await store.title(room.id)
+        room.row = replace(room.row, title=title or room.row.title)
 
 
 def renamer(enter: Callable[[Request], Awaitable[Room]], store: Store) -> Callable[[Request], Awaitable[Response]]:

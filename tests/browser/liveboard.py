@@ -1,5 +1,9 @@
 """What the tests of the board's page share: coming in, drawing, and waiting for what shows."""
 
+import json
+from pathlib import Path
+from typing import Any
+
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
@@ -56,3 +60,30 @@ def wait_until(page: Page, script: str, arg: object = None) -> None:
             return
         page.wait_for_timeout(POLL_MS)
     raise AssertionError(f"it never became true: {script}")
+
+
+def marks(page: Page, folder: Path) -> list[dict[str, Any]]:
+    """What shows, as a file has it."""
+    with page.expect_download() as download:
+        choose(page, "save-json")
+    file = folder / "board.json"
+    download.value.save_as(file)
+    found: list[dict[str, Any]] = json.loads(file.read_text())["marks"]
+    return found
+
+
+def settle(*pages: Page) -> int:
+    """Wait until all changes of these pages are saved and have reached all of them. Returns the revision."""
+    for page in pages:
+        expect(page.locator("#light")).to_contain_text("local 0 sent 0")
+    revision = max(int(page.locator(BOARD).get_attribute("data-rev") or 0) for page in pages)
+    assert len({expect_revision(page, revision) for page in pages}) == 1
+    return revision
+
+
+def add_note(page: Page, text: str, x: int = 600, y: int = 300) -> None:
+    page.keyboard.press("n")
+    page.mouse.click(x, y)
+    page.keyboard.insert_text(text)
+    page.keyboard.press("Escape")
+    expect(page.locator(BOARD)).to_have_attribute("data-tool", "select")

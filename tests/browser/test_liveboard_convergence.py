@@ -1,4 +1,4 @@
-"""Four Chromium pages draw at random while the host is killed under them, and end with the same pixels and digest."""
+"""Four Chromium pages use all tools at random while the host is killed under them, and end with the same pixels and digest."""
 
 import re
 from collections.abc import Iterator
@@ -10,14 +10,22 @@ from playwright.sync_api import Page, WebSocketRoute, expect
 from host.testing import host_process
 from tests.browser.conftest import Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
-from tests.browser.liveboard import wait_until
+from tests.browser.liveboard import draw, picture, settle, wait_until
+from tests.browser.test_liveboard_files import PNG
 
 pytestmark = pytest.mark.browser
 
 PAGES = 4
-ROUNDS = 7
-KILLED_AT = {1, 4}
+DRAWING = [*"pmlarotn", "image"]
+ARRANGING = ["front", "back", "group", "turn", "frame", "align-top", "spread-across", "duplicate", "lock"]
+CHANGING = [*"eaarok", "erase parts", "move", "resize", "label", "restyle", "undo", "redo", "delete", *ARRANGING]
+ROUNDS = (len(DRAWING) + len(CHANGING)) // PAGES
+KILLED_AT = {3, 6}
 PATIENCE_MS = 60_000
+# A page caches these a few seconds after it opens. The host dies sooner here.
+LOAD_TOOLS = """async () => {
+  for (const name of ["page/editing_tools", "editor/arrange"]) await import(`/liveboard/${name}.js`);
+}"""
 
 
 @pytest.fixture
@@ -37,18 +45,51 @@ def host_url(killed_host: KilledHost) -> str:
     return killed_host.host.url
 
 
-def act(page: Page, random: Random) -> None:
-    """Draw a line, erase across the board, or take something back."""
-    wish = random.random()
-    if wish < 0.15:
+def act(page: Page, action: str, random: Random) -> None:
+    """Use one tool, by its key or its name, at a random place."""
+    start, end = ((random.randint(300, 900), random.randint(280, 620)) for _ in range(2))
+    page.keyboard.press("Escape")
+    if action in ("t", "n"):
+        page.keyboard.press(action)
+        page.mouse.click(*start)
+        page.keyboard.insert_text("some words that wrap in a note")
+        page.keyboard.press("Escape")
+    elif len(action) == 1 or action == "erase parts":
+        page.keyboard.press(action[0])
+        if action == "erase parts":
+            page.locator("[data-part=part]").dispatch_event("click")
+        draw(page, start, end)
+    elif action == "image":
+        with page.expect_file_chooser() as chooser:
+            page.keyboard.press("i")
+        chooser.value.set_files({"name": "red.png", "mimeType": "image/png", "buffer": PNG})
+        expect(page.locator("#selected-count")).to_have_text("One selected")
+    elif action in ("undo", "redo"):
         page.keyboard.press("Control+z")
-        return
-    page.keyboard.press("e" if wish < 0.3 else "p")
-    page.mouse.move(random.randint(250, 1000), random.randint(200, 650))
-    page.mouse.down()
-    for _ in range(random.randint(1, 4)):
-        page.mouse.move(random.randint(250, 1000), random.randint(200, 650), steps=3)
-    page.mouse.up()
+        if action == "redo":
+            page.keyboard.press("Control+y")
+    else:
+        change(page, action, start, end)
+
+
+def change(page: Page, action: str, start: tuple[int, int], end: tuple[int, int]) -> None:
+    """Change all marks, or a new rectangle whose handles are at known places."""
+    x, y = start
+    if action in ("turn", "align-top", "spread-across", "group", "restyle"):
+        page.keyboard.press("Control+a")
+    else:
+        page.keyboard.press("r")
+        draw(page, start, (x + 80, y + 60))
+    if action in ("move", "resize"):
+        draw(page, (x + 40, y) if action == "move" else (x + 86, y + 66), end)
+    elif action == "label":
+        page.keyboard.press("Enter")
+        page.locator("#words").fill("label")
+        page.keyboard.press("Escape")
+    elif action == "restyle":
+        page.keyboard.press("3")
+    else:
+        page.locator(f"[data-command={action}]").dispatch_event("click")
 
 
 def is_settled(page: Page) -> None:
@@ -100,16 +141,22 @@ def test_what_was_drawn_offline_is_saved_by_the_page_after_it(open_page: Open) -
     wait_until(page, KEPT, 0)
 
 
+@pytest.mark.timeout(300)
 def test_four_pages_draw_through_kills_of_the_host_and_end_pixel_equal(
     open_page: Open, killed_host: KilledHost
 ) -> None:
     pages = [open_page("/liveboard/storm", allowed=CUT_OFF).page for _ in range(PAGES)]
-    randoms = [Random(seed) for seed in range(PAGES)]
+    random = Random(0)
+    actions = iter([*random.sample(DRAWING, len(DRAWING)), *random.sample(CHANGING, len(CHANGING))])
     for page in pages:
         expect(page.locator(".board")).to_have_attribute("data-state", "live", timeout=PATIENCE_MS)
+        page.evaluate(LOAD_TOOLS)
     for number in range(ROUNDS):
-        for at, (page, random) in enumerate(zip(pages, randoms, strict=True)):
-            act(page, random)
+        if number == min(KILLED_AT):
+            settle(*pages)
+            assert len({picture(page) for page in pages}) == 1
+        for at, page in enumerate(pages):
+            act(page, next(actions), random)
             if number in KILLED_AT and at == 1:
                 killed_host.kill()
         if number in KILLED_AT:
@@ -118,7 +165,7 @@ def test_four_pages_draw_through_kills_of_the_host_and_end_pixel_equal(
     for page in pages:
         is_settled(page)
     answer = pages[0].request.get(f"{killed_host.host.url}/api/liveboard/rooms/storm").json()
-    assert answer["rev"] >= ROUNDS * PAGES // 2
+    assert answer["rev"] >= ROUNDS * PAGES
     for page in pages:
         board = page.locator(".board")
         expect(board).to_have_attribute("data-rev", str(answer["rev"]), timeout=PATIENCE_MS)

@@ -1,26 +1,14 @@
 """Marks that are changed stay the marks that they are: several people change one at once, and all of it holds."""
 
-import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import choose, draw, enter, expect_revision, picture
+from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, marks, picture, settle
 
 pytestmark = pytest.mark.browser
-
-
-def marks(page: Page, folder: Path) -> list[dict[str, Any]]:
-    """What shows, as a file has it."""
-    with page.expect_download() as download:
-        choose(page, "save-json")
-    file = folder / "board.json"
-    download.value.save_as(file)
-    found: list[dict[str, Any]] = json.loads(file.read_text())["marks"]
-    return found
 
 
 def expect_equal(page: Page, other: Page, revision: int) -> None:
@@ -30,11 +18,8 @@ def expect_equal(page: Page, other: Page, revision: int) -> None:
 
 def test_two_people_write_in_one_note_and_nothing_is_lost(open_page: Open, tmp_path: Path) -> None:
     page, other = enter(open_page, "note"), enter(open_page, "note")
-    page.keyboard.press("n")
-    page.mouse.click(600, 300)
-    page.keyboard.type("tea")
-    page.keyboard.press("Escape")
-    expect_revision(other, 1)
+    add_note(page, "tea")
+    settle(page, other)
     other.keyboard.press("v")
     for each in (page, other):
         each.mouse.dblclick(600, 300)
@@ -42,15 +27,20 @@ def test_two_people_write_in_one_note_and_nothing_is_lost(open_page: Open, tmp_p
     page.keyboard.press("Home")
     page.keyboard.type("green ")
     other.keyboard.press("End")
-    other.keyboard.type(" and cake")
+    other.keyboard.type(" and")
+    for each in (page, other):
+        expect(each.locator("#words")).to_have_value("green tea and")
+    # Both carets have stayed in place.
+    page.keyboard.type("iced ")
+    other.keyboard.type(" cake")
 
     page.keyboard.press("Escape")
     other.keyboard.press("Escape")
 
-    expect_equal(page, other, 3)
-    assert [mark["text"] for mark in marks(page, tmp_path)] == ["green tea and cake"]
+    expect_equal(page, other, settle(page, other))
+    assert [mark["text"] for mark in marks(page, tmp_path)] == ["green iced tea and cake"]
     page.keyboard.press("Control+z")
-    expect_equal(page, other, 4)
+    expect_equal(page, other, settle(page, other))
     assert [mark["text"] for mark in marks(other, tmp_path)] == ["tea and cake"]
 
 
@@ -81,9 +71,9 @@ def test_words_in_a_shape_stay_while_it_is_resized_turned_locked_and_copied(open
     page.keyboard.press("r")
     draw(page, (400, 300), (500, 360))
     expect_revision(page, 1)
-    page.mouse.dblclick(400, 330)
+    page.mouse.dblclick(450, 330)
     expect(page.locator("#words")).to_be_visible()
-    page.keyboard.type("boxed")
+    page.keyboard.insert_text("boxed")
     page.keyboard.press("Escape")
     expect_equal(page, other, 2)
     draw(page, (506, 366), (606, 426))
@@ -141,6 +131,11 @@ def test_frames_take_along_what_lies_in_them_and_are_presented(open_page: Open, 
     expect_revision(page, 4)
     assert [mark["x0"] for mark in marks(page, tmp_path)] == [frame["x0"] + 400, line["x0"] + 400]
 
+    page.keyboard.press("Escape")
+    with page.expect_download() as download:
+        choose(page, "save-pdf")
+    assert b"/Count 2" in download.value.path().read_bytes(), "the board, then the frame"
+
     choose(page, "present")
 
     expect(page.locator(".board-tools")).to_be_hidden()
@@ -170,3 +165,40 @@ def test_board_is_saved_as_pdf(open_page: Open, tmp_path: Path) -> None:
     data = (tmp_path / "board.pdf").read_bytes()
     assert data.startswith(b"%PDF-1.4")
     assert b"\xff\xd8\xff" in data
+
+
+def test_text_survives_when_somebody_deletes_the_note_meanwhile(open_page: Open, tmp_path: Path) -> None:
+    page, other = enter(open_page, "deleted-note"), enter(open_page, "deleted-note")
+    add_note(page, "tea")
+    page.mouse.dblclick(600, 300)
+    page.keyboard.insert_text("coffee")
+    expect_revision(other, 3)
+    other.keyboard.press("Control+a")
+    other.keyboard.press("Delete")
+    expect(page.locator("#say")).to_contain_text("Somebody deleted")
+    page.keyboard.press("Escape")
+    settle(page, other)
+    assert [mark["text"] for mark in marks(other, tmp_path)] == ["coffee"]
+
+
+def test_groups_align_as_one_and_arrow_ends_bind_again(open_page: Open, tmp_path: Path) -> None:
+    page = enter(open_page, "align")
+    for revision, (x, y) in enumerate(((500, 200), (700, 200), (400, 400)), start=1):
+        page.keyboard.press("r")
+        draw(page, (x, y), (x + 80, y + 80))
+        expect_revision(page, revision)
+    draw(page, (460, 170), (820, 320))
+    page.keyboard.press("Control+g")
+    expect_revision(page, 4)
+    page.keyboard.press("Control+a")
+    page.locator("[popovertarget=arrange]").click()
+    page.locator("[data-command=align-left]").click()
+    expect_revision(page, 5)
+    first, second, third = (mark["x0"] for mark in marks(page, tmp_path))
+    assert (first - third, second - third) == (0, 1600)
+
+    page.locator("#above").press("a")
+    draw(page, (900, 500), (800, 500))
+    draw(page, (800, 500), (440, 440))
+    *_, box, arrow = marks(page, tmp_path)
+    assert arrow["set"]["end"]["of"] == box["id"]

@@ -16,7 +16,7 @@ def test_words_look_the_same_whatever_fonts_the_visitor_has(open_page: Open) -> 
     page.mouse.click(600, 300)
     page.keyboard.insert_text(WORDS)
     page.keyboard.press("Escape")
-    expect_revision(page, 1)
+    expect_revision(page, 2)
     shown = picture(page)
 
     other = enter(open_page, "letters")

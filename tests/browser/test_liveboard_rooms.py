@@ -234,7 +234,7 @@ def test_keys_are_on_a_sheet_and_letters_in_fields_are_letters(open_page: Open) 
     page.keyboard.press("Enter")
     page.keyboard.type("by keys alone")
     page.keyboard.press("Escape")
-    expect_revision(page, 3)
+    expect_revision(page, 4)
     choose(page, "listing")
     expect(page.locator("#listing-items button span:first-child")).to_have_text(
         ["note “by keys alone”", "black rectangle"]
@@ -242,12 +242,13 @@ def test_keys_are_on_a_sheet_and_letters_in_fields_are_letters(open_page: Open) 
 
 
 def test_board_gets_another_name(open_page: Open) -> None:
-    page = enter(open_page, "renamed")
+    page, other = enter(open_page, "renamed"), enter(open_page, "renamed")
     page.get_by_role("button", name="Menu").click()
     field = page.get_by_role("textbox", name="This board’s name")
     expect(field).to_have_value("renamed")
     field.fill("Plan for spring")
     field.press("Enter")
     expect(page.locator("#title")).to_have_text("Plan for spring")
+    expect(other.locator("#title")).to_have_text("Plan for spring")
     page.reload()
     expect(page.locator("#title")).to_have_text("Plan for spring")

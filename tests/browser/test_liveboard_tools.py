@@ -54,9 +54,9 @@ def test_every_tool_leaves_its_mark_and_others_see_the_same(open_page: Open) -> 
     page.keyboard.type("words")
     page.keyboard.press("Control+Enter")
 
-    digest = expect_revision(page, 8)
+    digest = expect_revision(page, 9)
 
-    assert expect_revision(other, 8) == digest
+    assert expect_revision(other, 9) == digest
     assert picture(other) == picture(page)
     assert [re.sub(r"^(black|orange) ", "", words) for words in listed(other)] == [
         "text “words”",
@@ -143,17 +143,17 @@ def test_words_are_edited_in_place(open_page: Open) -> None:
     page.mouse.click(600, 300)
     page.keyboard.type("first")
     page.keyboard.press("Escape")
-    expect_revision(page, 1)
+    expect_revision(page, 2)
 
     page.mouse.dblclick(560, 240)
     page.keyboard.press("End")
-    page.keyboard.type(" <b>&")
+    page.keyboard.insert_text(" <b>&")
     page.keyboard.press("Escape")
 
-    expect_revision(page, 2)
+    expect_revision(page, 3)
     assert listed(page) == ["note “first <b>&”"]
     page.keyboard.press("Control+z")
-    expect_revision(page, 3)
+    expect_revision(page, 4)
     assert listed(page) == ["note “first”"]
 
 

@@ -2,6 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32, deflateSync } from "node:zlib";
 
+import { Replica } from "../../web/liveboard/client/replica.js";
+import { withSettings } from "../../web/liveboard/client/settings.js";
+import { Bindings } from "../../web/liveboard/geometry/bindings.js";
 import { toExcalidraw } from "../../web/liveboard/formats/excalidraw/export.js";
 import { importAny, textInPicture } from "../../web/liveboard/formats/import.js";
 
@@ -32,16 +35,16 @@ test("shapes, lines and arrows become marks at their place, with their colours",
   const path = { ...box, kind: "shape", color: 0x1971c2, fill: 0, x1: 880, y1: 560 };
   assert.deepEqual(bodies.slice(0, 5), [
     { ...box, kind: "shape", form: "rectangle", color: 0x1971c2, fill: 0xa5d8ff + 1 },
-    { ...box, kind: "shape", form: "ellipse", color: 0xff0000, fill: 0xff0000 + 1 },
+    { ...box, kind: "shape", form: "ellipse", color: 0xff0000, fill: 0xff0000 + 1, set: { attachments: [{ key: "style", value: '{"noOutline":true}' }] } },
     { ...path, form: "arrow" },
     { ...path, form: "line" },
     { ...path, form: "arrow", set: { heads: 1 } },
   ]);
   const [bent, diamond, turned] = bodies.slice(5);
   assert.deepEqual(bent.set, { points: [80, 160, 880, 160, 880, 960], dash: 1, groupName: "g", end: { of: "a", x: 500, y: 500 } });
-  assert.deepEqual([[...diamond.points].slice(0, 4), diamond.set], [[720, 160, 1360, 480], { groupName: "g" }]);
+  assert.deepEqual([diamond.set.points.slice(0, 4), diamond.set.groupName], [[720, 160, 1360, 480], "g"]);
   assert.deepEqual([turned.id, turned.set], ["a", { turn: 9000, locked: 1 }]);
-  assert.deepEqual(lost, {});
+  assert.deepEqual(lost, { "special arrowheads": 1 });
 });
 
 test("words come in what holds them, free ones in the middle of where they stood", () => {
@@ -67,7 +70,7 @@ test("freehand becomes strokes; what is deleted, broken or unknown does not come
   assert.deepEqual([[...bodies[1].points], bodies[1].color], [[96, 144, 96, 176], 0xff0000], "turned about its middle");
   assert.equal(bodies.length, 5);
   assert.deepEqual([bodies[2].points.at(-2), bodies[3].points[0], bodies[4].points.at(-2)], [3999, 3999, 8999].map((x) => (x + 10) * 8));
-  assert.deepEqual(lost, { "what is no element": 3, "elements of the type hologram": 1, "what is no mark, or is too large": 1 });
+  assert.deepEqual(lost, { "damaged elements": 3, "elements of the type hologram": 1, "invalid or oversized marks": 1 });
 });
 
 test("images come with their files, frames as boxes with names, libraries side by side", () => {
@@ -125,3 +128,20 @@ test("a board saved for Excalidraw comes back as it was", () => {
   const [paper, words] = toExcalidraw([note], measure, new Map()).elements;
   assert.deepEqual([words?.["containerId"], paper?.["boundElements"][0].id], [paper?.["id"], words?.["id"]]);
 });
+
+for (const [type, distance] of [["diamond", 51.5], ["ellipse", 72.8]]) {
+  test(`${type}: fill, label and arrow survive both ways, and the arrow ends at the outline`, () => {
+    const { bodies } = taken([
+      { ...BASE, type, id: "a", x: -100, y: -100, width: 200, height: 200, backgroundColor: "#ffec99" },
+      { ...BASE, type: "text", text: "Yes?", fontSize: 20, containerId: "a", strokeColor: "#ff0000" },
+      { ...BASE, type: "arrow", x: 300, y: 300, points: [[0, 0], [-9, -9]], endBinding: { elementId: "a" } },
+    ]);
+    const replica = new Replica(() => ({ site: "a".repeat(16), token: "" }));
+    for (const body of withSettings(bodies, replica)) replica.make(body);
+    const shown = [...replica.picture.shown()].map((mark) => new Bindings(measure).look(mark, replica.picture));
+    assert.ok(Math.abs(shown[1].operation.x1 / 8 - distance) < 0.2);
+    const [shape, label, arrow] = toExcalidraw(shown, measure, new Map()).elements;
+    assert.deepEqual([shape.type, shape.backgroundColor, label.strokeColor], [type, "#ffec99", "#ff0000"]);
+    assert.deepEqual(shape.boundElements.map(({ id }) => id), [label.id, arrow.id]);
+  });
+}

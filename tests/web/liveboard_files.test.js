@@ -104,11 +104,11 @@ test("the past is shown at every revision, forwards and back, with the digest it
 
 test("a picture becomes a PDF whose objects are where its table says", async () => {
   const jpeg = new Uint8Array([255, 216, 0, 200, 255, 217]);
-  const bytes = Buffer.from(await pdfOf(jpeg, { width: 4, height: 2 }, { width: 28_800, height: 14_400 }).arrayBuffer());
+  const bytes = Buffer.from(await pdfOf(Array(2).fill({ jpeg, pixels: { width: 4, height: 2 }, page: { width: 28_800, height: 14_400 } })).arrayBuffer());
   const text = bytes.toString("latin1");
   assert.match(text, /MediaBox \[0 0 14400.00 7200.00\]/);
   assert.ok(bytes.includes(jpeg));
   const places = [...text.matchAll(/^(\d{10}) 00000 n $/gm)].map(([, place]) => Number(place));
-  assert.deepEqual(places.map((place) => text.slice(place, place + 7)), [1, 2, 3, 4, 5].map((number) => `${number} 0 obj`));
+  assert.deepEqual(places.map((place) => text.slice(place, place + 7)), [1, 2, 3, 4, 5, 6, 7, 8].map((number) => `${number} 0 obj`));
   assert.ok(text.slice(Number(/startxref\n(\d+)/.exec(text)?.[1])).startsWith("xref"));
 });

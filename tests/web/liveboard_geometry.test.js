@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { BoxIndex } from "../../web/liveboard/geometry/box_index.js";
-import { boxOf, distanceToSegment, pointsNear, touches, united } from "../../web/liveboard/geometry/boxes.js";
+import { boxOf, united } from "../../web/liveboard/geometry/boxes.js";
+import { marksAt, distanceToSegment, pointsNear, touches } from "../../web/liveboard/geometry/hit_test.js";
 import { layoutOf } from "../../web/liveboard/geometry/text_layout.js";
 import { runsOf, traceLine, traceOutline } from "../../web/liveboard/geometry/outline.js";
 import { isProportional, scaled } from "../../web/liveboard/geometry/scaling.js";
@@ -153,7 +154,7 @@ test("a scene says where to draw anew, in the board's order, and what changed fr
   assert.deepEqual(scene.put("aa:2", { ...at(2, 0), dx: 100 }).map(({ isOnTop, box }) => [isOnTop, box.x0]), [[false, -4], [false, 96]]);
   assert.deepEqual(scene.put("aa:3", at(3, 5)).map(({ isOnTop }) => isOnTop), [true]);
   assert.deepEqual(scene.in({ x0: -100, y0: -100, x1: 500, y1: 100 }).map(({ operation }) => operation.seq), [1, 2, 3]);
-  assert.deepEqual(scene.at(5, 0, 4).map(({ operation }) => operation.seq), [3, 1], "the highest first");
+  assert.deepEqual(marksAt(scene, 5, 0, 4).map(({ operation }) => operation.seq), [3, 1], "the highest first");
   assert.deepEqual(scene.within({ x0: -10, y0: -10, x1: 30, y1: 10 }).map(({ operation }) => operation.seq), [1, 3]);
   const before = [at(1, 0), { ...at(2, 0), dx: 100, color: 7 }];
   assert.deepEqual([...scene.differences(before).keys()], ["aa:2", "aa:3"]);

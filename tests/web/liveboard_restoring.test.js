@@ -25,13 +25,13 @@ test("an earlier picture is made again, whatever has happened since", () => {
       const wanted = new Picture();
       replica.receive({ type: "committed", rev: 1, operations: entries.map((/** @type {any} */ { bytes }) => ({ receipt: "", bytes })) });
       for (const { operation } of entries.slice(0, part * entries.length)) wanted.add(operation);
-      for (const body of restoring(replica.picture, wanted.shown(), everywhere)) replica.make(body);
+      for (const body of restoring(replica, wanted.shown(), everywhere)) replica.make(body);
       assert.deepEqual(looks(replica.picture), looks(wanted));
     }
   }
 });
 
-test("marks that are still there go back to their places, and only what lay on a lost one is drawn anew", () => {
+test("marks that are still there go back to their places, and those that covered a deleted one are raised", () => {
   const replica = new Replica(identity);
   const line = (/** @type {number} */ x0) => /** @type {any} */ ({ kind: "shape", form: "line", color: 1, size: 8, opacity: 100, fill: 0, x0, y0: 0, x1: x0 + 5, y1: 0 });
   const [lost, above, apart] = [0, 3, 100].map((x) => replica.make(line(x)).entry.operation);
@@ -40,10 +40,25 @@ test("marks that are still there go back to their places, and only what lay on a
   replica.make({ kind: "erase", targets: [{ ...targetOf(lost), ranges: [] }] });
   replica.make({ kind: "move", targets: [targetOf(apart)], dx: 7, dy: 0 });
   const placeOf = (/** @type {any} */ { operation: { x0, x1 } }) => ({ x0, y0: 0, x1, y1: 0 });
-  assert.deepEqual(restoring(replica.picture, wanted, placeOf), [
-    { kind: "erase", targets: [{ ...targetOf(above), ranges: [] }] },
-    { kind: "move", dx: -7, dy: 0, targets: [targetOf(apart)] },
+  assert.deepEqual(restoring(replica, wanted, placeOf), [
     line(0),
-    line(3),
+    { kind: "arrange", targets: [targetOf(above)], rank: 7 },
+    { kind: "move", dx: -7, dy: 0, targets: [targetOf(apart)] },
   ]);
+});
+
+test("an edited mark keeps its identity, and an arrow binds to a restored shape", () => {
+  const replica = new Replica(identity);
+  const [box, arrow] = ["rectangle", "arrow"].map((form) => replica.make({ kind: "shape", form, color: 1, size: 8, opacity: 100, fill: 0, x0: 0, y0: 0, x1: 5, y1: 5 }).entry.operation);
+  const write = (text) => replica.make({ kind: "write", targets: [arrow], cuts: [], inserts: [{ ...arrow, at: 0, text }] });
+  replica.make({ kind: "bind", targets: [arrow], ends: 2, anchor: { ...box, x: 0, y: 0 } });
+  write("old");
+  const wanted = [...replica.picture.shown()];
+  write("not ");
+  replica.make({ kind: "resize", targets: [{ ...arrow, box: [1, 1, 9, 9] }] });
+  replica.make({ kind: "arrange", targets: [arrow], turn: 900, group: 1 });
+  replica.make({ kind: "erase", targets: [{ ...box, ranges: [] }] });
+  for (const body of restoring(replica, wanted, everywhere)) replica.make(body);
+  const [restored, { operation, features }] = replica.picture.shown();
+  assert.deepEqual([operation, features.words, features.values.turn, features.values.group, features.end.seq], [arrow, "old", 0, 0, restored.operation.seq]);
 });

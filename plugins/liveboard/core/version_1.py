@@ -35,7 +35,7 @@ def looks_of(shown: Shown, picture: Picture) -> list[Look]:
     if isinstance(body, o.Stroke):
         turn = features.values.get("turn", 0)
         return [(replace(body, points=_turned(body.points, turn)), shown.removed)]
-    words = [(piece, ()) for piece in _pieces(_words_in(body, features))] if features.words else []
+    words = [(piece, ()) for piece in _pieces(_label(body, _extent(shown), features))] if features.words else []
     if not isinstance(body, o.Shape) or body.form not in {"line", "arrow"}:
         return [(body, ()), *words]
     lines: list[Look] = [(line, ()) for line in _lines(body, shown, features, picture)]
@@ -82,7 +82,7 @@ def _lines(body: o.Shape, shown: Shown, features: Features, picture: Picture) ->
     for anchor, at, beside in ((features.start, 0, 1), (features.end, -1, -2)):
         tied = picture.get(o.OpId(anchor.site, anchor.seq)) if anchor else None
         if anchor and tied:
-            x0, y0, x1, y1 = box = box_of(placed(tied))
+            x0, y0, x1, y1 = box = _extent(tied)
             place = (x0 + (x1 - x0) * anchor.x // 1000, y0 + (y1 - y0) * anchor.y // 1000)
             pairs[at] = _edge(place, pairs[beside], box)
     if len(pairs) > LINES_MAX:
@@ -111,13 +111,21 @@ def _edge(inner: tuple[int, int], outer: tuple[int, int], box: Box) -> tuple[int
     return round(inner[0] + part * (outer[0] - inner[0])), round(inner[1] + part * (outer[1] - inner[1]))
 
 
-def _words_in(body: o.Body, features: Features) -> o.Text:
-    x0, y0, x1, y1 = box_of(body)
+def _extent(shown: Shown) -> Box:
+    """The box of a mark, including the bends of a line or the corners of a polygon."""
+    points = _moved(shown.features.points, shown.dx, shown.dy) if shown.features else ()
+    if not points:
+        return box_of(placed(shown))
+    return min(points[0::2]), min(points[1::2]), max(points[0::2]), max(points[1::2])
+
+
+def _label(body: o.Body, box: Box, features: Features) -> o.Text:
+    x0, y0, x1, y1 = box
     size = features.values.get("letters", 0) or WORDS_SIZE
     color = body.style.color if isinstance(body, o.Shape) else 0
     height = round(len(features.words.split("\n")) * size * LINE_HEIGHT)
     top = y0 - height if features.values.get("frame") else (y0 + y1 - height) // 2
-    return o.Text("text", o.Style(color, size, 100), 0, x0, _within(top), max(x1 - x0, 0), features.words)
+    return o.Text("text", o.Style(color, size, 100), 0, x0, _within(top), _within(x1 - x0), features.words)
 
 
 def _pieces(text: o.Text) -> list[o.Text]:

@@ -20,3 +20,6 @@ async def test_name_is_changed_by_who_may_draw_and_stays_after_a_restart(postgre
         assert (await host.http.get(path, headers=keys["view"])).json()["title"] == "תוכנית"
     async with running_host({"liveboard": {}}, **servers) as host:
         assert (await host.http.get(path, headers=keys["view"])).json()["title"] == "תוכנית"
+        async with running_host({"liveboard": {}}, **servers | {"data_dir": tmp_path / "other"}) as other:
+            await other.http.patch(path, json={"title": "Elsewhere"}, headers=keys["edit"])
+        assert (await host.http.get(path, headers=keys["view"])).json()["title"] == "Elsewhere"

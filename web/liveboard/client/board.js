@@ -109,6 +109,12 @@ export class Board extends EventTarget {
     return ids.map(keyOf);
   }
 
+  /** Attaches a value to marks, or to the board. This is not an undo step. @param {import("../core/types.d.ts").OpId[]} targets @param {string} key @param {object} value */
+  attach(targets, key, value) {
+    this.#make([{ kind: "attach", targets, key, value: JSON.stringify(value) }]);
+    this.#tell("change");
+  }
+
   /**
    * Takes back one's own last step, whatever others did since.
    * @returns {Turn | null} a step that cannot be turned like this: its site is not this page's any more

@@ -49,7 +49,7 @@ export const importBoard = (text) => importParsed(parsed(text));
 
 /** The same of JSON that was parsed. @param {Record<string, any>} file @returns {{bodies: Mark[], skipped: {what: string, count: number}[], images: ImageFile[]}} */
 export function importParsed(file) {
-  if (file.format !== FORMAT) throw new ImportError("This is neither an exported board nor an .excalidraw file.");
+  if (file.format !== FORMAT) throw new ImportError("This is not a Liveboard, Excalidraw, tldraw or SVG file.");
   /** @type {Map<string, number>} */
   const skipped = new Map();
   /** @param {string} what */
@@ -64,7 +64,7 @@ export function importParsed(file) {
 export function bodiesOf(candidates, skip) {
   return candidates.flatMap((candidate) => {
     const body = checked(candidate);
-    if (!body) skip("what is no mark, or is too large");
+    if (!body) skip("invalid or oversized marks");
     return body ?? [];
   });
 }
@@ -75,7 +75,7 @@ export function parsed(text) {
   try {
     return JSON.parse(text) ?? {};
   } catch {
-    throw new ImportError("This file is no JSON.");
+    throw new ImportError("This file is not valid JSON.");
   }
 }
 
@@ -139,7 +139,7 @@ function imagesOf(images, skip) {
   return Object.entries(images ?? {}).flatMap(([name, image]) => {
     const bytes = fromBase64(image?.base64);
     if (bytes && toHex(sha256(bytes)) === name) return [{ sha256: name, type: String(image.type), bytes }];
-    skip("images that are not what they say");
+    skip("damaged images");
     return [];
   });
 }

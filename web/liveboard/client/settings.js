@@ -10,6 +10,9 @@ import { FEATURES } from "../core/properties.js";
 
 /** A copy has its own place in the pile, and groups have names. */
 const COPIED = Object.keys(FEATURES).filter((name) => !["rank", "group", "locked"].includes(name));
+/** Keys of the attachments that files keep. Copies keep only `OWN`. */
+export const OWN = ["author", "style"];
+const THREAD = ["comment", "resolved"];
 /** No letter takes more bytes. */
 const LETTERS_MAX = TEXT_BYTES_MAX / 4;
 /** Of one operation, which has to stay below 32,768 bytes. */
@@ -17,7 +20,7 @@ const INSERTS_MAX = 7;
 const CUTS_MAX = 512;
 
 /** @param {Shown} shown @returns {{set?: Settings}} nothing when nothing was set */
-export function settingsOf({ features, dx, dy }) {
+export function settingsOf({ operation, features, dx, dy }) {
   if (!features) return {};
   const { values, words, points, start, end, by } = features;
   /** @type {Settings} */
@@ -28,6 +31,8 @@ export function settingsOf({ features, dx, dy }) {
   if (start) set.start = { of: keyOf(start), x: start.x, y: start.y };
   if (end) set.end = { of: keyOf(end), x: end.x, y: end.y };
   if (values.group && by.group) set.groupName = keyOf(by.group);
+  const attachments = features.said.filter(({ key, site }) => THREAD.includes(key) || (OWN.includes(key) && site === operation.site));
+  if (attachments.length) set.attachments = attachments.map(({ key, value }) => ({ key, value }));
   return Object.keys(set).length ? { set } : {};
 }
 
@@ -55,12 +60,13 @@ export function withSettings(bodies, { identity: { site }, seq }) {
 }
 
 /** @param {Settings} set @param {OpId} id @param {Map<string, OpId>} names of marks that it may be tied to @returns {Body[]} */
-export function operationsOf({ words, points, start, end, groupName, ...values }, id, names) {
+export function operationsOf({ words, points, start, end, groupName, attachments = [], ...values }, id, names) {
   const targets = [id];
   /** @type {Body[]} */
   const bodies = points ? [{ kind: "reshape", targets, points, pressures: null }] : [];
   if (words) bodies.push(...writing(id, [], { ...id, at: 0 }, words));
   if (Object.keys(values).length) bodies.push({ kind: "arrange", targets, ...values });
+  for (const { key, value } of attachments) bodies.push({ kind: "attach", targets, key, value });
   for (const [ends, anchor] of /** @type {const} */ ([[1, start], [2, end]])) {
     const mark = anchor && names.get(anchor.of);
     if (mark) bodies.push({ kind: "bind", targets, ends, anchor: { ...mark, x: anchor.x, y: anchor.y } });

@@ -34,6 +34,11 @@ export class UndoHistory {
     this.#undone = [];
   }
 
+  /** Joins the last two steps into one. */
+  merge() {
+    this.did(this.#done.splice(-2).flatMap(idsOf));
+  }
+
   /** What was done last took back an earlier step: it is not to be undone, but that step can be done again. */
   tookBack() {
     const step = this.#done.pop();
@@ -60,8 +65,7 @@ export class UndoHistory {
   rename(names) {
     const renamed = (/** @type {Step[]} */ steps) =>
       steps.flatMap((step) => {
-        const ids = Object.entries(step.sites).flatMap(([site, seqs]) => seqs.map((seq) => ({ site, seq })));
-        const left = ids.flatMap((id) => names.get(keyOf(id)) ?? (names.has(keyOf(id)) ? [] : id));
+        const left = idsOf(step).flatMap((id) => names.get(keyOf(id)) ?? (names.has(keyOf(id)) ? [] : id));
         return left.length ? { ...step, sites: bySite(left) } : [];
       });
     [this.#done, this.#undone] = [renamed(this.#done), renamed(this.#undone)];
@@ -77,6 +81,9 @@ export class UndoHistory {
     [this.#done, this.#undone] = [done, undone];
   }
 }
+
+/** @param {Step} step */
+const idsOf = ({ sites }) => Object.entries(sites).flatMap(([site, seqs]) => seqs.map((seq) => ({ site, seq })));
 
 /** @param {OpId[]} ids */
 function bySite(ids) {

@@ -15,6 +15,8 @@ import { mergeText } from "./words.js";
 export class Picture {
   /** All marks in the board's order, shown or not. @type {MarkOperation[]} */
   marks = [];
+  /** All `attach` operations, in order. @type {(Operation & {kind: "attach"})[]} */
+  attachments = [];
   /** @type {Map<string, Operation>} */
   #operations = new Map();
   /** @type {Map<string, Shown>} */
@@ -58,6 +60,7 @@ export class Picture {
     if (this.#operations.has(key)) return new Set();
     this.#operations.set(key, operation);
     if (operation.site === STAND_IN_SITE) return operation.kind === "standin" ? this.#standIn(operation) : new Set();
+    if (operation.kind === "attach") this.attachments.splice(rankIn(this.attachments, operation, (each) => each), 0, operation);
     if (isMark(operation)) {
       this.marks.splice(rankIn(this.marks, operation, (mark) => mark), 0, /** @type {MarkOperation} */ (operation));
     } else if (operation.kind === "clear") {

@@ -187,6 +187,7 @@ export interface Settings extends Values {
   start?: { of: string; x: number; y: number };
   end?: { of: string; x: number; y: number };
   groupName?: string;
+  attachments?: { key: string; value: string }[];
 }
 
 /** `set` and `id` are those of marks in files and copies. */

@@ -2,6 +2,7 @@
 
 import { rotationOf, middleOf, turned } from "../geometry/boxes.js";
 import { uprightOf } from "../geometry/bindings.js";
+import { isOpenLine } from "../geometry/shapes.js";
 
 /** @typedef {import("../core/types.d.ts").Anchor} Anchor */
 
@@ -12,7 +13,7 @@ const MIDDLE = 250;
 export function anchorAt(stage, x, y) {
   for (const shown of stage.scene.in({ x0: x, y0: y, x1: x, y1: y }).reverse()) {
     const { operation } = shown;
-    if (operation.kind === "stroke" || (operation.kind === "shape" && (operation.form === "line" || operation.form === "arrow"))) continue;
+    if (operation.kind === "stroke" || isOpenLine(shown) || shown.features?.values.frame) continue;
     const box = uprightOf(shown, stage.measure);
     const [px, py] = turned([x, y], middleOf(box), -rotationOf(shown));
     const [across, down] = [share(px, box.x0, box.x1), share(py, box.y0, box.y1)];

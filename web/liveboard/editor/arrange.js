@@ -1,6 +1,8 @@
 // Order, groups, locks, turns and rows: what is done to marks that are selected, by name.
 
 import { keyOf } from "../core/operations.js";
+import { middleOf, turned } from "../geometry/boxes.js";
+import { groupOf, withContents } from "../geometry/groups.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
@@ -40,57 +42,70 @@ export function arrange(editor, what) {
     const isLocked = marks.every(({ features }) => features?.values.locked);
     set({ locked: isLocked ? 0 : 1 });
     editor.say(isLocked ? "Unlocked." : "Locked: it stays as it is until somebody unlocks it.");
-  } else if (what === "turn") {
-    const turns = marks.map((shown) => ({ shown, turn: ((shown.features?.values.turn ?? 0) + QUARTER) % WHOLE_TURN }));
-    doFor(editor, turns, ({ turn }) => String(turn), ({ turn }) => ({ kind: "arrange", turn }));
-  } else if (what.startsWith("spread")) spread(editor, marks, what === "spread-across" ? 0 : 1);
+  } else if (what === "turn") rotate(editor, marks);
+  else if (what.startsWith("spread")) distribute(editor, unitsOf(editor, marks), what === "spread-across" ? 0 : 1);
   else {
     const all = stage.around(selected);
-    const place = ALIGNED[what];
-    if (all && place) shift(editor, marks.map((shown) => ({ shown, by: place(boxIn(editor, shown), all) })));
+    const offset = ALIGNED[what];
+    if (all && offset) apply(editor, unitsOf(editor, marks).flatMap(({ keys, box }) => moves(editor, keys, offset(box, all))));
   }
 }
 
-/** Makes the gaps between marks equal; the outermost stay. @param {EditorState} editor @param {Shown[]} marks @param {0 | 1} axis */
-function spread(editor, marks, axis) {
-  const [low, high] = axis ? /** @type {const} */ (["y0", "y1"]) : /** @type {const} */ (["x0", "x1"]);
-  const row = marks.map((shown) => ({ shown, box: boxIn(editor, shown) })).sort((one, other) => one.box[low] + one.box[high] - other.box[low] - other.box[high]);
-  const [first, last] = [row[0], row.at(-1)];
-  if (!first || !last || row.length < 3) return;
-  const filled = row.reduce((sum, { box }) => sum + box[high] - box[low], 0);
-  const gap = (last.box[high] - first.box[low] - filled) / (row.length - 1);
-  let next = first.box[low];
-  shift(editor, row.map(({ shown, box }) => {
-    const by = next - box[low];
-    next += box[high] - box[low] + gap;
-    return { shown, by: axis ? [0, by] : [by, 0] };
+/** Marks that move as one: a group, a frame with its contents, or a single mark. @typedef {{keys: string[], box: Box}} Unit */
+
+/** @param {EditorState} editor @param {Shown[]} marks @returns {Unit[]} */
+function unitsOf({ stage }, marks) {
+  /** The name of its unit, by the key of a mark. */
+  const names = new Map(marks.filter((shown) => !isBound(shown) || groupOf(shown)).map((shown) => [keyOf(shown.operation), groupOf(shown) || keyOf(shown.operation)]));
+  for (const [key, name] of names) for (const inner of withContents(stage.scene, [key])) names.set(inner, name);
+  /** @type {Map<string, string[]>} */
+  const units = new Map();
+  for (const [key, name] of names) units.set(name, [...(units.get(name) ?? []), key]);
+  return [...units.values()].map((keys) => ({ keys, box: /** @type {Box} */ (stage.around(keys)) }));
+}
+
+/** A bound line follows its shapes by itself. @param {Shown} shown */
+const isBound = ({ features }) => Boolean(features?.start || features?.end);
+
+/** Rotates the selection by 90° about its centre. @param {EditorState} editor @param {Shown[]} marks */
+function rotate(editor, marks) {
+  const centreOf = (/** @type {Iterable<string>} */ keys) => middleOf(/** @type {Box} */ (editor.stage.around(keys)));
+  const centre = centreOf(editor.selected);
+  apply(editor, marks.filter((shown) => !isBound(shown) && !editor.isLocked(shown.operation)).flatMap(({ operation, features }) => {
+    const keys = [keyOf(operation)];
+    const from = centreOf(keys);
+    const to = turned(from, centre, Math.PI / 2);
+    const turn = ((features?.values.turn ?? 0) + QUARTER) % WHOLE_TURN;
+    return [...editor.bodiesOf(keys, (targets) => ({ kind: "arrange", targets, turn })), ...moves(editor, keys, [to[0] - from[0], to[1] - from[1]])];
   }));
 }
 
-/** @param {EditorState} editor @param {{shown: Shown, by: number[]}[]} moves */
-function shift(editor, moves) {
-  const far = moves.map(({ shown, by }) => ({ shown, dx: Math.round(by[0] ?? 0), dy: Math.round(by[1] ?? 0) })).filter(({ dx, dy }) => dx || dy);
-  doFor(editor, far, ({ dx, dy }) => `${dx} ${dy}`, ({ dx, dy }) => ({ kind: "move", dx, dy }));
+/** Makes the gaps equal; the outermost units stay. @param {EditorState} editor @param {Unit[]} units @param {0 | 1} axis */
+function distribute(editor, units, axis) {
+  const [low, high] = axis ? /** @type {const} */ (["y0", "y1"]) : /** @type {const} */ (["x0", "x1"]);
+  const row = units.toSorted((one, other) => one.box[low] + one.box[high] - other.box[low] - other.box[high]);
+  const [first, last] = [row[0], row.at(-1)];
+  if (!first || !last || row.length < 3) return editor.say("Select at least three objects to distribute them.");
+  const filled = row.reduce((sum, { box }) => sum + box[high] - box[low], 0);
+  const gap = (last.box[high] - first.box[low] - filled) / (row.length - 1);
+  let next = first.box[low];
+  apply(editor, row.flatMap(({ keys, box }) => {
+    const by = next - box[low];
+    next += box[high] - box[low] + gap;
+    return moves(editor, keys, axis ? [0, by] : [by, 0]);
+  }));
 }
 
-/**
- * One step of as many operations as there are different ones.
- * @template {{shown: Shown}} T
- * @param {EditorState} editor @param {T[]} items @param {(item: T) => string} nameOf equal for those that share an operation @param {(item: T) => any} bodyOf without its targets
- */
-function doFor(editor, items, nameOf, bodyOf) {
-  /** @type {Map<string, T[]>} */
-  const groups = new Map();
-  for (const item of items) groups.set(nameOf(item), [...(groups.get(nameOf(item)) ?? []), item]);
-  const bodies = [...groups.values()].flatMap((group) => {
-    const [item] = group;
-    return item ? editor.bodiesOf(group.map(({ shown }) => keyOf(shown.operation)), (targets) => ({ ...bodyOf(item), targets })) : [];
-  });
+/** @param {EditorState} editor @param {string[]} keys @param {[number, number]} offset */
+function moves(editor, keys, offset) {
+  const [dx = 0, dy = 0] = offset.map(Math.round);
+  return dx || dy ? editor.bodiesOf(keys, (targets) => ({ kind: "move", targets, dx, dy })) : [];
+}
+
+/** @param {EditorState} editor @param {Body[]} bodies one undo step */
+function apply(editor, bodies) {
   if (bodies.length) editor.board.doAll(bodies);
 }
-
-/** @param {EditorState} editor @param {Shown} shown */
-const boxIn = (editor, { operation }) => /** @type {Box} */ (editor.stage.scene.boxOf(keyOf(operation)));
 
 /** The rank of the lowest mark. @param {Iterable<Shown>} marks */
 function lowest(marks) {

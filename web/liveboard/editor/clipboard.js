@@ -2,7 +2,7 @@
 
 import { keyOf } from "../core/operations.js";
 import { exportBoard, importBoard } from "../client/board_file.js";
-import { withSettings } from "../client/settings.js";
+import { OWN, withSettings } from "../client/settings.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -29,7 +29,7 @@ export function duplicate(editor, dx = SHIFT_UNITS, dy = SHIFT_UNITS) {
 /** Makes marks, and selects them. @param {EditorState} editor @param {Body[]} bodies */
 export function put(editor, bodies) {
   if (!bodies.length) return;
-  const keys = editor.board.doAll(withSettings(bodies, editor.board.replica));
+  const keys = editor.board.doAll(withSettings(bodies, editor.board.replica).filter((body) => body.kind !== "attach" || OWN.includes(body.key)));
   editor.choose("select");
   editor.select(keys.slice(0, bodies.length));
 }
@@ -50,10 +50,9 @@ export function middleOf(bodies) {
     [x0, y0, x1, y1] = [Math.min(x0, x), Math.min(y0, y), Math.max(x1, x), Math.max(y1, y)];
   };
   for (const body of bodies) {
-    if (body.kind === "stroke") for (let at = 0; at < body.points.length; at += 2) take(Number(body.points[at]), Number(body.points[at + 1]));
-    else if (body.kind === "shape") {
-      take(body.x0, body.y0);
-      take(body.x1, body.y1);
+    if (body.kind === "stroke" || body.kind === "shape") {
+      const points = body.kind === "stroke" ? body.points : (body.set?.points ?? [body.x0, body.y0, body.x1, body.y1]);
+      for (let at = 0; at < points.length; at += 2) take(Number(points[at]), Number(points[at + 1]));
     } else {
       take(body.x, body.y);
       take(body.x + body.width, body.y + ("height" in body ? body.height : 0));

@@ -27,7 +27,7 @@ import { withContents } from "../geometry/groups.js";
  * @property {(context: CanvasRenderingContext2D) => boolean} [draw] above the board, in CSS pixels; whether it moves by itself
  */
 
-export const LOCKED = "What is locked stays as it is. Unlock it first.";
+export const LOCKED = "This object is locked. Unlock it first.";
 
 export class EditorState extends EventTarget {
   /** `width` in pixels at zoom 1; `fill` as in operations; `isPart`: the eraser takes points, not strokes. */
@@ -40,6 +40,7 @@ export class EditorState extends EventTarget {
   /** @type {Set<string>} keys of marks */
   selected = new Set();
   #otherColor = 0xd27c00;
+  pointedAt = "";
   isDown = false;
   isLaser = false;
   /** Whether one looks at the past, which nobody changes. */
@@ -98,8 +99,15 @@ export class EditorState extends EventTarget {
   /** @param {Iterable<string>} keys */
   select(keys) {
     this.selected = new Set(keys);
+    this.pointedAt = "";
     this.dispatchEvent(new Event("selection"));
     this.draw();
+  }
+
+  /** Reports a click on a mark, even one that may not be selected: it can still get comments and votes. @param {string} key */
+  point(key) {
+    this.pointedAt = key;
+    this.dispatchEvent(new Event("selection"));
   }
 
   /** @param {string} words for those who look, and those who listen */
@@ -153,7 +161,7 @@ export class EditorState extends EventTarget {
   /** Those of the marks that this page may change; says so when some are not among them. @param {Shown[]} marks */
   changeable(marks) {
     const mine = marks.filter(({ operation }) => this.mayChange(operation) || (this.isLocked(operation) && marks.length === 1));
-    if (mine.length < marks.length) this.say("On this board you can only edit your own drawings.");
+    if (mine.length < marks.length) this.say(this.board.mayChangeOthers ? LOCKED : "On this board you can only edit your own drawings.");
     return mine.map(({ operation }) => keyOf(operation));
   }
 }
@@ -163,4 +171,10 @@ export function draftOf(body) {
   const { color = 0, size = 1, opacity = 100 } = body;
   const operation = { site: "", seq: 0, lamport: 0, ...body };
   return { operation, dx: 0, dy: 0, color, size, opacity, fill: body.fill ?? null, removed: [], features: null };
+}
+
+/** @param {Shown} shown @param {number} turn @returns {Shown} */
+export function withRotation(shown, turn) {
+  const features = shown.features ?? { by: {}, values: {}, words: "", points: null, start: null, end: null, said: [] };
+  return { ...shown, features: { ...features, values: { ...features.values, turn } } };
 }

@@ -1,7 +1,7 @@
 // What lies above the board: strokes in hands, pointers and their names, lasers, the light of one's own strokes.
 
 import { isMark, keyOf } from "../core/operations.js";
-import { draftOf } from "./editor_state.js";
+import { draftOf, withRotation } from "./editor_state.js";
 import { inkOf } from "../render/colours.js";
 import { drawTrail } from "./tools/pointing.js";
 
@@ -69,8 +69,9 @@ export class Overlay {
   #about() {
     return [...this.#board.others.previews.values()].flatMap(({ operations }) => operations).flatMap((operation) => {
       if (isMark(operation)) return draftOf({ ...operation, seq: 0 });
-      if (operation.kind !== "move") return [];
+      if (operation.kind !== "move" && operation.kind !== "arrange") return [];
       const marks = operation.targets.flatMap((target) => this.#stage.scene.get(keyOf(target)) ?? []);
+      if (operation.kind === "arrange") return marks.map((shown) => withRotation(shown, operation.turn ?? 0));
       return marks.map((shown) => ({ ...shown, dx: shown.dx + operation.dx, dy: shown.dy + operation.dy }));
     });
   }

@@ -1,11 +1,15 @@
 // What turns a picture back into an earlier one: the fewest operations of one's own that make it look so again. No I/O.
 
 import { checked, marksOf } from "../client/board_file.js";
-import { withSettings } from "../client/settings.js";
+import { operationsOf } from "../client/settings.js";
 import { COORDINATE_MAX, keyOf, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
 import { BoxIndex } from "../geometry/box_index.js";
 import { boxOf } from "../geometry/boxes.js";
+import { groupOf } from "../geometry/groups.js";
+import { resized } from "../geometry/scaling.js";
+import { pointsOf } from "../geometry/shapes.js";
+import { textEdits } from "./text_diff.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Erased} Erased */
@@ -14,53 +18,82 @@ import { boxOf } from "../geometry/boxes.js";
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 const STYLE = /** @type {const} */ (["color", "size", "opacity", "fill"]);
+const VALUES = /** @type {const} */ (["locked", "turn", "letters", "dash", "heads", "frame"]);
 
 /**
- * Marks that are still there are moved and restyled back, and keep their author. What is gone is drawn anew, on top; so is
- * what lay above it, or the two would change places.
- * @param {{get: (key: string) => Shown | undefined, shown: () => Iterable<Shown>}} now
+ * Marks that still exist keep their identity, and with it their author and comments. Deleted marks are drawn again.
+ * @param {import("../client/replica.js").Replica} replica must make the operations next, in this order
  * @param {Iterable<Shown>} wanted the lowest first
- * @param {(shown: Shown) => import("../geometry/boxes.js").Box} placeOf where a mark is
- * @returns {Body[]} in the order in which they are to be done
+ * @param {(shown: Shown) => import("../geometry/boxes.js").Box} placeOf
+ * @returns {Body[]}
  */
-export function restoring(now, wanted, placeOf) {
-  /** @type {Set<string>} */
-  const kept = new Set();
-  /** @type {Shown[]} */
-  const drawn = [];
-  const covered = new BoxIndex();
+export function restoring(replica, wanted, placeOf) {
+  const { picture } = replica;
+  const { stack, kept, redrawn, names } = restack(replica, wanted, placeOf);
+  const keys = new Set(kept.map(({ mark }) => keyOf(mark.operation)));
   /** @type {Erased[]} */
-  const rubbed = [];
-  /** @type {Map<string, {body: Body, targets: OpId[]}>} */
+  const erased = [...picture.shown()].filter(({ operation }) => !keys.has(keyOf(operation))).map((mark) => ({ ...idOf(mark), ranges: [] }));
+  /** Targets by the JSON of their change. @type {Map<string, OpId[]>} */
   const changes = new Map();
+  /** @type {Map<string, OpId[]>} */
+  const groups = new Map();
+  const regrouped = new Set(redrawn.map(({ set }) => set.groupName));
+  for (const { id, set } of redrawn) if (set.groupName) collect(groups, set.groupName, id);
+  for (const { there, mark } of kept) {
+    if (mark.removed.join() !== there.removed.join()) erased.push({ ...idOf(mark), ranges: mark.removed });
+    for (const body of changed(there, mark, names)) collect(changes, JSON.stringify(body), idOf(mark));
+    if (groupOf(mark)) collect(groups, groupOf(mark), idOf(mark));
+    if (groupOf(mark) !== groupOf(there)) regrouped.add(groupOf(mark));
+  }
+  return [
+    ...stack,
+    ...redrawn.flatMap(({ id, set }) => operationsOf(set, id, names)),
+    ...inParts(erased, (targets) => ({ kind: "erase", targets })),
+    ...[...changes].flatMap(([body, ids]) => inParts(ids, (targets) => ({ ...JSON.parse(body), targets }))),
+    ...kept.flatMap(({ there, mark }) => reshaped(there, mark)),
+    ...kept.flatMap(({ there, mark }) => (textOf(there) === textOf(mark) ? [] : textEdits(idOf(mark), picture.letters(keyOf(mark.operation)), textOf(mark)))),
+    ...[...groups].flatMap(([name, ids]) => (regrouped.has(name) ? inParts(ids, (targets) => ({ kind: "arrange", targets, group: 1 })) : [])),
+  ];
+}
+
+/**
+ * Draws deleted marks again. They land on top, so every mark that covered one is raised after it.
+ * @param {import("../client/replica.js").Replica} replica @param {Iterable<Shown>} wanted @param {(shown: Shown) => import("../geometry/boxes.js").Box} placeOf
+ */
+function restack({ picture, identity: { site }, seq, nextLamport }, wanted, placeOf) {
+  /** @type {Body[]} */
+  const stack = [];
+  const kept = [];
+  const redrawn = [];
+  /** The id that each wanted mark will have, by its old key. @type {Map<string, OpId>} */
+  const names = new Map();
+  const raised = new BoxIndex();
   for (const mark of wanted) {
     const key = keyOf(mark.operation);
-    const there = now.get(key);
+    const there = picture.get(key);
     const box = placeOf(mark);
-    const [lower] = covered.meeting(box);
-    if (!there || lower || !canTurnInto(there, mark)) {
-      drawn.push(mark);
-      covered.set(key, box);
-      continue;
+    if (there && canTurnInto(there, mark)) {
+      kept.push({ there, mark });
+      names.set(key, idOf(mark));
+      if (!differs(there, mark, "rank") && !raised.meeting(box).size) continue;
+      stack.push({ kind: "arrange", targets: [idOf(mark)], rank: nextLamport + stack.length });
+    } else {
+      // `checked` drops a mark that was moved beyond the largest coordinate.
+      for (const { set, ...body } of marksOf(mark).flatMap((piece) => checked(piece) ?? [])) {
+        const id = { site, seq: seq + stack.push(body) };
+        redrawn.push({ id, set: { ...set, ...(mark.features?.values.locked && { locked: 1 }) } });
+        names.set(key, id);
+      }
     }
-    kept.add(key);
-    const target = idOf(mark);
-    if (mark.removed.join() !== there.removed.join()) rubbed.push({ ...target, ranges: mark.removed });
-    for (const body of changed(there, mark)) {
-      const name = JSON.stringify(body);
-      const group = changes.get(name) ?? { body, targets: /** @type {OpId[]} */ ([]) };
-      changes.set(name, group);
-      group.targets.push(target);
-    }
+    raised.set(key, box);
   }
-  const gone = [...now.shown()].filter(({ operation }) => !kept.has(keyOf(operation)));
-  const erased = [...rubbed, ...gone.map((mark) => ({ ...idOf(mark), ranges: [] }))];
-  return [
-    ...inParts(erased, (targets) => /** @type {Body} */ ({ kind: "erase", targets })),
-    ...[...changes.values()].flatMap(({ body, targets }) => inParts(targets, (part) => /** @type {Body} */ ({ ...body, targets: part }))),
-    // One that was moved beyond the edge of all boards cannot be drawn there.
-    ...drawn.flatMap(marksOf).flatMap((mark) => checked(mark) ?? []),
-  ];
+  return { stack, kept, redrawn, names };
+}
+
+/** @param {Map<string, OpId[]>} lists @param {string} name @param {OpId} id */
+function collect(lists, name, id) {
+  if (!lists.has(name)) lists.set(name, []);
+  lists.get(name)?.push(id);
 }
 
 /**
@@ -68,7 +101,7 @@ export function restoring(now, wanted, placeOf) {
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Turn} turn
  */
 export function undoByRestoring({ board, stage }, { sites, visible }) {
-  const { saved, unsaved, picture } = board.replica;
+  const { saved, unsaved } = board.replica;
   const step = new Map(Object.entries(sites).map(([site, seqs]) => [site, new Set(seqs)]));
   const isLeftOut = (/** @type {import("../core/types.d.ts").Operation} */ operation) => {
     const seqs = step.get(operation.site);
@@ -77,30 +110,50 @@ export function undoByRestoring({ board, stage }, { sites, visible }) {
   };
   const wanted = new Picture();
   for (const { operation } of [...saved.entries, ...unsaved]) if (!isLeftOut(operation)) wanted.add(operation);
-  const bodies = restoring(picture, wanted.shown(), (shown) => boxOf(shown, stage.measure));
+  const bodies = restoring(board.replica, wanted.shown(), (shown) => boxOf(shown, stage.measure));
   if (!bodies.length) return;
-  board.doAll(withSettings(bodies, board.replica));
+  board.doAll(bodies);
   if (!visible) board.undoHistory.tookBack();
 }
 
-/** How a mark is moved and restyled into what it was, without its targets. @param {Shown} there @param {Shown} mark @returns {any[]} */
-function changed(there, mark) {
+/** The operations, without targets, that change a mark back. @param {Shown} there @param {Shown} mark @param {Map<string, OpId>} names @returns {object[]} */
+function changed(there, mark, names) {
   const bodies = [];
   const [dx, dy] = [mark.dx - there.dx, mark.dy - there.dy];
   if (dx || dy) bodies.push({ kind: "move", dx, dy });
   const style = STYLE.filter((field) => mark[field] !== there[field]).map((field) => [field, mark[field]]);
   if (style.length) bodies.push({ kind: "restyle", ...Object.fromEntries(style) });
+  for (const name of VALUES) if (valueOf(mark, name) !== valueOf(there, name)) bodies.push({ kind: "arrange", [name]: valueOf(mark, name) });
+  if (groupOf(there) && !groupOf(mark)) bodies.push({ kind: "arrange", group: 0 });
+  for (const [ends, name] of /** @type {const} */ ([[1, "start"], [2, "end"]])) {
+    const old = mark.features?.[name];
+    const anchor = old ? { ...old, ...names.get(keyOf(old)) } : null;
+    if (JSON.stringify(anchor) !== JSON.stringify(there.features?.[name] ?? null)) bodies.push({ kind: "bind", ends, anchor });
+  }
   return bodies;
 }
 
-/** Whether moving, restyling and erasing can make a mark what it was. @param {Shown} there @param {Shown} mark */
-function canTurnInto(there, mark) {
-  const far = Math.max(Math.abs(mark.dx - there.dx), Math.abs(mark.dy - there.dy));
-  return far <= COORDINATE_MAX && settingOf(there) === settingOf(mark) && mark.removed.length <= RANGES_MAX && isWithin(there.removed, mark.removed);
+/** @param {Shown} there @param {Shown} mark @returns {Body[]} */
+function reshaped(there, mark) {
+  if (!differs(there, mark, "box") && !differs(there, mark, "points")) return [];
+  if (there.features?.points || mark.features?.points) return [{ kind: "reshape", targets: [idOf(mark)], points: pointsOf(mark), pressures: null }];
+  return resized([mark]).slice(0, 1);
 }
 
-/** By which operations its properties were set. @param {Shown} shown */
-const settingOf = ({ features }) => JSON.stringify(features?.by ?? {});
+/** @param {Shown} shown @param {typeof VALUES[number]} name */
+const valueOf = ({ operation, features }, name) => features?.values[name] ?? (name === "heads" && "form" in operation && operation.form === "arrow" ? 2 : 0);
+
+/** @param {Shown} shown */
+const textOf = ({ operation, features }) => (operation.kind === "text" ? operation.text : (features?.words ?? ""));
+
+/** Whether the mark can be changed back in place. @param {Shown} there @param {Shown} mark */
+function canTurnInto(there, mark) {
+  const far = Math.max(Math.abs(mark.dx - there.dx), Math.abs(mark.dy - there.dy));
+  return far <= COORDINATE_MAX && !(mark.operation.kind === "stroke" && differs(there, mark, "points")) && mark.removed.length <= RANGES_MAX && isWithin(there.removed, mark.removed);
+}
+
+/** Whether different operations set this property. @param {Shown} one @param {Shown} other @param {string} name */
+const differs = (one, other, name) => JSON.stringify(one.features?.by[name]) !== JSON.stringify(other.features?.by[name]);
 
 /** Whether all points of some ranges are in others; neither touch among themselves. @param {Range[]} inner @param {Range[]} outer */
 const isWithin = (inner, outer) => inner.every(([start, length]) => outer.some(([from, size]) => from <= start && start + length <= from + size));

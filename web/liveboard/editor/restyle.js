@@ -1,6 +1,7 @@
 // Colour, width and fill of what is selected, and what they mean for each kind of mark.
 
 import { UNITS_PER_PIXEL } from "../core/operations.js";
+import { isOpenLine } from "../geometry/shapes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -50,7 +51,4 @@ export function restyled(marks, { color, width, fill }) {
 }
 
 /** @param {Shown} shown whether it has an area to fill */
-export function isFillable({ operation }) {
-  if (operation.kind === "shape") return operation.form === "rectangle" || operation.form === "ellipse";
-  return operation.kind === "text";
-}
+export const isFillable = (shown) => shown.operation.kind === "text" || (shown.operation.kind === "shape" && !isOpenLine(shown));

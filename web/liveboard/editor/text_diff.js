@@ -11,16 +11,22 @@ import { writing } from "../client/settings.js";
  */
 export function textEdits(mark, letters, text) {
   const now = [...text];
-  let first = 0;
-  while (first < Math.min(now.length, letters.length) && letters[first]?.letter === now[first]) first += 1;
-  let same = 0;
-  while (same < Math.min(now.length, letters.length) - first && letters[letters.length - 1 - same]?.letter === now[now.length - 1 - same]) same += 1;
+  const [first, same] = commonEnds(letters.map(({ letter }) => letter), now);
   const gone = letters.slice(first, letters.length - same);
   const fresh = now.slice(first, now.length - same).join("");
   if (!gone.length && !fresh) return [];
   const before = letters[first - 1];
   const place = before ? { site: before.site, seq: before.seq, at: before.at + 1 } : { site: mark.site, seq: mark.seq, at: 0 };
   return writing(mark, runsOf(gone), place, fresh);
+}
+
+/** The lengths of the common prefix and suffix. @param {ArrayLike<string>} one @param {ArrayLike<string>} other @returns {[number, number]} */
+export function commonEnds(one, other) {
+  const most = Math.min(one.length, other.length);
+  let [prefix, suffix] = [0, 0];
+  while (prefix < most && one[prefix] === other[prefix]) prefix += 1;
+  while (suffix < most - prefix && one[one.length - 1 - suffix] === other[other.length - 1 - suffix]) suffix += 1;
+  return [prefix, suffix];
 }
 
 /** Letters that were put in together, and stand there one after another, are taken out together. @param {Letter[]} letters */

@@ -1,10 +1,14 @@
-// Whatever file a board takes in, as marks: an exported board, or a scene of Excalidraw in any of its files.
+// Reads any supported drawing as marks: an exported board, Excalidraw, tldraw or SVG.
 
-import { bodiesOf, importParsed, parsed } from "../client/board_file.js";
+import { bodiesOf, ImportError, importParsed, parsed } from "../client/board_file.js";
 import { marksOfScene } from "./excalidraw/elements.js";
 import { sceneOf, textInPicture } from "./excalidraw/scene.js";
+import { sceneOfSvg } from "./svg/scene.js";
+import { sceneOfTldraw } from "./tldraw/scene.js";
 
 export { textInPicture };
+
+const SVG_START = /^\s*<(svg|\?xml|!--|!DOCTYPE svg)/;
 
 /**
  * Like `importBoard`; `skipped` also names what of a mark is not kept. `isLoose`: the marks have no place of their own.
@@ -14,13 +18,18 @@ export { textInPicture };
  * @throws {import("../client/board_file.js").ImportError}
  */
 export function importAny(text, measure) {
-  const file = parsed(text);
-  const scene = sceneOf(file);
-  if (!scene) return { ...importParsed(file), isLoose: false };
   /** @type {Map<string, number>} */
   const lost = new Map();
   const lose = (/** @type {string} */ what) => void lost.set(what, (lost.get(what) ?? 0) + 1);
-  const { marks, images } = marksOfScene(scene, measure, lose);
-  const bodies = bodiesOf(marks, lose);
-  return { bodies, images, skipped: [...lost].map(([what, count]) => ({ what, count })), isLoose: file.type === "excalidrawlib" };
+  const file = SVG_START.test(text) ? null : parsed(text);
+  try {
+    const scene = file ? (sceneOf(file) ?? sceneOfTldraw(file, lose)) : sceneOfSvg(text, lose);
+    if (!scene) return { ...importParsed(file ?? {}), isLoose: false };
+    const { marks, images } = marksOfScene(scene, measure, lose);
+    const bodies = bodiesOf(marks, lose);
+    return { bodies, images, skipped: [...lost].map(([what, count]) => ({ what, count })), isLoose: !file || file.type === "excalidrawlib" };
+  } catch (error) {
+    if (error instanceof TypeError || error instanceof RangeError) throw new ImportError("This file is damaged.", { cause: error });
+    throw error;
+  }
 }

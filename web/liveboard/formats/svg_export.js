@@ -1,9 +1,10 @@
 // The board as an SVG: the same shapes that the canvas is drawn from. No browser needed.
 
+import { extraStyle } from "../client/attachments.js";
 import { hexOf } from "../render/colours.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
 import { boxOf, middleOf, rotationOf } from "../geometry/boxes.js";
-import { labelOf } from "../geometry/labels.js";
+import { authorOf, labelOf } from "../geometry/labels.js";
 import { dashOf, trace } from "../render/painter.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -50,17 +51,19 @@ export function svgOf(marks, box, measure, files) {
   return `<svg xmlns="http://www.w3.org/2000/svg" ${size} stroke-linecap="round" stroke-linejoin="round">\n${body}\n</svg>\n`;
 }
 
-/** A mark with its words, turned as it is. @param {Shown} shown @param {import("../geometry/text_layout.js").Measure} measure @param {Map<string, Uint8Array>} files */
+/** A mark with its words, turned as it is. @param {Shown} shown @param {import("../geometry/text_layout.js").Measure} measure @param {Map<string, Uint8Array>} files @returns {string} */
 function turnedElement(shown, measure, files) {
   const inner = labelOf(shown, measure);
-  const element = elementOf(shown, measure, files) + (inner ? elementOf(inner, measure, files) : "");
+  const element = elementOf(shown, measure, files);
+  const label = inner ? turnedElement(inner, measure, files) : "";
   const turn = rotationOf(shown);
-  return turn ? `<g transform="rotate(${short((turn * 180) / Math.PI)} ${middleOf(boxOf(shown, measure)).map(short).join(" ")})">${element}</g>` : element;
+  return turn ? `<g transform="rotate(${short((turn * 180) / Math.PI)} ${middleOf(boxOf(shown, measure)).map(short).join(" ")})">${element}</g>${label}` : element + label;
 }
 
 /** @param {Shown} shown @param {import("../geometry/text_layout.js").Measure} measure @param {Map<string, Uint8Array>} files */
 function elementOf(shown, measure, files) {
   const { operation, dx, dy, color, size, opacity, fill } = shown;
+  const { align, noOutline, evenOdd } = extraStyle(shown);
   const faint = opacity < 100 ? ` opacity="${opacity / 100}"` : "";
   if (operation.kind === "image") {
     const file = files.get(operation.sha256);
@@ -69,19 +72,21 @@ function elementOf(shown, measure, files) {
     return `<image x="${x + dx}" y="${y + dy}" width="${width}" height="${height}" href="data:${type};base64,${base64(file)}"/>`;
   }
   if (operation.kind === "text") {
-    const { lines, places, margin, width, height } = layoutOf(operation, size, measure);
+    const { lines, places, margin, width, height } = layoutOf({ align, ...operation }, size, measure);
     const [x, y] = [operation.x + dx, operation.y + dy];
     const paper = fill ? `<rect x="${x}" y="${y}" width="${short(width)}" height="${short(height)}" rx="${operation.form === "note" ? 48 : 0}" fill="${hexOf(fill - 1)}"/>` : "";
     const words = places.map((place, at) => {
       const reading = place.direction === "rtl" ? ' direction="rtl" unicode-bidi="embed"' : "";
       return `<tspan x="${short(x + place.x)}" y="${short(y + margin + size * (1.02 + LINE_HEIGHT * at))}" textLength="${short(measure(lines[at] ?? "", size))}" lengthAdjust="spacingAndGlyphs"${reading}>${escaped(lines[at] ?? "")}</tspan>`;
     });
+    const author = authorOf(shown);
+    if (author) words.push(`<tspan x="${short(x + margin)}" y="${short(y + height - size * 0.35)}" font-size="${short(size * 0.55)}">${escaped(author)}</tspan>`);
     return `<g${faint}>${paper}<text font-family="${FONT}" font-size="${size}" fill="${hexOf(color)}" xml:space="preserve">${words.join("")}</text></g>`;
   }
   const path = new PathText();
   const { origin, isArea } = trace(path, shown);
   const place = ` transform="translate(${origin[0] + dx} ${origin[1] + dy})"`;
-  const look = isArea ? `fill="${hexOf(color)}"` : `fill="${fill ? hexOf(fill - 1) : "none"}" stroke="${hexOf(color)}" stroke-width="${size}"`;
+  const look = isArea ? `fill="${hexOf(color)}"` : `fill="${fill ? hexOf(fill - 1) : "none"}" stroke="${noOutline && color === operation.color ? "none" : hexOf(color)}" stroke-width="${size}"${evenOdd ? ' fill-rule="evenodd"' : ""}`;
   const dash = dashOf(shown).map(short).join(" ");
   return `<path d="${path.text}" ${look}${dash && ` stroke-dasharray="${dash}"`}${faint}${place}/>`;
 }

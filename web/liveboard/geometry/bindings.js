@@ -1,7 +1,8 @@
 // Lines that are tied to marks end at their edges, wherever those are moved. No browser needed.
 
 import { keyOf } from "../core/operations.js";
-import { boxBetween, boxOf, grown, middleOf, turned, rotationOf } from "./boxes.js";
+import { boxBetween, boxOf, grown, meets, middleOf, turned, rotationOf } from "./boxes.js";
+import { boxOfPoints, isPolygon, pairsOf, pointsOf } from "./shapes.js";
 
 /** @typedef {import("../core/types.d.ts").Anchor} Anchor */
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -9,7 +10,7 @@ import { boxBetween, boxOf, grown, middleOf, turned, rotationOf } from "./boxes.
 /** @typedef {import("./boxes.js").Box} Box */
 /** @typedef {import("./boxes.js").Point} Point */
 /** @typedef {{get: (key: string) => Shown | undefined}} Marks */
-/** Where a line is tied: the place, and the mark's box before it was turned. @typedef {{point: Point, box: Box, turn: number}} Place */
+/** Where a line is tied: the place, and the mark's box before it was turned. @typedef {{point: Point, box: Box, turn: number, mark: Shown}} Place */
 
 /** Between the end of a line and what it is tied to, in units. */
 const GAP = 24;
@@ -41,12 +42,18 @@ export class Bindings {
     const points = Array.from(features.points ?? [x0, y0, x1, y1]);
     const last = points.length - 2;
     const pointAt = (/** @type {number} */ at) => /** @type {Point} */ ([Number(points[at]) + dx, Number(points[at + 1]) + dy]);
-    // A straight line goes from one mark to the other; one with bends leaves towards the next of them.
-    const towards = last > 2 ? [pointAt(2), pointAt(last - 2)] : [places[1]?.point ?? pointAt(last), places[0]?.point ?? pointAt(0)];
-    places.forEach((place, end) => {
-      if (!place) return;
-      const [x, y] = edgeOf(place, /** @type {Point} */ (towards[end]));
-      points.splice(end ? last : 0, 2, Math.round(x - dx), Math.round(y - dy));
+    const bends = pairsOf(points).map((_, at) => pointAt(2 * at));
+    // A straight line goes from one mark to the other. A bent line leaves towards its first bend outside the mark.
+    const towards = last > 2 ? [bendOutside(places[0], bends), bendOutside(places[1], bends.toReversed())] : [places[1]?.point ?? pointAt(last), places[0]?.point ?? pointAt(0)];
+    const [start = [0, 0], end = [0, 0]] = places.map((place, at) => {
+      if (!place) return undefined;
+      const [[x, y], [oldX, oldY]] = [edgeOf(place, /** @type {Point} */ (towards[at])), pointAt(at * last)];
+      return [x - oldX, y - oldY];
+    });
+    // Each bend follows the end that is nearer, so a curve stays smooth.
+    points.forEach((value, at) => {
+      const share = (at - (at % 2)) / (last || 1);
+      points[at] = Math.round(value + (1 - share) * Number(start[at % 2]) + share * Number(end[at % 2]));
     });
     const [fromX = 0, fromY = 0] = points;
     const [toX = 0, toY = 0] = points.slice(last);
@@ -73,7 +80,7 @@ export class Bindings {
     const box = uprightOf(mark, this.#measure);
     const turn = rotationOf(mark);
     const point = turned([box.x0 + ((box.x1 - box.x0) * anchor.x) / 1000, box.y0 + ((box.y1 - box.y0) * anchor.y) / 1000], middleOf(box), turn);
-    return { point, box, turn };
+    return { point, box, turn, mark };
   }
 }
 
@@ -93,20 +100,35 @@ function untied(line, isLeft) {
 /** The box of a mark before it was turned, without what lies outside of it. @param {Shown} shown @param {import("./text_layout.js").Measure} measure @returns {Box} */
 export function uprightOf(shown, measure) {
   const { operation, dx, dy } = shown;
-  if (operation.kind === "shape") return boxBetween(operation.x0 + dx, operation.y0 + dy, operation.x1 + dx, operation.y1 + dy);
+  const { x0, y0, x1, y1 } = boxOfPoints(pointsOf(shown));
+  if (operation.kind === "shape") return boxBetween(x0 + dx, y0 + dy, x1 + dx, y1 + dy);
   return boxOf({ ...shown, features: null }, measure);
 }
 
 /** Where the way from a place in a mark leaves it. One that ends within goes to the place itself. @param {Place} place @param {Point} towards */
-function edgeOf({ point, box, turn }, towards) {
+function edgeOf({ point, box, turn, mark }, towards) {
   const middle = middleOf(box);
-  const outer = grown(box, GAP);
-  const [[fromX, fromY], [toX, toY]] = [turned(point, middle, -turn), turned(towards, middle, -turn)];
-  let part = 1;
-  for (const [from, to, low, high] of /** @type {const} */ ([[fromX, toX, outer.x0, outer.x1], [fromY, toY, outer.y0, outer.y1]])) {
-    if (to > high) part = Math.min(part, (high - from) / (to - from));
-    else if (to < low) part = Math.min(part, (low - from) / (to - from));
-  }
-  if (part === 1) return point;
-  return turned([fromX + part * (toX - fromX), fromY + part * (toY - fromY)], middle, turn);
+  const [[x, y], [toX, toY]] = [turned(point, middle, -turn), turned(towards, middle, -turn)];
+  const [dx, dy] = [toX - x, toY - y];
+  const corners = outlineOf(mark, box);
+  let last = 0;
+  corners.forEach(([x0, y0], at) => {
+    const [x1, y1] = /** @type {Point} */ (corners.at(at - 1));
+    const cross = dx * (y1 - y0) - dy * (x1 - x0);
+    const [onLine, onSide] = [((x0 - x) * (y1 - y0) - (y0 - y) * (x1 - x0)) / cross, ((x0 - x) * dy - (y0 - y) * dx) / cross];
+    if (Math.abs(onSide - 0.5) < 0.5001 && onLine < 1) last = Math.max(last, onLine);
+  });
+  return turned([x + last * dx, y + last * dy], middle, turn);
+}
+
+/** @param {Place | null | undefined} place @param {Point[]} bends */
+const bendOutside = (place, bends) => bends.find(([x, y], at) => at && place && !meets(grown(place.box, GAP), boxBetween(x, y, x, y))) ?? bends[1];
+
+/** A polygon just outside a mark. @param {Shown} mark @param {Box} box @returns {Point[]} */
+function outlineOf(mark, box) {
+  const { x0, y0, x1, y1 } = grown(box, GAP);
+  const [x, y] = middleOf(box);
+  if (isPolygon(mark)) return pairsOf(pointsOf(mark)).map(([px, py]) => [x + ((px + mark.dx - x) * (x1 - x)) / (box.x1 - x), y + ((py + mark.dy - y) * (y1 - y)) / (box.y1 - y)]);
+  if (mark.operation.kind !== "shape" || mark.operation.form !== "ellipse") return [[x0, y0], [x1, y0], [x1, y1], [x0, y1]];
+  return Array.from({ length: 64 }, (_, at) => [x + (x1 - x) * Math.cos((at * Math.PI) / 32), y + (y1 - y) * Math.sin((at * Math.PI) / 32)]);
 }

@@ -4,7 +4,7 @@
 import { keyOf } from "../core/operations.js";
 
 /** @param {import("../core/types.d.ts").Shown} shown */
-const groupOf = ({ features }) => (features?.values.group && features.by.group ? keyOf(features.by.group) : "");
+export const groupOf = ({ features }) => (features?.values.group && features.by.group ? keyOf(features.by.group) : "");
 
 /** Marks, and all that are in a group with one of them. @param {import("./scene.js").Scene} scene @param {Iterable<string>} keys */
 export function withGroups(scene, keys) {

@@ -1,5 +1,7 @@
 // Words in shapes, above frames and on lines: drawn as texts that have no mark of their own.
 
+import { extraStyle, natural, ownValue } from "../client/attachments.js";
+import { boxOfPoints, isOpenLine, pairsOf, pointsOf } from "./shapes.js";
 import { LINE_HEIGHT, layoutOf } from "./text_layout.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -7,7 +9,7 @@ import { LINE_HEIGHT, layoutOf } from "./text_layout.js";
 /** The height of letters when none was set. */
 export const LABEL_SIZE = 160;
 /** Between the edge of a shape and its words. */
-const MARGIN = 64;
+const MARGIN = 40;
 /** The share of an ellipse's width that a line of words may take. */
 const ELLIPSE_SHARE = 0.72;
 /** Words on a line hide it behind them. */
@@ -19,21 +21,28 @@ const PAPER = 0xffffff + 1;
  * @returns {Shown | null}
  */
 export function labelOf(shown, measure, text = shown.features?.words ?? "") {
-  const { operation, features, color } = shown;
+  const { operation, features } = shown;
   if (!text || operation.kind !== "shape") return null;
-  const { form, x0, y0, x1, y1 } = operation;
+  const isLine = isOpenLine(shown);
+  const points = pairsOf(pointsOf(shown));
+  // A line's label is on its middle bend or segment.
+  const { x0, y0, x1, y1 } = boxOfPoints((isLine ? points.slice((points.length - 1) >> 1, (points.length >> 1) + 1) : points).flat());
   const size = features?.values.letters || LABEL_SIZE;
   const isFrame = Boolean(features?.values.frame);
-  const wide = Math.abs(x1 - x0);
-  const share = form === "ellipse" ? ELLIPSE_SHARE : 1;
-  const isLine = form === "line" || form === "arrow";
-  // On a line they stand free.
-  const width = isLine || isFrame ? 0 : Math.max(share * wide - 2 * MARGIN, 2 * size);
+  const { align = isFrame ? "left" : "center", valign, labelColor = shown.color } = extraStyle(shown);
+  const color = natural(labelColor) & 0xffffff;
+  const share = operation.form === "rectangle" ? 1 : ELLIPSE_SHARE;
+  const width = isLine || isFrame ? 0 : Math.max(share * (x1 - x0) - 2 * MARGIN, 2 * size);
   /** @type {any} */
-  const words = { kind: "text", form: "text", color, size, opacity: 100, fill: 0, text, width, isCentred: !isFrame, site: "", seq: 0, lamport: 0 };
+  const words = { kind: "text", form: "text", color, size, opacity: 100, fill: 0, text, width, align, site: "", seq: 0, lamport: 0 };
   const { width: room, height } = layoutOf(words, size, measure);
-  const x = isFrame ? Math.min(x0, x1) : (x0 + x1 - room) / 2;
-  const y = isFrame ? Math.min(y0, y1) - size * LINE_HEIGHT : (y0 + y1 - height) / 2;
-  const turn = features?.values.turn;
-  return { ...shown, operation: { ...words, x, y }, size, opacity: 100, fill: isLine ? PAPER : null, removed: [], features: turn ? { ...features, words: "", values: { turn } } : null };
+  const turn = features?.values.turn ?? 0;
+  const offset = (valign === "top" ? -1 : valign === "bottom" ? 1 : 0) * Math.max((y1 - y0 - height) / 2 - MARGIN, 0);
+  const angle = (turn * Math.PI) / 18_000;
+  const x = isFrame ? x0 : (x0 + x1 - room) / 2 - offset * Math.sin(angle);
+  const y = isFrame ? y0 - size * LINE_HEIGHT : (y0 + y1 - height) / 2 + offset * Math.cos(angle);
+  return { ...shown, operation: { ...words, x, y }, color, size, opacity: 100, fill: isLine ? PAPER : null, removed: [], features: features && turn ? { ...features, words: "", values: { turn } } : null };
 }
+
+/** The name in the lower margin of a note. @param {Shown} shown */
+export const authorOf = (shown) => ("form" in shown.operation && shown.operation.form === "note" && ownValue(shown, "author")?.slice(0, 24)) || "";

@@ -3,7 +3,7 @@
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
 import { BoxIndex } from "./box_index.js";
-import { boxOf, holds, touches, united } from "./boxes.js";
+import { boxOf, holds, united } from "./boxes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("./boxes.js").Box} Box */
@@ -101,12 +101,6 @@ export class Scene {
   /** The marks that lie within a box. @param {Box} box @returns {Shown[]} */
   within(box) {
     return this.in(box).filter(({ operation }) => holds(box, /** @type {Box} */ (this.#index.get(keyOf(operation)))));
-  }
-
-  /** The marks at a point, the highest first. @param {number} x @param {number} y @param {number} reach @returns {Shown[]} */
-  at(x, y, reach) {
-    const near = this.in({ x0: x - reach, y0: y - reach, x1: x + reach, y1: y + reach }).reverse();
-    return near.filter((shown) => touches(shown, /** @type {Box} */ (this.#index.get(keyOf(shown.operation))), x, y, reach));
   }
 }
 

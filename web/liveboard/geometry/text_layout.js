@@ -13,11 +13,11 @@ const NOTE_MARGIN = 0.8;
 const RIGHT_TO_LEFT = /[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u;
 
 /**
- * @param {Text & {isCentred?: boolean}} text @param {number} size the height of its letters, as restyled
+ * @param {Text & {align?: unknown}} text @param {number} size the height of its letters, as restyled
  * @param {Measure} measure
  * @returns {Layout}
  */
-export function layoutOf({ text, form, width, isCentred }, size, measure) {
+export function layoutOf({ text, form, width, align }, size, measure) {
   const margin = form === "note" ? NOTE_MARGIN * size : 0;
   const room = width ? Math.max(width - 2 * margin, size) : Infinity;
   /** @type {string[]} */
@@ -36,7 +36,7 @@ export function layoutOf({ text, form, width, isCentred }, size, measure) {
   const right = (width || widest) - margin;
   const places = directions.map((direction, at) => {
     const left = right - measure(lines[at] ?? "", size);
-    return { direction, x: isCentred ? (margin + left) / 2 : direction === "ltr" ? margin : left };
+    return { direction, x: align === "center" ? (margin + left) / 2 : direction === "ltr" && align !== "right" ? margin : left };
   });
   return { lines, places, margin, width: width || widest, height: form === "note" ? Math.max(height, width) : height };
 }

@@ -4,7 +4,7 @@ import { COORDINATE_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 
 export const ZOOM_MIN = 0.05;
 export const ZOOM_MAX = 16;
-const FIT_MARGIN_PX = 48;
+const FIT_MARGIN_PX = 72;
 
 /** @typedef {import("./boxes.js").Box} Box */
 
@@ -57,11 +57,11 @@ export class View {
     this.#look(x, y);
   }
 
-  /** @param {Box} box comes into sight whole, no closer than zoom 1 */
-  fit({ x0, y0, x1, y1 }) {
-    const margin = 2 * Math.min(FIT_MARGIN_PX, this.width / 4, this.height / 4);
+  /** @param {Box} box comes into sight whole, at most at this zoom */
+  fit({ x0, y0, x1, y1 }, zoomMax = 1) {
+    const margin = 2 * Math.min(FIT_MARGIN_PX, this.width / 8, this.height / 8);
     const zoom = Math.min((this.width - margin) / Math.max(x1 - x0, 1), (this.height - margin) / Math.max(y1 - y0, 1)) * UNITS_PER_PIXEL;
-    this.zoom = Math.min(Math.max(zoom, ZOOM_MIN), 1);
+    this.zoom = Math.min(Math.max(zoom, ZOOM_MIN), zoomMax);
     this.goTo((x0 + x1) / 2, (y0 + y1) / 2);
   }
 

@@ -1,7 +1,5 @@
 // Says what others do, for those who listen: gathered, so that it is said no more often than one can hear it.
 
-import { together } from "./describe.js";
-
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 
 const EVERY_MS = 3000;
@@ -14,8 +12,9 @@ export function announceChanges(board, region) {
   /** @type {Map<string, Operation[]>} by author */
   const heard = new Map();
   let timer = 0;
-  const say = () => {
+  const say = async () => {
     timer = 0;
+    const { together } = await import("./describe.js");
     const parts = [...heard].map(([who, operations]) => `${who}: ${together(operations)}.`);
     heard.clear();
     region.textContent = parts.join(" ");
@@ -25,14 +24,14 @@ export function announceChanges(board, region) {
       const who = board.others.names.get(operation.site) ?? "Somebody";
       heard.set(who, [...(heard.get(who) ?? []), operation]);
     }
-    timer ||= setTimeout(say, EVERY_MS);
+    timer ||= setTimeout(() => say().catch(() => heard.clear()), EVERY_MS);
   });
   /** @type {Set<number>} */
   let here = new Set();
   board.addEventListener("people", () => {
     const now = new Set(board.others.people.keys());
     const came = [...now].filter((number) => !here.has(number) && number !== board.me);
-    if (here.size && came.length) region.textContent = `${came.map((number) => board.others.people.get(number)?.name).join(", ")} came in.`;
+    if (here.size && came.length) region.textContent = `${came.map((number) => board.others.people.get(number)?.name).join(", ")} joined.`;
     here = now;
   });
 }

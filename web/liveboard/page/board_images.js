@@ -20,24 +20,18 @@ const TYPES = ["image/png", "image/jpeg", "image/webp", "image/gif"];
 export class BoardImages {
   #editor;
   #room;
-  #changed;
   #images;
   #credentials = "";
-  /** @type {Set<string>} hashes that are on their way */
-  #awaited = new Set();
+  /** Downloads in progress, by hash. @type {Map<string, Promise<void>>} */
+  #awaited = new Map();
   /** Decoded so far. */
   #pixels = 0;
 
-  /** @param {EditorState} editor @param {string} room @param {() => void} changed an awaited one has come, or will not */
-  constructor(editor, room, changed) {
+  /** @param {EditorState} editor @param {string} room */
+  constructor(editor, room) {
     this.#editor = editor;
     this.#room = room;
-    this.#changed = changed;
     this.#images = new Images(room, headersOf(editor.board.person));
-  }
-
-  get areAwaited() {
-    return this.#awaited.size > 0;
   }
 
   /** Of the key and password as they are now. */
@@ -49,15 +43,10 @@ export class BoardImages {
     return this.#images;
   }
 
-  /** Fetches what these marks show, unless it is here. @param {Iterable<string>} keys */
-  fetch(keys) {
-    const { stage, board } = this.#editor;
-    for (const key of keys) {
-      const operation = board.replica.picture.get(key)?.operation;
-      if (operation?.kind !== "image" || stage.hasImage(operation.sha256) || this.#awaited.has(operation.sha256)) continue;
-      this.#awaited.add(operation.sha256);
-      void this.#take(operation.sha256);
-    }
+  /** Downloads images and hands them to the stage. @param {string[]} hashes */
+  async fetch(hashes) {
+    for (const hash of hashes) if (!this.#awaited.has(hash) && !this.#editor.stage.hasImage(hash)) this.#awaited.set(hash, this.#take(hash));
+    await Promise.all(this.#awaited.values());
   }
 
   /**
@@ -92,7 +81,6 @@ export class BoardImages {
     const bitmap = await this.images.get(sha256).catch(() => null);
     if (bitmap) await this.#editor.stage.image(sha256, await this.#shrunk(bitmap));
     this.#awaited.delete(sha256);
-    this.#changed();
   }
 
   /** A small file may unpack to any size: no larger than it can be shown, and small once there are many. @param {ImageBitmap} bitmap */

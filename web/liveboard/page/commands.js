@@ -1,6 +1,5 @@
 // What the menu, the buttons and the keys do, by name. What is rarely needed is loaded when it is.
 
-import { keyOf } from "../core/operations.js";
 import { byId, showSheet } from "./elements.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -17,8 +16,9 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
  * @property {EditorState} editor
  * @property {import("../panels/toolbar.js").Toolbar} toolbar
  * @property {() => Promise<ReturnType<typeof import("./editing_tools.js").editingOf>>} editing
- * @property {import("./board_images.js").BoardImages} pictures
- * @property {import("../panels/minimap.js").Minimap} map
+ * @property {() => Promise<import("./board_images.js").BoardImages>} images
+ * @property {(marks: Iterable<import("../core/types.d.ts").Shown | undefined>) => void} showImages
+ * @property {() => Promise<import("../meeting/meeting.js").Meeting>} meeting
  * @property {import("../editor/pointers.js").Pointers} pointers
  * @property {(name: string) => import("../editor/editor_state.js").Tool} toolOf
  * @property {ReturnType<typeof import("./address.js").placeOf>} place
@@ -50,6 +50,10 @@ export function commandsOf(app) {
     present: () => void import("../panels/presentation.js").then(({ present }) => present(app)),
     listing: () => void import("../panels/object_list.js").then(({ showObjectList }) => showObjectList(app)),
     proof: () => void import("../panels/proof.js").then(({ toggleProof }) => toggleProof(editor, app.place)),
+    comments: () => void app.meeting().then(({ comments }) => comments.open()),
+    vote: () => void app.meeting().then(({ voting }) => voting.open()),
+    timer: () => void app.meeting().then(({ timer }) => timer.open()),
+    templates: () => void import("../meeting/templates.js").then(({ showTemplates }) => showTemplates(app)),
     help: () => showSheet("help"),
     ...Object.fromEntries(ARRANGED.map((name) => [name, () => void import("../editor/arrange.js").then(({ arrange }) => arrange(editor, name))])),
   };
@@ -61,7 +65,7 @@ function turn(editor, step) {
 }
 
 /** @param {App} app @returns {Record<string, () => void>} */
-function viewing({ editor, look, map }) {
+function viewing({ editor, look }) {
   const { view, stage } = editor;
   /** @param {number} factor */
   const zoom = (factor) => {
@@ -83,7 +87,7 @@ function viewing({ editor, look, map }) {
     },
     fit: () => fit(stage.scene.bounds),
     "fit-selection": () => editor.selected.size && fit(stage.around(editor.selected)),
-    map: () => map.toggle(),
+    map: () => byId("map-frame").toggleAttribute("hidden"),
   };
 }
 
@@ -115,7 +119,7 @@ function editing(app) {
       editor.select([]);
     },
     clear: () => {
-      if (editor.canEdit) askToClear(editor);
+      if (editor.canEdit) void import("../panels/clear.js").then(({ askToClear }) => askToClear(editor));
     },
   };
 }
@@ -132,31 +136,4 @@ function place({ editor, toolOf }) {
   const tool = toolOf(editor.tool);
   tool.press(spot(-PLACED_PX, -PLACED_PX / 2));
   tool.lift(spot(PLACED_PX, PLACED_PX / 2));
-}
-
-/** Only its author can undo a clearing, so it is never done by one press. @param {EditorState} editor */
-function askToClear(editor) {
-  const { board, stage } = editor;
-  const marks = [...stage.scene.marks()].filter(({ operation }) => editor.mayChange(operation));
-  if (marks.length === 0) return editor.say(stage.scene.size ? "Nothing on this board is yours to clear." : "There is nothing on the board.");
-  const whose = board.mayChangeOthers ? "on it" : "of yours";
-  byId("clearing-words").textContent = `${marks.length === 1 ? `The one mark ${whose} goes` : `All ${marks.length} marks ${whose} go`}, on every screen. Only you can undo this.`;
-  const sheet = showSheet("clearing");
-  byId("clearing-yes").onclick = () => {
-    sheet.close();
-    clear(editor, marks.map(({ operation }) => keyOf(operation)));
-  };
-}
-
-/** What was seen here goes; what others draw at the same time stays. @param {EditorState} editor @param {string[]} keys of marks that may go */
-function clear(editor, keys) {
-  const { board } = editor;
-  // Somebody may have locked some of it.
-  if (!board.mayChangeOthers || keys.length < editor.stage.scene.size) editor.erase(keys);
-  else {
-    const seen = new Map(board.replica.saved.versions);
-    for (const { operation } of board.replica.unsaved) seen.set(operation.site, Math.max(seen.get(operation.site) ?? 0, operation.seq));
-    board.do({ kind: "clear", seen: [...seen].sort(([one], [other]) => (one < other ? -1 : 1)) });
-  }
-  editor.say("Cleared, for everybody. Undo brings it back.");
 }

@@ -8,6 +8,10 @@ const FORMS = /** @type {Record<string, string>} */ ({
 const HUES = [
   [15, "red"], [42, "orange"], [68, "yellow"], [160, "green"], [195, "teal"], [245, "blue"], [290, "violet"], [340, "pink"], [361, "red"],
 ];
+const ATTACHED = new Map(Object.entries({
+  author: "signed a note", style: "styled a mark", comment: "commented", resolved: "resolved or reopened comments",
+  poll: "started or ended a vote", vote: "voted", timer: "set the timer", renamed: "renamed the board",
+}));
 const WORDS_MAX = 80;
 
 /** What an operation did, in a few words. @param {Operation} operation */
@@ -41,7 +45,7 @@ export function describe(operation) {
     case "bind":
       return `${operation.anchor ? "tied" : "untied"} ${counted(operation.targets.length, "line")}`;
     case "attach":
-      return `said “${short(operation.value)}”`;
+      return ATTACHED.get(operation.key) ?? "attached data";
     case "standin":
       return "redrawn for an older page";
     default:
@@ -49,8 +53,9 @@ export function describe(operation) {
   }
 }
 
-/** What several operations of one author were, together. @param {Operation[]} operations */
-export function together(operations) {
+/** What several operations of one author were, together. @param {Operation[]} all */
+export function together(all) {
+  const operations = all.filter((each) => all.length === 1 || each.kind !== "attach" || each.key !== "author");
   const [only] = operations;
   if (operations.length === 1 && only) return describe(only);
   /** @type {Map<string, number>} */

@@ -9,6 +9,7 @@ import { textOf } from "../editor/clipboard.js";
 import { fieldById } from "./elements.js";
 import { grown } from "../geometry/boxes.js";
 import { marksIn, moved } from "./importing.js";
+import { framesOf } from "../panels/presentation.js";
 import { pdfOf } from "../formats/pdf_export.js";
 import { svgOf } from "../formats/svg_export.js";
 
@@ -27,25 +28,25 @@ const POINTS_PER_UNIT = 0.75 / 8;
 const SCENES = ["image/png", "image/svg+xml"];
 
 /** @param {App} app */
-export async function saveJson({ editor, pictures, place: { room } }) {
+export async function saveJson({ editor, images, place: { room } }) {
   const { board } = editor;
   const marks = chosen({ stage: editor.stage, selected: new Set() });
-  const files = await imageFiles(marks, pictures);
+  const files = await imageFiles(marks, images);
   const about = { title: board.title, rev: board.replica.rev, digest: board.replica.saved.digest };
   save(new Blob([JSON.stringify(exportBoard({ shown: () => marks }, about, files))], { type: "application/json" }), `${room}.json`);
 }
 
 /** @param {App} app */
-export async function saveExcalidraw({ editor, pictures, place: { room } }) {
+export async function saveExcalidraw({ editor, images, place: { room } }) {
   const marks = chosen(editor);
-  const drawing = toExcalidraw(marks, editor.stage.measure, await imageFiles(marks, pictures));
+  const drawing = toExcalidraw(marks, editor.stage.measure, await imageFiles(marks, images));
   save(new Blob([JSON.stringify(drawing)], { type: "application/vnd.excalidraw+json" }), `${room}.excalidraw`);
 }
 
 /** @param {App} app */
-export async function saveSvg({ editor, pictures, place: { room } }) {
+export async function saveSvg({ editor, images, place: { room } }) {
   const marks = chosen(editor);
-  const files = await imageFiles(marks, pictures);
+  const files = await imageFiles(marks, images);
   const box = editor.stage.around(marks.map(({ operation }) => keyOf(operation)));
   if (!box) return editor.say("There is nothing on the board.");
   save(new Blob([svgOf(marks, grown(box, MARGIN_UNITS), editor.stage.measure, files)], { type: "image/svg+xml" }), `${room}.svg`);
@@ -57,22 +58,27 @@ export async function savePng({ editor, place: { room } }) {
   if (picture) save(await picture.canvas.convertToBlob({ type: "image/png" }), `${room}.png`);
 }
 
-/** @param {App} app */
+/** The selection or the whole board on one page; after the whole board, one page per frame. @param {App} app */
 export async function savePdf({ editor, place: { room } }) {
-  const picture = await pictured(editor, PDF_SCALE);
-  if (!picture) return;
-  const jpeg = await picture.canvas.convertToBlob({ type: "image/jpeg", quality: 0.92 });
-  const pointsPerPixel = POINTS_PER_UNIT / picture.scale;
-  const page = { width: picture.canvas.width * pointsPerPixel, height: picture.canvas.height * pointsPerPixel };
-  save(pdfOf(new Uint8Array(await jpeg.arrayBuffer()), picture.canvas, page), `${room}.pdf`);
+  const { scene } = editor.stage;
+  const frames = editor.selected.size ? [] : framesOf(scene).map(({ operation }) => scene.boxOf(keyOf(operation)));
+  const sheets = [];
+  for (const frame of [undefined, ...frames]) {
+    const picture = await pictured(editor, PDF_SCALE, frame);
+    if (!picture) return;
+    const { canvas, canvas: { width, height }, scale } = picture;
+    const jpeg = new Uint8Array(await (await canvas.convertToBlob({ type: "image/jpeg", quality: 0.92 })).arrayBuffer());
+    sheets.push({ jpeg, pixels: { width, height }, page: { width: (width * POINTS_PER_UNIT) / scale, height: (height * POINTS_PER_UNIT) / scale } });
+  }
+  save(pdfOf(sheets), `${room}.pdf`);
 }
 
-/** What is selected, or everything, in the colours of the theme. @param {EditorState} editor @param {number} most pixels in a unit */
-async function pictured(editor, most) {
+/** Renders the selection, or everything. @param {EditorState} editor @param {number} most pixels per unit @param {import("../geometry/boxes.js").Box} [crop] */
+async function pictured(editor, most, crop) {
   const keys = chosen(editor).map(({ operation }) => keyOf(operation));
   const bounds = editor.stage.around(keys);
   if (!bounds) return void editor.say("There is nothing on the board.");
-  const box = grown(bounds, MARGIN_UNITS);
+  const box = grown(crop ?? bounds, MARGIN_UNITS);
   const scale = Math.min(most, PNG_SIDE_MAX / Math.max(box.x1 - box.x0, box.y1 - box.y0));
   const part = { x: Math.floor(box.x0 * scale), y: Math.floor(box.y0 * scale), width: Math.ceil((box.x1 - box.x0) * scale), height: Math.ceil((box.y1 - box.y0) * scale) };
   const bitmap = await editor.stage.renderer.picture({ scale, ...part, only: keys, paper: editor.stage.paper });
@@ -82,8 +88,8 @@ async function pictured(editor, most) {
 }
 
 /** Copies marks once more, with the files of their images, so that another board can show them. @param {App} app @param {Shown[]} marks */
-export async function copyWithImages({ editor, pictures }, marks) {
-  const text = textOf(editor, marks, await imageFiles(marks, pictures));
+export async function copyWithImages({ editor, images }, marks) {
+  const text = textOf(editor, marks, await imageFiles(marks, images));
   try {
     await navigator.clipboard.writeText(text);
   } catch {
@@ -93,7 +99,7 @@ export async function copyWithImages({ editor, pictures }, marks) {
 
 /** Asks for a file, and puts it onto the board. @param {App} app */
 export function openFile(app) {
-  choose(".json,.excalidraw,.excalidrawlib,application/json,image/*", (files) => void take(app, files));
+  if (app.editor.canEdit) choose(".json,.excalidraw,.excalidrawlib,.tldr,application/json,image/*", (files) => void take(app, files));
 }
 
 /** @param {App} app */
@@ -106,21 +112,32 @@ export function chooseImage(app) {
  * @param {App} app @param {File[]} files @param {{x: number, y: number}} [at] in units; the middle of the view
  */
 export async function take(app, files, at) {
-  const { editor, pictures } = app;
+  const { editor } = app;
   const [x, y] = editor.view.toBoard(editor.view.width / 2, editor.view.height / 2);
   const place = at ?? { x, y };
   const images = [];
   for (const file of files) {
     try {
-      const scene = SCENES.includes(file.type) ? await textInPicture(new Uint8Array(await file.arrayBuffer())) : null;
-      if (!scene && file.type.startsWith("image/")) images.push(file);
-      else await open(app, scene ?? (await file.text()), place);
+      const bytes = new Uint8Array(await file.arrayBuffer());
+      // A picture whose embedded scene is damaged still opens as a picture.
+      const scene = SCENES.includes(file.type) ? await textInPicture(bytes).catch(() => null) : null;
+      if (!scene && /^image\/(?!svg)/.test(file.type)) images.push(file);
+      else await open(app, scene ?? decode(bytes), place);
     } catch (error) {
       if (!(error instanceof ImportError)) throw error;
       editor.say(error.message);
     }
   }
-  if (images.length) await pictures.add(images, place.x, place.y);
+  if (images.length) await (await app.images()).add(images, place.x, place.y);
+}
+
+/** Decodes by the byte-order mark, else as UTF-8, else as Windows-1252. @param {Uint8Array} bytes */
+function decode(bytes) {
+  try {
+    return new TextDecoder({ 0xff: "utf-16le", 0xfe: "utf-16be" }[bytes[0] ?? 0], { fatal: true }).decode(bytes);
+  } catch {
+    return new TextDecoder("windows-1252").decode(bytes);
+  }
 }
 
 /** @param {App} app @param {string} text of a file @param {{x: number, y: number}} place for what has none of its own */
@@ -140,13 +157,13 @@ function chosen({ stage, selected }) {
   return selected.size ? marks.filter(({ operation }) => selected.has(keyOf(operation))) : marks;
 }
 
-/** @param {Shown[]} marks @param {import("./board_images.js").BoardImages} pictures @returns {Promise<Map<string, Uint8Array>>} by hash */
-async function imageFiles(marks, pictures) {
+/** @param {Shown[]} marks @param {App["images"]} images @returns {Promise<Map<string, Uint8Array>>} by hash */
+async function imageFiles(marks, images) {
   /** @type {Map<string, Uint8Array>} */
   const files = new Map();
   for (const { operation } of marks) {
     if (operation.kind !== "image" || files.has(operation.sha256)) continue;
-    const file = await pictures.images.file(operation.sha256);
+    const file = await (await images()).images.file(operation.sha256);
     if (file) files.set(operation.sha256, file);
   }
   return files;

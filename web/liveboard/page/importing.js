@@ -23,12 +23,12 @@ const LINE_SHARE_MAX = 0.6;
  * @param {App} app @param {string} text
  * @throws {ImportError}
  */
-export async function marksIn({ editor, pictures }, text) {
-  const { bodies, skipped, images, isLoose } = importAny(text, editor.stage.measure);
-  const here = await settled(bodies, images, pictures);
+export async function marksIn(app, text) {
+  const { bodies, skipped, images, isLoose } = importAny(text, app.editor.stage.measure);
+  const here = await settled(bodies, images, await app.images());
   const lost = skipped.map(({ what, count }) => `${what} (${count})`);
   if (here.length < bodies.length) lost.push(`images (${bodies.length - here.length})`);
-  const words = `${here.length === 1 ? "One mark" : `${here.length} marks`} came in.${lost.length ? ` Not kept: ${lost.join(", ")}.` : ""}`;
+  const words = `Imported ${here.length === 1 ? "one object" : `${here.length} objects`}.${lost.length ? ` Not kept: ${lost.join(", ")}.` : ""}`;
   return { bodies: here, words, isLoose };
 }
 

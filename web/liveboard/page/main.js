@@ -1,28 +1,19 @@
 // The page of a board: puts its parts together, draws when something changed, and says how things stand.
 
-import "/assets/components/verdict-mark.js";
 import { write } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
 import { Board } from "../client/board.js";
 import { commandsOf } from "./commands.js";
-import { EditorState } from "../editor/editor_state.js";
 import { byId, fieldById } from "./elements.js";
-import { Minimap } from "../panels/minimap.js";
 import { announceChanges } from "./announcements.js";
-import { Overlay } from "../editor/overlay.js";
 import { People } from "../panels/people.js";
-import { BoardImages } from "./board_images.js";
 import { placeOf, recall, remember } from "./address.js";
-import { Pointers } from "../editor/pointers.js";
+import { createScreen, lazy } from "./screen.js";
 import { isTyping, shortcutOf } from "./shortcuts.js";
-import { Stage } from "../render/stage.js";
-import { PresenceSender } from "../editor/presence_sender.js";
 import { Toolbar } from "../panels/toolbar.js";
-import { InkTool } from "../editor/tools/ink.js";
 import { LazyTool } from "../editor/tools/lazy.js";
 import { HandTool, LaserTool } from "../editor/tools/pointing.js";
 import { acceptPasteAndDrop } from "./paste_and_drop.js";
-import { View } from "../geometry/view.js";
 
 const SAID_MS = 2800;
 /** More for each letter: a long message takes longer to read. */
@@ -37,20 +28,32 @@ const above = /** @type {HTMLCanvasElement} */ (byId("above"));
 const place = placeOf(location);
 const chance = crypto.getRandomValues(new Uint16Array(2));
 const name = recall("liveboard-name") || `Guest ${1000 + (Number(chance[0]) % 9000)}`;
+remember("liveboard-name", name);
 const color = COLOURS[Number(chance[1]) % COLOURS.length] ?? 0;
-const board = new Board(place.socket, why, { key: place.key, password: recall(`liveboard-password-${place.room}`, "sessionStorage"), name, color });
+const board = new Board(place.socket, explainDisconnect, { key: place.key, password: recall(`liveboard-password-${place.room}`, "sessionStorage"), name, color });
 const pastItem = `liveboard-page-${place.room}`;
 const past = recall(pastItem, "sessionStorage");
 // Taken, not read: a duplicated tab must not go on as this one.
 remember(pastItem, "", "sessionStorage");
 if (past) board.continueAs(JSON.parse(past));
-const view = new View();
-const stage = new Stage(/** @type {HTMLCanvasElement} */ (byId("marks")), above, view);
-const editor = new EditorState(board, view, stage);
-const ink = { pen: new InkTool(editor, "pen"), highlighter: new InkTool(editor, "highlighter") };
-const late = (/** @type {"select" | "eraser" | "line" | "arrow" | "rectangle" | "ellipse" | "text" | "note"} */ name) => new LazyTool(async () => (await editing()).tools[name], name === "text" || name === "note" ? listen : undefined);
+const screen = createScreen(frame, board, place.room);
+const { editor, editor: { stage, view }, tools, pointers, look } = screen;
+const editing = lazy(async () => (await import("./editing_tools.js")).editingOf(app, /** @type {HTMLTextAreaElement} */ (byId("words"))));
+const meeting = lazy(async () => (await import("../meeting/meeting.js")).startMeeting(app));
+const minimap = lazy(async () => new (await import("../panels/minimap.js")).Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map")), () => look(true)));
+Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor) });
+for (const tool of /** @type {const} */ (["select", "eraser", "line", "arrow", "rectangle", "ellipse", "text", "note"])) {
+  tools[tool] = new LazyTool(async () => (await editing()).tools[tool], tool === "text" || tool === "note" ? captureTyping : undefined);
+}
+const people = new People(editor, byId("people"), byId("follow"), () => look(false));
+const toolbar = new Toolbar(frame, editor);
+/** @type {import("./commands.js").App} */
+const app = { ...screen, toolbar, editing, meeting, place, follow: () => people.stop() };
+const commands = commandsOf(app);
+let sayTimer = 0;
+
 /** What is typed before its script is there goes into the field, and not to the keys of the tools. */
-function listen() {
+function captureTyping() {
   const field = byId("words");
   field.hidden = false;
   field.focus({ preventScroll: true });
@@ -59,49 +62,9 @@ function listen() {
     if (key === "Escape" && !isComposing) void editing().then(({ textEditor }) => setTimeout(() => textEditor.close()));
   };
 }
-/** @type {Record<string, import("../editor/editor_state.js").Tool>} */
-const tools = {
-  ...ink,
-  select: late("select"),
-  hand: new HandTool(editor),
-  eraser: late("eraser"),
-  line: late("line"),
-  arrow: late("arrow"),
-  rectangle: late("rectangle"),
-  ellipse: late("ellipse"),
-  text: late("text"),
-  note: late("note"),
-  laser: new LaserTool(editor),
-};
-const toolOf = (/** @type {string} */ tool) => tools[tool] ?? ink.pen;
-const overlay = new Overlay(stage, view, board);
-const pointers = new Pointers(above, editor, toolOf, (isByHand) => look(isByHand));
-const people = new People(editor, byId("people"), byId("follow"), () => look(false));
-const pictures = new BoardImages(editor, place.room, () => draw());
-const map = new Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map")), () => look(true));
-const presence = new PresenceSender(editor, pointers, () => {
-  const tool = ink.highlighter.line ? ink.highlighter : ink.pen;
-  return { strokes: ink.pen.strokes + ink.highlighter.strokes, body: tool.line ? tool.body() : null };
-});
-const toolbar = new Toolbar(frame, editor);
-const app = { frame, editor, toolbar, editing, pictures, map, pointers, toolOf, place, look, follow: () => people.stop() };
-const commands = commandsOf(app);
-let asked = 0;
-let isAll = true;
-let isWhole = false;
-let sayTimer = 0;
-/** @type {Promise<ReturnType<typeof import("./editing_tools.js").editingOf>> | null} */
-let editingParts = null;
-
-/** What needs a selection, or a field to write in. */
-function editing() {
-  editingParts ??= import("./editing_tools.js").then(({ editingOf }) => editingOf(app, /** @type {HTMLTextAreaElement} */ (byId("words"))));
-  editingParts.catch(() => (editingParts = null));
-  return editingParts;
-}
 
 /** Why there is no connection. A socket that is refused says nothing, so this asks. */
-async function why() {
+async function explainDisconnect() {
   const words = board.outbox?.isKept ? "Keep drawing. Your changes are saved in this browser and sent when you reconnect." : "Keep drawing. Your changes stay on this page and are sent when you reconnect.";
   try {
     await requestJson("/api/liveboard/figures", { timeout_ms: 4000 });
@@ -113,33 +76,7 @@ async function why() {
   }
 }
 
-/** Asks for one frame of the screen. @param {boolean} [all] the board too, not only what lies above it */
-function draw(all = true) {
-  isAll ||= all;
-  if (all) frame.dataset.painted = "";
-  asked ||= requestAnimationFrame(paint);
-}
-
-function paint() {
-  asked = 0;
-  if (isAll) isWhole = stage.drawMarks();
-  isAll = false;
-  const isMoving = overlay.draw(editor.draft, toolOf(editor.tool));
-  frame.dataset.painted = isWhole && !pictures.areAwaited && !stage.fontsPending && !frame.dataset.travel ? board.replica.saved.digest : "";
-  if (isMoving) draw(false);
-}
-
-/** The view is another. @param {boolean} isByHand and not because of somebody one follows */
-function look(isByHand) {
-  if (isByHand) people.stop();
-  write(byId("zoom-reset"), `${Math.round(view.zoom * 100)}%`);
-  editor.dispatchEvent(new Event("looked"));
-  presence.tell();
-  map.draw();
-  draw();
-}
-
-function say() {
+function showCounts() {
   const sent = board.sent.size;
   const counts = /** @type {Record<string, number>} */ ({ local: board.replica.unsaved.length - sent, sent, saved: board.savedCount });
   for (const each of frame.querySelectorAll("[data-light]")) {
@@ -163,9 +100,9 @@ function showState({ state, words }) {
   byId("title").textContent = board.title || place.room;
   if (state === "live" && board.title) document.title = `${board.title} · Liveboard`;
   if (state !== "connecting") trouble(state === "live" ? "" : words);
-  if (state === "live") setTimeout(() => void import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place)), KEEP_AFTER_MS);
+  if (state === "live") setTimeout(() => void import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place), () => {}), KEEP_AFTER_MS);
   else if (["offline", "off"].includes(state) && board.replica.rev === 0) void import("./offline.js").then(({ showCopy }) => showCopy(board, place));
-  say();
+  showCounts();
 }
 
 /** @param {string} words none: there is no trouble */
@@ -175,7 +112,7 @@ function trouble(words) {
 }
 
 /** @param {string} words */
-function tell(words) {
+function showMessage(words) {
   byId("say").textContent = words;
   clearTimeout(sayTimer);
   sayTimer = setTimeout(() => (byId("say").textContent = ""), SAID_MS + SAID_MS_A_LETTER * words.length);
@@ -233,19 +170,12 @@ byId("about").addEventListener("submit", (event) => {
   board.enter({ name: wish });
 });
 
-board.addEventListener("picture", (event) => {
-  const keys = /** @type {CustomEvent<Set<string>>} */ (event).detail;
-  if (!frame.dataset.travel) stage.put(stage.bindings.looks(keys, board.replica.picture));
-  const gone = [...editor.selected].filter((key) => !stage.scene.get(key));
-  if (gone.length) editor.select([...editor.selected].filter((key) => !gone.includes(key)));
-  pictures.fetch(keys);
-  map.changed();
-  say();
-  draw();
+board.addEventListener("picture", () => (minimap().catch(() => {}), showCounts()));
+board.addEventListener("people", () => (people.list(), showCounts()));
+board.addEventListener("change", () => {
+  if (board.replica.picture.attachments.some(({ key }) => ["comment", "poll", "timer", "renamed"].includes(key))) meeting().catch(() => {});
+  showCounts();
 });
-board.addEventListener("moves", () => (map.draw(), draw(false)));
-board.addEventListener("people", () => (people.list(), map.draw(), say(), draw(false)));
-board.addEventListener("change", () => (say(), draw(false)));
 board.addEventListener("state", (event) => showState(/** @type {CustomEvent} */ (event).detail));
 board.addEventListener("bye", async (event) => {
   const { passwordFor } = await import("../panels/password.js");
@@ -256,12 +186,12 @@ board.addEventListener("lost", (event) => {
   const isFull = reasons.has("board-full");
   trouble(isFull ? "This board is full: what you drew last was not taken. You can still undo and delete. To draw on, save it as JSON and open that on a new board." : `The server refused some of what you drew: ${[...reasons].join(", ")}.`);
 });
-stage.addEventListener("tiles", () => draw());
-editor.addEventListener("draw", () => draw(false));
-editor.addEventListener("view", () => look(true));
-editor.addEventListener("tool", () => (presence.tell(), draw(false)));
-editor.addEventListener("moved", () => (presence.tell(), draw(false)));
-editor.addEventListener("say", (event) => tell(/** @type {CustomEvent} */ (event).detail));
+editor.addEventListener("looked", (event) => {
+  if (/** @type {CustomEvent} */ (event).detail) people.stop();
+  write(byId("zoom-reset"), `${Math.round(view.zoom * 100)}%`);
+});
+editor.addEventListener("theme", () => (toolbar.retheme(), people.list()));
+editor.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
 above.addEventListener("pointerdown", () => void editing(), { once: true });
@@ -276,13 +206,9 @@ addEventListener("pagehide", () => {
 });
 // The browser kept the page as it was, and it goes on.
 addEventListener("pageshow", () => remember(pastItem, "", "sessionStorage"));
-new ResizeObserver(() => (stage.resize(), look(false))).observe(above);
-const retheme = () => (stage.retheme(), toolbar.retheme(), people.list(), map.changed(), draw());
-new MutationObserver(retheme).observe(document.documentElement, { attributeFilter: ["data-theme"] });
-matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme);
-setInterval(() => draw(false), 1000);
 acceptPasteAndDrop(app, above);
 announceChanges(board, byId("news"));
 toolbar.retheme();
 frame.inert = false;
 void board.keep(place.room).finally(() => board.link.connect());
+if ("twoScreens" in document.documentElement.dataset) void import("./second_screen.js").then(({ showSecondScreen }) => showSecondScreen(app));

@@ -21,9 +21,9 @@ export function acceptPasteAndDrop(app, canvas) {
 /** @param {import("./commands.js").App} app @param {DataTransfer} data @param {{x: number, y: number}} at */
 function give(app, data, at) {
   const files = [...data.files];
-  if (files.length) void import("./files.js").then(({ take }) => take(app, files, at));
-  else {
-    const text = data.getData("text/plain");
-    void import("./importing.js").then(({ pasteText }) => pasteText(app, text, at));
-  }
+  // Spreadsheets put a picture of the cells on the clipboard beside their text.
+  const text = data.getData("text/plain");
+  const isTable = text.trim() && data.getData("text/html").includes("<table");
+  if (files.length && !isTable) void import("./files.js").then(({ take }) => take(app, files, at));
+  else void import("./importing.js").then(({ pasteText }) => pasteText(app, text, at));
 }

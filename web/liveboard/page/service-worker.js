@@ -2,6 +2,8 @@
 
 const KEPT = "liveboard-page";
 const PAGE = "/liveboard";
+/** The page of every other board, which has no second screen. */
+const BOARD = "/liveboard/lobby";
 /** Where files name the files that they need: in pages, in modules, and in style sheets. */
 const NAMES = {
   html: [/(?:href|src)="([^"]+\.\w+)"/g],
@@ -33,7 +35,7 @@ async function fromHost(request) {
 async function keep(fonts) {
   /** @type {Map<string, Response>} */
   const found = new Map();
-  const wanted = [PAGE, ...fonts];
+  const wanted = [PAGE, BOARD, ...fonts];
   for (let path = wanted.pop(); path !== undefined; path = wanted.pop()) {
     if (found.has(path)) continue;
     const response = await fetch(path);
@@ -52,7 +54,7 @@ async function keep(fonts) {
 
 /** What was kept, whatever the board: its page is the same for all. @param {Request} request @param {Error} error when there is nothing */
 async function kept(request, error) {
-  const found = await caches.match(request.mode === "navigate" ? PAGE : request, { ignoreSearch: true, ignoreVary: true });
+  const found = await caches.match(request.mode === "navigate" ? BOARD : request, { ignoreSearch: true, ignoreVary: true });
   if (!found) throw error;
   return found;
 }

@@ -4,7 +4,7 @@ const TOOLS = /** @type {Record<string, string>} */ ({
   v: "select", h: "hand", p: "pen", m: "highlighter", e: "eraser", l: "line", a: "arrow", r: "rectangle", o: "ellipse", t: "text", n: "note", k: "laser",
 });
 const PLAIN = /** @type {Record<string, string>} */ ({
-  "+": "zoom-in", "=": "zoom-in", "-": "zoom-out", 0: "zoom-reset", "?": "help", i: "image", delete: "delete", backspace: "delete",
+  "+": "zoom-in", "=": "zoom-in", "-": "zoom-out", 0: "zoom-reset", "?": "help", i: "image", c: "comments", delete: "delete", backspace: "delete",
   enter: "edit-words", escape: "deselect", "[": "thinner", "]": "broader",
 });
 const WITH_CONTROL = /** @type {Record<string, string>} */ ({ z: "undo", y: "redo", a: "select-all", d: "duplicate", s: "save-json", o: "open-file", g: "group", "]": "front", "[": "back" });

@@ -1,6 +1,6 @@
 // Boards: the list of open ones, making one, and the links to this one.
 
-import { one } from "/assets/dom.js";
+import { html, one } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { headersOf, recall, remember } from "../page/address.js";
@@ -37,11 +37,12 @@ export async function makeRoom(editor, wish) {
   }
 }
 
-/** Gives this board another name; others see it when they next connect. @param {EditorState} editor @param {string} room @param {string} title */
+/** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} title */
 export async function renameRoom(editor, room, title) {
   try {
     await requestJson(`/api/liveboard/rooms/${room}`, { method: "PATCH", body: { title }, headers: headersOf(editor.board.person) });
     byId("title").textContent = editor.board.title = title;
+    editor.board.attach([], "renamed", {});
   } catch (error) {
     editor.say(explain(error).headline);
   }
@@ -63,8 +64,14 @@ export async function showSharing(editor, room) {
   } catch {
     byId("sharing-words").textContent = "The server does not answer just now; the link works once it does.";
   }
-  const rows = board.role === 0 ? [linkRow("To look", here)] : [linkRow("To draw", links.edit ?? here)];
-  if (links.view && board.role !== 0) rows.push(linkRow("To look only", links.view));
+  const rows = board.role === 0 ? [linkRow("View link", location.origin + here)] : [linkRow("Edit link", location.origin + (links.edit ?? here))];
+  if (links.view && board.role !== 0) rows.push(linkRow("View link", location.origin + links.view));
+  if (document.querySelector("[data-embeddable]")) {
+    const { hash } = new URL(links.view ?? here, location.href);
+    const source = `${location.origin}/liveboard/-/embed/${room}${hash}`;
+    const frame = html("iframe", { title: board.title, width: 960, height: 600, allow: "fullscreen; clipboard-write", src: source });
+    rows.push(linkRow(links.view || board.role === 0 ? "Embed (view only)" : "Embed (editable)", frame.outerHTML));
+  }
   byId("sharing-links").replaceChildren(...rows);
 }
 
@@ -90,14 +97,14 @@ function itemOf({ room, title, operations, clients }, here) {
   return item;
 }
 
-/** @param {string} label @param {string} path */
-function linkRow(label, path) {
+/** @param {string} label @param {string} text to copy */
+function linkRow(label, text) {
   const row = document.createElement("div");
   row.className = "link-row";
   const [words, field, button] = [document.createElement("label"), document.createElement("input"), document.createElement("button")];
   field.type = "text";
   field.readOnly = true;
-  field.value = location.origin + path;
+  field.value = text;
   field.id = `link-${label.toLowerCase().replaceAll(" ", "-")}`;
   words.htmlFor = field.id;
   words.textContent = label;

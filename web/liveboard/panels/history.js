@@ -1,10 +1,10 @@
 // Going through the board's history by revision, with the digest at each, and as a film.
 
+import "/assets/components/verdict-mark.js";
 import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { entriesOf } from "../client/certificate.js";
 import { History } from "../client/history.js";
-import { withSettings } from "../client/settings.js";
 import { describe } from "../page/describe.js";
 import { byId, fieldById } from "../page/elements.js";
 import { boxOf } from "../geometry/boxes.js";
@@ -86,6 +86,7 @@ class HistoryBar {
     const { rev: at, digest, picture, operation } = this.#history.at(rev);
     const { stage, board } = editor;
     stage.become(picture);
+    this.#app.showImages(picture.shown());
     this.#rev = at;
     fieldById("travel-rev").value = String(at);
     fieldById("travel-rev").setAttribute("aria-valuetext", `revision ${at} of ${this.#history.length}`);
@@ -145,11 +146,11 @@ class HistoryBar {
     const { editor } = this.#app;
     const { rev, picture } = this.#history.at(this.#rev);
     this.#close();
-    const bodies = restoring(editor.board.replica.picture, picture.shown(), (shown) => boxOf(shown, editor.stage.measure));
+    const bodies = restoring(editor.board.replica, picture.shown(), (shown) => boxOf(shown, editor.stage.measure));
     if (!bodies.length) return editor.say("The board looks like that now.");
-    const canEdit = bodies.every((body) => !("targets" in body) || body.targets.every((target) => editor.mayChange(target)));
-    if (!canEdit) return editor.say("In this room nobody changes what others drew.");
-    editor.board.doAll(withSettings(bodies, editor.board.replica));
+    const canEdit = bodies.every((body) => !("targets" in body) || body.targets.every((target) => editor.board.mayChangeOthers || target.site === editor.board.replica.identity.site));
+    if (!canEdit) return editor.say("On this board you can only edit your own drawings.");
+    editor.board.doAll(bodies);
     editor.say(`The board is as it was at revision ${rev}. Undo takes that back.`);
   }
 

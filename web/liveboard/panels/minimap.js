@@ -22,17 +22,17 @@ export class Minimap {
     this.#editor = editor;
     this.#canvas = canvas;
     this.#viewChanged = viewChanged;
+    editor.addEventListener("looked", () => this.draw());
+    editor.addEventListener("theme", () => this.changed());
+    editor.board.addEventListener("picture", () => this.changed());
+    for (const name of ["moves", "people"]) editor.board.addEventListener(name, () => this.draw());
+    canvas.hidden = false;
     new ResizeObserver(() => this.#size()).observe(canvas);
     for (const name of /** @type {const} */ (["pointerdown", "pointermove"])) {
       canvas.addEventListener(name, (event) => {
         if (event.buttons & 1) this.#go(event);
       });
     }
-  }
-
-  toggle() {
-    const frame = /** @type {HTMLElement} */ (this.#canvas.parentElement);
-    frame.hidden = !frame.hidden;
   }
 
   /** The board is another: its small picture follows, not at once. */

@@ -1,6 +1,7 @@
 // The board as a list, for reading aloud, for keyboards, and for finding things again.
 
 import { keyOf } from "../core/operations.js";
+import { authorOf } from "../geometry/labels.js";
 import { counted, describe, short } from "../page/describe.js";
 import { byId } from "../page/elements.js";
 
@@ -35,10 +36,11 @@ function fill({ editor, look }) {
   const count = counted(marks.length, "mark");
   const rest = marks.length > LISTED_MAX ? `; the latest ${LISTED_MAX} are listed` : "";
   byId("listing-count").textContent = marks.length ? `${count} on the board${rest}. Press one to go there and select it.` : "Nothing is on the board.";
-  const items = marks.slice(0, LISTED_MAX).map(({ operation, features }) => {
+  const items = marks.slice(0, LISTED_MAX).map((mark) => {
+    const { operation, features } = mark;
     const [what, who] = [document.createElement("span"), document.createElement("span")];
     what.textContent = features?.words ? `${describe(operation)} “${short(features.words)}”` : describe(operation);
-    who.textContent = operation.site === board.replica.identity.site ? "you" : (board.others.names.get(operation.site) ?? "");
+    who.textContent = operation.site === board.replica.identity.site ? "you" : (board.others.names.get(operation.site) ?? authorOf(mark));
     const button = document.createElement("button");
     button.type = "button";
     button.append(what, who);
@@ -48,6 +50,7 @@ function fill({ editor, look }) {
       const shown = stage.scene.get(key);
       if (!box || !shown) return;
       view.goTo((box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2);
+      editor.point(key);
       if (editor.mayChange(operation)) {
         editor.choose("select");
         editor.select([key]);

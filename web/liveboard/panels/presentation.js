@@ -1,14 +1,18 @@
 // One frame after another fills the screen.
 
-import { keyOf } from "../core/operations.js";
+import { compare, keyOf } from "../core/operations.js";
+import { ZOOM_MAX } from "../geometry/view.js";
 import { byId } from "../page/elements.js";
 
 const STEPS = /** @type {Record<string, number>} */ ({ ArrowRight: 1, ArrowDown: 1, PageDown: 1, " ": 1, Enter: 1, ArrowLeft: -1, ArrowUp: -1, PageUp: -1 });
 
+/** The frames, oldest first. @param {import("../geometry/scene.js").Scene} scene */
+export const framesOf = (scene) => [...scene.marks()].filter(({ features }) => features?.values.frame).sort((one, other) => compare(one.operation, other.operation));
+
 /** Shows the frames in the order in which they were made; after the last it is over. @param {import("../page/commands.js").App} app */
 export function present({ editor, frame, look }) {
   const { stage, view } = editor;
-  const frames = [...stage.scene.marks()].filter(({ features }) => features?.values.frame).sort((one, other) => one.operation.lamport - other.operation.lamport);
+  const frames = framesOf(stage.scene);
   if (!frames.length) return editor.say("There is no frame yet. Select a rectangle, then choose Arrange and Frame.");
   if ("present" in frame.dataset) return;
   const over = new AbortController();
@@ -18,7 +22,7 @@ export function present({ editor, frame, look }) {
   const show = () => {
     const mark = frames[at];
     const box = mark && stage.scene.boxOf(keyOf(mark.operation));
-    if (box) view.fit(box);
+    if (box) view.fit(box, ZOOM_MAX);
     look(true);
   };
   const end = () => {
@@ -50,7 +54,9 @@ export function present({ editor, frame, look }) {
     event.stopImmediatePropagation();
     go(1);
   }, { signal, capture: true });
-  addEventListener("resize", show, { signal });
+  const resizes = new ResizeObserver(show);
+  resizes.observe(byId("above"));
+  signal.addEventListener("abort", () => resizes.disconnect());
   document.addEventListener("fullscreenchange", () => document.fullscreenElement ?? end(), { signal });
   // Browsers allow it just after a press only. Else it fills the page.
   if (navigator.userActivation?.isActive) frame.requestFullscreen?.().then(

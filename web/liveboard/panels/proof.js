@@ -1,5 +1,6 @@
 // The proof drawer: this page's digest beside everybody's and the server's.
 
+import "/assets/components/verdict-mark.js";
 import { requestJson } from "/assets/fetch.js";
 import { byId } from "../page/elements.js";
 import { headersOf } from "../page/address.js";

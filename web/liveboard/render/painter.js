@@ -1,9 +1,10 @@
 // Draws marks into a canvas: the one place that says how they look. Works in the page and in its worker.
 
+import { extraStyle, natural } from "../client/attachments.js";
 import { keyOf } from "../core/operations.js";
 import { fillOf, inkOf } from "./colours.js";
 import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
-import { labelOf } from "../geometry/labels.js";
+import { authorOf, labelOf } from "../geometry/labels.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
 import { radiusOf, runsOf, traceLine, traceOutline } from "../geometry/outline.js";
 
@@ -63,15 +64,16 @@ export class Painter {
     context.globalAlpha = (opacity / 100) * strength;
     if (operation.kind === "image") return this.#image(context, operation);
     const ink = inkOf(color, this.#theme.isDark);
-    if (operation.kind === "text") return this.#text(context, operation, size, fill, ink);
+    const { align, noOutline, evenOdd } = extraStyle(shown);
+    if (operation.kind === "text") return this.#text(context, { align, ...operation }, shown, ink);
     if (fill) {
       context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
-      context.fill(path);
+      context.fill(path, evenOdd ? "evenodd" : "nonzero");
     }
     if (isArea) {
       context.fillStyle = ink;
       context.fill(path);
-    } else {
+    } else if (!noOutline || color !== operation.color) {
       context.strokeStyle = ink;
       context.lineWidth = size;
       context.lineCap = context.lineJoin = "round";
@@ -94,8 +96,9 @@ export class Painter {
     context.translate(originX + shown.dx - x, originY + shown.dy - y);
   }
 
-  /** @param {Context} context @param {Text} text @param {number} size @param {number | null} fill @param {string} ink */
-  #text(context, text, size, fill, ink) {
+  /** @param {Context} context @param {Text & {align: unknown}} text @param {Shown} shown @param {string} ink */
+  #text(context, text, shown, ink) {
+    const { size, fill } = shown;
     const { lines, places, margin, width, height } = layoutOf(text, size, this.#measure);
     if (fill) {
       context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
@@ -111,6 +114,11 @@ export class Painter {
       context.direction = direction;
       context.fillText(lines[at] ?? "", x, margin + size * (1.02 + LINE_HEIGHT * at));
     });
+    const author = authorOf(shown);
+    if (!author) return;
+    context.font = `${size * 0.55}px ${this.#theme.font}`;
+    context.direction = "ltr";
+    context.fillText(author, margin, height - size * 0.35, width - 2 * margin);
   }
 
   /** @param {Context} context @param {import("../core/types.d.ts").Image} image */
@@ -183,9 +191,18 @@ export function dashOf({ size, features }) {
 }
 
 /** @param {Sink} sink @param {Shape} shape @param {Shown} shown */
-function traceShape(sink, { form, x0, y0, x1, y1 }, { size, features }) {
+function traceShape(sink, { form, x0, y0, x1, y1 }, shown) {
+  const { size, features } = shown;
   const [width, height] = [x1 - x0, y1 - y0];
-  if (form === "rectangle") {
+  const radius = Math.min(natural(extraStyle(shown).radius), width / 2, height / 2);
+  if (form === "rectangle" && radius > 0) {
+    sink.moveTo(radius, 0);
+    for (const [x, y, dx, dy] of /** @type {const} */ ([[width, 0, radius, 0], [width, height, 0, radius], [0, height, -radius, 0], [0, 0, 0, -radius]])) {
+      sink.lineTo(x - dx, y - dy);
+      sink.quadraticCurveTo(x, y, x - dy, y + dx);
+    }
+    sink.closePath();
+  } else if (form === "rectangle") {
     sink.moveTo(0, 0);
     sink.lineTo(width, 0);
     sink.lineTo(width, height);
@@ -199,13 +216,16 @@ function traceShape(sink, { form, x0, y0, x1, y1 }, { size, features }) {
     const points = Array.from({ length: bends.length / 2 }, (_, at) => [Number(bends[2 * at]) - x0, Number(bends[2 * at + 1]) - y0]);
     points.forEach((point, at) => (at ? sink.lineTo(...point) : sink.moveTo(...point)));
     const heads = features?.values.heads ?? (form === "arrow" ? 2 : 0);
-    if (heads & 2) traceHead(sink, points.slice(-2), size);
-    if (heads & 1) traceHead(sink, points.slice(0, 2).reverse(), size);
+    if (heads & 2) traceHead(sink, points, size);
+    if (heads & 1) traceHead(sink, points.toReversed(), size);
   }
 }
 
-/** The head of an arrow, at the end of its last part. @param {Sink} sink @param {[number, number][]} part @param {number} size */
-function traceHead(sink, [[fromX, fromY] = [0, 0], [toX, toY] = [0, 0]], size) {
+/** The head of an arrow, at the end of its last part. @param {Sink} sink @param {[number, number][]} points @param {number} size */
+function traceHead(sink, points, size) {
+  const [toX, toY] = points.at(-1) ?? [0, 0];
+  // The last segment of a curve is shorter than the head.
+  const [fromX, fromY] = points.findLast(([x, y], at) => !at || 0.6 * Math.hypot(toX - x, toY - y) >= headOf(size)) ?? [0, 0];
   const turn = Math.atan2(toY - fromY, toX - fromX);
   const head = Math.min(headOf(size), 0.6 * Math.hypot(toX - fromX, toY - fromY));
   if (head === 0) return;

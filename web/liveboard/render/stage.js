@@ -2,6 +2,7 @@
 
 import { keyOf } from "../core/operations.js";
 import { united } from "../geometry/boxes.js";
+import { authorOf } from "../geometry/labels.js";
 import { measureIn } from "../geometry/text_layout.js";
 import { loadFonts } from "./fonts.js";
 import { Painter } from "./painter.js";
@@ -94,7 +95,7 @@ export class Stage extends EventTarget {
     for (const key of marks.keys()) this.#overridden.delete(key);
     this.renderer.put(marks);
     this.#tiles.change(changes);
-    const words = [...marks.values()].map((shown) => (shown?.operation.kind === "text" ? shown.operation.text : (shown?.features?.words ?? ""))).join("");
+    const words = [...marks.values()].map((shown) => (shown?.operation.kind === "text" ? shown.operation.text + authorOf(shown) : (shown?.features?.words ?? ""))).join("");
     const fresh = [...new Set(words)].filter((letter) => !this.#letters.has(letter));
     if (fresh.length) void this.#await(fresh);
   }

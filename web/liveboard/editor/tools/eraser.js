@@ -2,7 +2,7 @@
 
 import { keyOf, RANGES_MAX } from "../../core/operations.js";
 import { united } from "../../core/picture.js";
-import { pointsNear } from "../../geometry/boxes.js";
+import { marksAt, pointsNear } from "../../geometry/hit_test.js";
 
 /** @typedef {import("../editor_state.js").EditorState} EditorState */
 /** @typedef {import("../editor_state.js").Tool} Tool */
@@ -86,7 +86,7 @@ export class EraserTool {
   #pass({ x, y }) {
     const { stage, style } = this.#editor;
     const reach = REACH_PX * this.#editor.pixel;
-    for (const shown of stage.scene.at(x, y, reach)) {
+    for (const shown of marksAt(stage.scene, x, y, reach)) {
       const key = keyOf(shown.operation);
       if (!this.#editor.mayChange(shown.operation)) this.#isForbidden = true;
       else if (style.isPart && shown.operation.kind === "stroke") this.#rub(key, shown, x, y, reach);

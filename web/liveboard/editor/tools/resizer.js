@@ -4,6 +4,9 @@ import { marksOf } from "../../client/board_file.js";
 import { keyOf } from "../../core/operations.js";
 import { middleOf } from "../../geometry/boxes.js";
 import { isProportional, resized, scaled } from "../../geometry/scaling.js";
+import { isOpenLine } from "../../geometry/shapes.js";
+import { withRotation } from "../editor_state.js";
+import { dropEnd, endsOf, withEndAt } from "./line_ends.js";
 
 /** @typedef {import("../editor_state.js").EditorState} EditorState */
 /** @typedef {import("../editor_state.js").Spot} Spot */
@@ -20,8 +23,6 @@ const TURN_PX = 24;
 const WHOLE_TURN = 36_000;
 /** With Shift it turns in steps of 15°. */
 const STEP = 1500;
-/** A mark on which nothing was set. */
-const PLAIN = { by: {}, values: {}, words: "", points: null, start: null, end: null, said: [] };
 /** More than so many marks keep their size: all of them are drawn at every move of the pointer. */
 const MARKS_MAX = 200;
 
@@ -55,7 +56,11 @@ export class Resizer {
   drag(spot) {
     if (!this.#held) return;
     const { box, corner, marks } = this.#held;
-    if (corner === TURN) return this.#show(marks.map((mark) => turnedTo(mark, box, spot)), []);
+    if (this.#ends) return this.#show(marks.map((mark) => withEndAt(mark, corner, spot)));
+    if (corner === TURN) {
+      const turn = angleTo(box, spot);
+      return this.#show(marks.map((mark) => withRotation(mark, turn)), marks.map(({ operation }) => ({ kind: "arrange", targets: [operation], turn })));
+    }
     const [fromX, fromY] = [corner % 2 ? box.x0 : box.x1, corner < 2 ? box.y1 : box.y0];
     const [wide, high] = [Math.max(box.x1 - box.x0, 1), Math.max(box.y1 - box.y0, 1)];
     const least = LEAST_PX * this.#editor.pixel;
@@ -65,7 +70,7 @@ export class Resizer {
     this.#show(marks.map((mark) => scaled(mark, { x: fromX, y: fromY, byX, byY })));
   }
 
-  /** @param {Shown[]} made marks as they are to be @param {import("../../core/types.d.ts").Body[]} [doing] as others see them; a turn only when it is done */
+  /** @param {Shown[]} made marks as they are to be @param {import("../../core/types.d.ts").Body[]} [doing] as others see them */
   #show(made, doing = made.flatMap(marksOf).map(({ set, ...mark }) => mark)) {
     if (this.#made.length === 0) this.#editor.stage.overrideAppearance(this.#editor.selected, () => undefined);
     this.#made = made;
@@ -76,19 +81,28 @@ export class Resizer {
 
   lift() {
     const { board, stage } = this.#editor;
-    const isTurn = this.#held?.corner === TURN;
+    const corner = this.#held?.corner ?? 0;
     const made = new Map(this.#made.map((shown) => [keyOf(shown.operation), shown]));
     this.#rest();
     if (!made.size) return stage.restoreAppearance();
     stage.lingering = [...made.values()].map(passing);
     const sorted = this.#editor.idsOf(made.keys()).flatMap((id) => made.get(keyOf(id)) ?? []);
     const turn = sorted[0]?.features?.values.turn ?? 0;
-    board.doAll(isTurn ? [{ kind: "arrange", targets: this.#editor.idsOf(made.keys()), turn }] : resized(sorted));
+    if (this.#ends) board.doAll(sorted.flatMap((line) => dropEnd(stage, line, corner)));
+    else if (sorted.length) board.doAll(corner === TURN ? [{ kind: "arrange", targets: this.#editor.idsOf(made.keys()), turn }] : resized(sorted));
   }
 
   cancel() {
     this.#rest();
     this.#editor.stage.restoreAppearance();
+  }
+
+  /** A single selected line has handles at its ends instead of its corners. */
+  get #ends() {
+    const { selected, stage } = this.#editor;
+    const [key = ""] = selected;
+    const mark = stage.scene.get(key);
+    return selected.size === 1 && mark ? endsOf(mark) : null;
   }
 
   get isHeld() {
@@ -110,6 +124,7 @@ export class Resizer {
 
   /** On the canvas: above left, above right, below left, below right, and what turns. @param {Box} box @returns {[number, number][]} */
   #handles({ x0, y0, x1, y1 }) {
+    if (this.#ends) return this.#ends.map((end) => this.#editor.view.toCanvas(...end));
     const [left, top] = this.#editor.view.toCanvas(x0, y0);
     const [right, bottom] = this.#editor.view.toCanvas(x1, y1);
     const [l, t, r, b] = [left - EDGE_PX, top - EDGE_PX, right + EDGE_PX, bottom + EDGE_PX];
@@ -128,16 +143,14 @@ export class Resizer {
 }
 
 /** Lines go from place to place, and frames stand upright. @param {Shown} shown */
-const mayTurn = ({ operation, features }) => !(operation.kind === "shape" && (operation.form === "line" || operation.form === "arrow")) && !features?.values.frame;
+const mayTurn = (shown) => !isOpenLine(shown) && !shown.features?.values.frame;
 
-/** A mark whose upper side looks at a place. @param {Shown} shown @param {Box} box @param {Spot} spot @returns {Shown} */
-function turnedTo(shown, box, { x, y, isStraight }) {
+/** The rotation at which the top of a box faces the pointer. @param {Box} box @param {Spot} spot */
+function angleTo(box, { x, y, isStraight }) {
   const [middleX, middleY] = middleOf(box);
   const step = isStraight ? STEP : 1;
   const angle = (Math.atan2(y - middleY, x - middleX) * WHOLE_TURN) / (2 * Math.PI) + WHOLE_TURN / 4;
-  const turn = (((Math.round(angle / step) * step) % WHOLE_TURN) + WHOLE_TURN) % WHOLE_TURN;
-  const features = shown.features ?? PLAIN;
-  return { ...shown, features: { ...features, values: { ...features.values, turn } } };
+  return (((Math.round(angle / step) * step) % WHOLE_TURN) + WHOLE_TURN) % WHOLE_TURN;
 }
 
 /** As it looks for a moment: its shape is not to be kept. @param {Shown} shown @returns {Shown} */

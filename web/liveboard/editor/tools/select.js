@@ -4,6 +4,8 @@ import { COORDINATE_MAX, keyOf } from "../../core/operations.js";
 import { duplicate } from "../clipboard.js";
 import { boxBetween } from "../../geometry/boxes.js";
 import { withContents, withGroups } from "../../geometry/groups.js";
+import { marksAt } from "../../geometry/hit_test.js";
+import { anchorAt } from "../anchoring.js";
 import { Resizer, TURN } from "./resizer.js";
 
 /** @typedef {import("../editor_state.js").EditorState} EditorState */
@@ -60,7 +62,7 @@ export class SelectTool {
     if (corner >= 0 && whole) return this.#resizer.press(corner, whole);
     this.#from = spot;
     this.#isMany = spot.isMany;
-    const [mark] = stage.scene.at(spot.x, spot.y, REACH_PX * this.#editor.pixel);
+    const [mark] = marksAt(stage.scene, spot.x, spot.y, REACH_PX * this.#editor.pixel);
     const isInside = isWithin(spot, whole);
     this.#isHollow = !mark && isInside;
     const key = mark ? keyOf(mark.operation) : "";
@@ -69,6 +71,7 @@ export class SelectTool {
       this.#editor.select(selected.has(key) ? [...selected].filter((each) => !group.has(each)) : [...selected, ...group]);
     } else if (mark && !selected.has(key)) this.#editor.select(withGroups(stage.scene, this.#editor.changeable([mark])));
     else if (!mark && !isInside && !spot.isMany) this.#editor.select([]);
+    this.#editor.point(key);
     this.#doing = this.#editor.selected.size && (mark || isInside) ? "move" : "box";
   }
 
@@ -121,13 +124,16 @@ export class SelectTool {
 
   /** @param {Spot} spot */
   twice(spot) {
-    const [mark] = this.#editor.stage.scene.at(spot.x, spot.y, REACH_PX * this.#editor.pixel);
+    const { stage, pixel } = this.#editor;
+    // A double click inside an empty shape labels it.
+    const enclosing = anchorAt(stage, spot.x, spot.y);
+    const [mark = enclosing && stage.scene.get(keyOf(enclosing))] = marksAt(stage.scene, spot.x, spot.y, REACH_PX * pixel);
     if ((mark?.operation.kind === "text" || mark?.operation.kind === "shape") && this.#editor.changeable([mark]).length) this.#words(mark);
   }
 
   /** @param {Spot} spot */
   hover(spot) {
-    const [mark] = this.#editor.stage.scene.at(spot.x, spot.y, REACH_PX * this.#editor.pixel);
+    const [mark] = marksAt(this.#editor.stage.scene, spot.x, spot.y, REACH_PX * this.#editor.pixel);
     const corner = this.#resizer.cornerAt(spot, this.#around());
     this.cursor = corner === TURN ? "move" : corner >= 0 ? (corner === 0 || corner === 3 ? "nwse" : "nesw") : mark || isWithin(spot, this.#around()) ? "move" : "default";
   }

@@ -1,5 +1,6 @@
 // Texts and notes, written where they stand.
 
+import { withSettings } from "../../client/settings.js";
 import { keyOf } from "../../core/operations.js";
 import { LINE_HEIGHT } from "../../geometry/text_layout.js";
 import { fillOf, inkOf } from "../../render/colours.js";
@@ -7,7 +8,7 @@ import { LOCKED } from "../editor_state.js";
 import { labelOf } from "../../geometry/labels.js";
 import { texts } from "../../geometry/long_text.js";
 import { fontSizeOf, NOTE_FILL } from "../restyle.js";
-import { textEdits } from "../text_diff.js";
+import { SharedText } from "../shared_text.js";
 
 /** @typedef {import("../editor_state.js").EditorState} EditorState */
 /** @typedef {import("../editor_state.js").Tool} Tool */
@@ -16,13 +17,15 @@ import { textEdits } from "../text_diff.js";
 /** @typedef {import("../../core/types.d.ts").Text} Text */
 
 /**
- * What is being written: `body` says where, and how it looks; of a mark that is there, also which, and its letters so far.
- * @typedef {{body: Text, mark: Shown | null, letters: import("../../core/words.js").Letter[]}} Writing
+ * The text in the field. `body` has its position and style. `mark` and `shared` are null for a new text.
+ * @typedef {{body: Text, mark: Shown | null, shared: SharedText | null}} Writing
  */
 
 const NOTE_UNITS = 1600;
 const NOTE_MARGIN = 0.8;
 const NOTE_LETTERS = 160;
+/** Other pages drop a preview that is not repeated. */
+const PREVIEW_EVERY_MS = 2000;
 
 /** @implements {Tool} */
 export class TextTool {
@@ -77,6 +80,8 @@ export class TextEditor {
       this.#tell();
     });
     editor.addEventListener("looked", () => this.place());
+    editor.board.addEventListener("picture", (event) => this.#follow(/** @type {CustomEvent} */ (event).detail));
+    setInterval(() => this.#open && this.#tell(), PREVIEW_EVERY_MS);
     // Before the page remembers what it did.
     addEventListener("pagehide", () => this.close(), { capture: true });
     field.addEventListener("blur", () => this.close());
@@ -98,13 +103,12 @@ export class TextEditor {
   /** @param {Text} body as it is to begin with @param {Shown | null} mark that these are the words of */
   open(body, mark) {
     this.close();
-    const { board, stage } = this.#editor;
-    this.#open = { body, mark, letters: mark ? board.replica.picture.letters(keyOf(mark.operation)) : [] };
-    if (mark) stage.overrideAppearance([keyOf(mark.operation)], (shown) => (mark.operation.kind === "text" ? undefined : wordless(shown)));
+    this.#open = { body, mark, shared: mark && new SharedText(this.#editor.board, mark.operation, this.#field) };
+    if (mark) this.#hideText(mark);
     // A new text may have been begun before this script was there.
     if (mark) this.#field.value = body.text;
     this.#field.hidden = false;
-    this.#field.setAttribute("aria-label", mark && mark.operation.kind !== "text" ? "Words of the shape" : body.form === "note" ? "Words of the note" : "Words of the text");
+    this.#field.setAttribute("aria-label", mark && mark.operation.kind !== "text" ? "Label" : body.form === "note" ? "Note" : "Text");
     this.#field.dataset.form = body.form;
     this.place();
     this.#field.focus({ preventScroll: true });
@@ -113,16 +117,42 @@ export class TextEditor {
 
   /** @param {Shown} shown a text, a note, or a shape that has words or gets some */
   edit(shown) {
-    const { operation, dx, dy, color, size, opacity, fill } = shown;
+    const { operation } = shown;
     if (!this.#editor.mayChange(operation)) return this.#editor.say(this.#editor.isLocked(operation) ? LOCKED : "On this board you can only edit your own drawings.");
-    if (operation.kind === "shape") {
-      const inner = this.#inner(shown, shown.features?.words ?? "");
-      return this.open({ ...inner, text: shown.features?.words ?? "" }, shown);
-    }
-    if (operation.kind !== "text") return;
+    if (operation.kind === "shape" || operation.kind === "text") this.open(this.#bodyOf(shown), shown);
+  }
+
+  /** @param {Shown} shown @returns {Text} */
+  #bodyOf(shown) {
+    const { operation, features, dx, dy, color, size, opacity, fill } = shown;
+    if (operation.kind !== "text") return { ...this.#inner(shown, features?.words ?? ""), text: features?.words ?? "" };
     const { form, x, y, width, text } = operation;
-    const place = { x: x + dx, y: y + dy, width };
-    this.open({ kind: "text", form, color, size, opacity, fill: fill ?? 0, ...place, text }, shown);
+    return { kind: "text", form, color, size, opacity, fill: fill ?? 0, x: x + dx, y: y + dy, width, text };
+  }
+
+  /** The field shows the text instead of the canvas. @param {Shown} mark */
+  #hideText({ operation }) {
+    this.#editor.stage.overrideAppearance([keyOf(operation)], (shown) => (operation.kind === "text" ? undefined : wordless(shown)));
+  }
+
+  /** Follows changes of the mark that is being edited. @param {Set<string>} changed keys of marks */
+  #follow(changed) {
+    const open = this.#open;
+    if (!open?.mark || !changed.has(keyOf(open.mark.operation))) return;
+    const mark = this.#editor.stage.scene.get(keyOf(open.mark.operation));
+    if (mark) {
+      this.#open = { ...open, mark, body: this.#bodyOf(mark) };
+      open.shared?.sync();
+      this.#hideText(mark);
+    } else {
+      const { body } = open;
+      const text = this.#field.value;
+      this.#open = { body: { ...body, x: Math.round(body.x), y: Math.round(body.y), width: Math.round(body.width) }, mark: null, shared: null };
+      open.shared?.close();
+      this.#field.value = text;
+      this.#editor.say("Somebody deleted this object. Your text will be saved as a new one.");
+    }
+    this.place();
   }
 
   /** Where words stand in a shape; without any, where the first would. @param {Shown} shown @param {string} text @returns {Text} */
@@ -145,6 +175,7 @@ export class TextEditor {
     const lines = this.#field.value.split("\n");
     const widest = Math.max(...lines.map((line) => stage.measure(line, body.size)), body.size);
     style.textAlign = isInner && !mark.features?.values.frame ? "center" : "start";
+    style.whiteSpace = body.width ? "pre-wrap" : "pre";
     style.left = `${left}px`;
     style.top = `${top}px`;
     style.fontSize = `${letters}px`;
@@ -171,22 +202,23 @@ export class TextEditor {
     if (!open) return;
     this.#open = null;
     this.#field.hidden = true;
-    const { body, mark, letters } = open;
+    const { body, mark, shared } = open;
+    shared?.close();
     const text = this.#field.value.replaceAll("\r", "").trimEnd();
     this.#field.value = "";
     this.#tell();
     const { board, stage } = this.#editor;
     if (mark) {
-      const { kind, site, seq } = mark.operation;
-      if (kind === "text" && !text) return this.#editor.erase([keyOf(mark.operation)]);
-      const bodies = textEdits({ site, seq }, letters, text);
-      if (bodies.length) board.doAll(bodies);
-      else stage.restoreAppearance();
+      stage.restoreAppearance();
+      if (mark.operation.kind !== "text" || text || !shared?.hasWritten || this.#editor.isLocked(mark.operation)) return;
+      this.#editor.erase([keyOf(mark.operation)]);
+      board.undoHistory.merge();
       return;
     }
     const bodies = texts({ ...body, text }, stage.measure);
     if (!bodies.length) return;
-    const keys = board.doAll(bodies);
+    const set = body.form === "note" ? { attachments: [{ key: "author", value: board.person.name }] } : {};
+    const keys = board.doAll(withSettings(bodies.map((each) => ({ ...each, set })), board.replica)).slice(0, bodies.length);
     this.#editor.choose("select");
     this.#editor.select(keys);
   }

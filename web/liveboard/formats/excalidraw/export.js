@@ -1,5 +1,8 @@
 // A board as an .excalidraw file: shapes, arrows, freehand, texts, notes and images, each as what it is there.
 
+import { fieldsOf, natural } from "../../client/attachments.js";
+import { boxOfPoints } from "../../geometry/shapes.js";
+import { diamond } from "./points.js";
 import { namedMarksOf } from "../../client/board_file.js";
 import { hexOf } from "../../render/colours.js";
 import { LABEL_SIZE } from "../../geometry/labels.js";
@@ -26,12 +29,19 @@ export function toExcalidraw(shown, measure, files) {
   const names = new Map(marks.flatMap(({ id }, at) => (id === undefined ? [] : [[id, `mark-${at}-0`]])));
   const elements = marks.flatMap((mark, at) => {
     const [first = {}, ...others] = elementsOf(mark, measure);
-    const id = String(first.id ?? `mark-${at}-0`);
-    const words = mark.kind === "shape" && mark.set?.words ? [wordsIn(mark, id, measure)] : [];
+    const id = `mark-${at}-0`;
+    const labels = mark.kind === "shape" && mark.set?.words && !mark.set.frame ? [wordsIn(mark, measure)] : others;
     const set = settingsOf(mark, names);
-    const bound = words.map((element) => ({ type: "text", id: element.id }));
-    return [{ ...first, id, ...set, ...(bound.length && { boundElements: bound }) }, ...others.map((element) => ({ ...element, groupIds: set.groupIds })), ...words].map(elementWith);
+    const { angle, groupIds } = set;
+    // In Excalidraw a line cannot hold a label.
+    const containerId = first.type === "line" ? null : id;
+    return [{ ...first, id, ...set }, ...labels.map((label) => ({ ...label, id: `${id}-words`, containerId, angle, groupIds }))].map(elementWith);
   });
+  // Excalidraw moves only the arrows and labels that an element lists.
+  const byId = new Map(elements.map((element) => [element.id, element]));
+  for (const { id, type, containerId, startBinding, endBinding } of elements) {
+    for (const owner of [containerId, startBinding?.elementId, endBinding?.elementId].flatMap((name) => byId.get(name) ?? [])) (owner.boundElements ??= []).push({ type, id });
+  }
   const images = marks.flatMap((mark) => (mark.kind === "image" ? [[mark.sha256, fileOf(mark, /** @type {Uint8Array} */ (files.get(mark.sha256)))]] : []));
   return { type: "excalidraw", version: 2, source: "Quartet", elements, appState: { viewBackgroundColor: "#ffffff" }, files: Object.fromEntries(images) };
 }
@@ -52,15 +62,21 @@ function settingsOf({ kind, set = {} }, names) {
   };
 }
 
-/** Words that a shape or a line holds. @param {Mark & {kind: "shape"}} shape @param {string} id of what holds them @param {import("../../geometry/text_layout.js").Measure} measure */
-function wordsIn({ set, color, x0, y0, x1, y1 }, id, measure) {
+/** Words that a shape or a line holds. @param {Mark & {kind: "shape"}} shape @param {import("../../geometry/text_layout.js").Measure} measure */
+function wordsIn(shape, measure) {
+  const { set } = shape;
+  const { x0, y0, x1, y1 } = boxOfPoints(set?.points ?? [shape.x0, shape.y0, shape.x1, shape.y1]);
+  const { labelColor = shape.color, align = "center", valign = "middle" } = extraOf(shape);
   const text = String(set?.words);
   const size = set?.letters || LABEL_SIZE;
-  const lines = text.split("\n");
+  const room = shape.form === "rectangle" || shape.form === "ellipse" ? x1 - x0 : 0;
+  const { lines } = layoutOf({ ...shape, kind: "text", form: "text", x: 0, y: 0, width: room, text }, size, measure);
   const [width, height] = [Math.max(...lines.map((line) => measure(line, size))), lines.length * size * LINE_HEIGHT];
+  const x = align === "left" ? x0 : align === "right" ? x1 - width : (x0 + x1 - width) / 2;
+  const y = valign === "top" ? y0 : valign === "bottom" ? y1 - height : (y0 + y1 - height) / 2;
   return {
-    id: `${id}-words`, type: "text", ...boxOf((x0 + x1 - width) / 2, (y0 + y1 - height) / 2, width, height), strokeColor: hexOf(color), text, originalText: text,
-    fontSize: pixels(size), fontFamily: SANS_SERIF, lineHeight: LINE_HEIGHT, textAlign: "center", verticalAlign: "middle", containerId: id, autoResize: true,
+    type: "text", ...boxOf(x, y, width, height), strokeColor: hexOf(natural(labelColor)), text: lines.join("\n"), originalText: text,
+    fontSize: pixels(size), fontFamily: SANS_SERIF, lineHeight: LINE_HEIGHT, textAlign: align, verticalAlign: valign, autoResize: true,
   };
 }
 
@@ -73,11 +89,17 @@ function elementsOf(mark, measure) {
   const style = { strokeColor: hexOf(mark.color), opacity: mark.opacity };
   if (mark.kind === "stroke") return [{ ...style, ...freehand(mark) }];
   const { form, fill, size, x0, y0, x1, y1 } = mark;
-  const look = { ...style, type: form, strokeWidth: pixels(size), backgroundColor: fill ? hexOf(fill - 1) : "transparent" };
+  const { radius, noOutline } = extraOf(mark);
+  const extra = { roundness: radius ? { ...ROUND_CORNERS, value: pixels(natural(radius)) } : null, ...(noOutline === true && { strokeColor: "transparent" }) };
+  const look = { ...style, ...extra, type: mark.set?.start || mark.set?.end ? "arrow" : form, strokeWidth: pixels(size), backgroundColor: fill ? hexOf(fill - 1) : "transparent" };
   if (form === "rectangle" || form === "ellipse") return [{ ...look, ...boxOf(Math.min(x0, x1), Math.min(y0, y1), Math.abs(x1 - x0), Math.abs(y1 - y0)) }];
   const heads = mark.set?.heads ?? (form === "arrow" ? 2 : 0);
   const ends = { startBinding: null, endBinding: null, startArrowhead: heads & 1 ? "arrow" : null, endArrowhead: heads & 2 ? "arrow" : null };
   const bends = mark.set?.points ?? [x0, y0, x1, y1];
+  const box = boxOfPoints(bends);
+  const [width, height] = [box.x1 - box.x0, box.y1 - box.y0];
+  const corners = diamond({ x: box.x0, y: box.y0, width, height }).flat();
+  if (bends.every((value, at) => Math.abs(value - Number(corners[at])) <= 2) && bends.length === corners.length) return [{ ...look, type: "diamond", ...boxOf(box.x0, box.y0, width, height) }];
   const points = Array.from({ length: bends.length / 2 }, (_, at) => [pixels(Number(bends[2 * at]) - x0), pixels(Number(bends[2 * at + 1]) - y0)]);
   return [{ ...look, ...ends, ...boxOf(x0, y0, extentOf(points, 0) * UNITS_PER_PIXEL, extentOf(points, 1) * UNITS_PER_PIXEL), points }];
 }
@@ -120,18 +142,17 @@ function textOf(text, measure) {
     fontSize: pixels(size),
     fontFamily: SANS_SERIF,
     lineHeight: LINE_HEIGHT,
-    textAlign: places[0]?.direction === "rtl" ? "right" : "left",
+    textAlign: extraOf(text).align ?? (places[0]?.direction === "rtl" ? "right" : "left"),
     verticalAlign: "top",
     containerId: null,
     autoResize: text.width === 0,
   };
   if (!fill) return [words];
   const paper = { type: "rectangle", ...boxOf(x, y, width, height), strokeColor: "transparent", backgroundColor: hexOf(fill - 1), opacity, roundness: form === "note" ? ROUND_CORNERS : null };
-  const id = `paper-${x}-${y}-${text.text.length}`;
-  return [{ ...paper, id, boundElements: [{ type: "text", id: `${id}-words` }] }, { ...words, id: `${id}-words`, containerId: id }];
+  return [paper, words];
 }
 
-/** @param {Record<string, any>} element with what every element has */
+/** @param {Record<string, any>} element gets the default fields @returns {Record<string, any>} */
 const elementWith = (element) => ({
   angle: 0, strokeColor: "#1e1e1e", backgroundColor: "transparent", fillStyle: "solid", strokeWidth: 1, strokeStyle: "solid", roughness: 0, opacity: 100,
   groupIds: [], frameId: null, roundness: null, seed: 1, version: 1, versionNonce: 1, isDeleted: false, boundElements: null, updated: 1, link: null, locked: false,
@@ -147,6 +168,9 @@ function fileOf({ type, sha256 }, bytes) {
 
 /** @param {number} x @param {number} y @param {number} width @param {number} height in units */
 const boxOf = (x, y, width, height) => ({ x: pixels(x), y: pixels(y), width: pixels(width), height: pixels(height) });
+
+/** @param {Mark} mark */
+const extraOf = ({ set }) => fieldsOf(set?.attachments?.findLast(({ key }) => key === "style")?.value);
 
 /** @param {number} units */
 const pixels = (units) => units / UNITS_PER_PIXEL;

@@ -5,7 +5,6 @@ import { UNITS_PER_PIXEL } from "../../core/operations.js";
 /** In pixels. @typedef {[x: number, y: number]} Point */
 
 const STEPS = 8;
-const ELLIPSE_POINTS = 48;
 
 /** Turns points about the middle of an element. @param {any} element @param {Point[]} points @returns {Point[]} */
 export function turned({ x, y, width, height, angle }, points) {
@@ -30,15 +29,10 @@ export function placed({ x, y, points, angle }) {
   return turned(box, points.map((/** @type {Point} */ [dx, dy]) => [x + dx, y + dy]));
 }
 
-/** The outline of a diamond, a rectangle or an ellipse. @param {any} element @returns {Point[]} */
-export function outline({ type, x, y, width, height }) {
+/** The corners of a diamond. @param {any} element @returns {Point[]} */
+export function diamond({ x, y, width, height }) {
   const [right, bottom, middleX, middleY] = [x + width, y + height, x + width / 2, y + height / 2];
-  if (type === "diamond") return [[middleX, y], [right, middleY], [middleX, bottom], [x, middleY], [middleX, y]];
-  if (type !== "ellipse") return [[x, y], [right, y], [right, bottom], [x, bottom], [x, y]];
-  return Array.from({ length: ELLIPSE_POINTS + 1 }, (_, at) => {
-    const turn = (2 * Math.PI * at) / ELLIPSE_POINTS;
-    return [middleX + (width / 2) * Math.cos(turn), middleY + (height / 2) * Math.sin(turn)];
-  });
+  return [[middleX, y], [right, middleY], [middleX, bottom], [x, middleY], [middleX, y]];
 }
 
 /** A curve through the points (Catmull and Rom, 1974), as points close to each other. @param {Point[]} points @returns {Point[]} */
@@ -58,10 +52,5 @@ export function curve(points) {
   return close;
 }
 
-/** As a stroke has them. With `isSharp` each corner is there twice, for a stroke is smooth between its points. @param {Point[]} points @param {boolean} [isSharp] */
-export function units(points, isSharp = false) {
-  return points.flatMap((point, at) => {
-    const pair = point.map((value) => Math.round(value * UNITS_PER_PIXEL));
-    return isSharp && at > 0 && at + 1 < points.length ? [...pair, ...pair] : pair;
-  });
-}
+/** x, y, x, y, … in board units. @param {Point[]} points */
+export const units = (points) => points.flat().map((value) => Math.round(value * UNITS_PER_PIXEL));

@@ -1,5 +1,8 @@
 // The scene that a file of Excalidraw holds: a drawing, a library, the clipboard, and exported PNG and SVG pictures.
 
+import { boxOfPoints } from "../../geometry/shapes.js";
+import { placed } from "./points.js";
+
 const KEYWORD = "application/vnd.excalidraw+json";
 const PNG_START = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a];
 const GAP = 40;
@@ -49,15 +52,22 @@ function textInSvg(svg) {
   return version === "1" ? new TextDecoder().decode(bytesOf(text)) : text;
 }
 
-/** The items of a library in a row. @param {any[][]} items */
+/** Lays out the items of a library in rows, each as one group. @param {any[][]} items */
 function beside(items) {
-  let right = 0;
-  return items.flatMap((elements) => {
-    const left = Math.min(...elements.map(({ x }) => x));
-    const top = Math.min(...elements.map(({ y }) => y));
-    const dx = right - left;
-    right += Math.max(...elements.map(({ x, width }) => x + width)) - left + GAP;
-    return elements.map((element) => ({ ...element, x: element.x + dx, y: element.y - top }));
+  const columns = Math.ceil(Math.sqrt(2 * items.length));
+  let [left, top, bottom] = [0, 0, 0];
+  return items.filter(({ length }) => length).flatMap((elements, at) => {
+    if (at % columns === 0) [left, top] = [0, bottom];
+    const box = boxOfPoints(elements.flatMap((each) => (each.points ? placed(each).flat() : [each.x, each.y, each.x + each.width, each.y + each.height])));
+    const [dx, dy] = [left - box.x0, top - box.y0];
+    left += box.x1 - box.x0 + GAP;
+    bottom = Math.max(bottom, top + box.y1 - box.y0 + GAP);
+    // Different items may use the same ids.
+    const own = (/** @type {string} */ id) => id && `${at} ${id}`;
+    return elements.map((element) => {
+      const [startBinding, endBinding] = [element.startBinding, element.endBinding].map((each) => each && { ...each, elementId: own(each.elementId) });
+      return { ...element, x: element.x + dx, y: element.y + dy, id: own(element.id), containerId: own(element.containerId), startBinding, endBinding, groupIds: [own("item")] };
+    });
   });
 }
 

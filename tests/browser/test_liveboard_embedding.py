@@ -1,0 +1,54 @@
+"""A board works in an iframe on the sites that `embed_origins` names, and on no others."""
+
+from collections.abc import Iterator
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from threading import Thread
+
+import pytest
+from playwright.sync_api import Browser, expect
+from pydantic import ValidationError
+
+from host.testing import host_process
+from plugins.liveboard.settings import Settings
+from tests.browser.liveboard import BOARD, draw, expect_revision
+
+pytestmark = pytest.mark.browser
+
+
+@pytest.fixture
+def wiki_port(tmp_path: Path) -> Iterator[int]:
+    """Another site, which serves the files in `tmp_path`."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=tmp_path)) as server:
+        Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server.server_port
+        server.shutdown()
+
+
+def test_only_named_sites_embed_a_board(
+    browser: Browser, wiki_port: int, module_postgres_url: str, redis_server_url: str, tmp_path: Path
+) -> None:
+    plugins = {"liveboard": {"embed_origins": [f"http://localhost:{wiki_port}"]}}
+    servers = {"postgres_url": module_postgres_url, "redis_url": redis_server_url}
+    with host_process(plugins, **servers, data_dir=tmp_path) as host, browser.new_context() as context:
+        page, wiki = context.new_page(), context.new_page()
+        page.goto(f"{host.url}/liveboard/plan")
+        expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
+        page.get_by_role("button", name="Share").click()
+        (tmp_path / "index.html").write_text(page.get_by_label("Embed").input_value())
+
+        wiki.goto(f"http://localhost:{wiki_port}")
+        expect(wiki.frame_locator("iframe").locator(BOARD)).to_have_attribute("data-state", "live")
+        wiki.frame_locator("iframe").locator("#above").hover()
+        draw(wiki, (400, 300), (500, 350))
+        expect_revision(page, 1)
+
+        with wiki.expect_event("requestfailed", lambda request: "BLOCKED_BY_RESPONSE" in str(request.failure)):
+            wiki.goto(f"http://127.0.0.1:{wiki_port}")
+
+
+@pytest.mark.parametrize("origin", ["*", "wiki.example", "https://wiki.example/page", "https://a.example; sandbox"])
+def test_only_origins_are_accepted(origin: str) -> None:
+    with pytest.raises(ValidationError, match="expected an origin"):
+        Settings(embed_origins=(origin,))

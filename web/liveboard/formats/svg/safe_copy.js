@@ -1,0 +1,72 @@
+// Copies the drawing out of an SVG file. Only listed elements, attributes and style properties are copied, so the copy can
+// join the page for measuring: it runs no script and loads nothing.
+
+import { svg } from "../../../assets/dom.js";
+import { ImportError } from "../../client/board_file.js";
+
+/** After `<use>` elements are expanded. */
+export const ELEMENTS_MAX = 50_000;
+const DEPTH_MAX = 100;
+const KEPT = "svg g rect circle ellipse line polyline polygon path text tspan image".split(" ");
+const RENAMED = new Map(Object.entries({ a: "g", switch: "g", use: "g", symbol: "svg", foreignObject: "rect", textPath: "tspan" }));
+const INVISIBLE = "defs symbol title desc metadata css marker mask clipPath pattern filter linearGradient radialGradient".split(" ");
+const GEOMETRY = "id class x y dx dy x1 y1 x2 y2 cx cy r rx ry width height d points transform viewBox preserveAspectRatio".split(" ");
+const PROPERTIES = [
+  "fill", "fill-rule", "fill-opacity", "stroke", "stroke-width", "stroke-opacity", "stroke-dasharray", "opacity", "color", "display", "visibility",
+  "font-size", "text-anchor", "dominant-baseline", "marker-start", "marker-end", "transform", "transform-origin", "clip-path", "mask-image", "filter",
+];
+
+/** A value may refer only to something in the file itself. @param {string} value */
+const isLocal = (value) => /^url\(["']?#[\w.:-]+["']?\)$/.test(value) || !/url|image|src|var|attr|\\/i.test(value);
+
+/** @param {CSSStyleDeclaration} style */
+const declarations = (style) => PROPERTIES.map((name) => [name, style.getPropertyValue(name)]).flatMap(([name, value]) => (value && isLocal(value) ? `${name}:${value};` : [])).join("");
+
+/** @param {string} text @param {(what: string) => void} lose @throws {ImportError} */
+export function safeCopy(text, lose) {
+  // The page's Content-Security-Policy also forbids styles in a parsed document, so they get other names first.
+  const renamed = text.trimStart().replace(/<[^<>]*>/g, (tag) => tag.replace(/^(<\/?)style\b/, "$1css").replace(/(\s)style(\s*=)/, "$1css$2"));
+  const source = new DOMParser().parseFromString(renamed, "image/svg+xml");
+  if (source.querySelector("parsererror") || source.documentElement.localName !== "svg") throw new ImportError("This file is not valid SVG.");
+  const { style: scratch } = svg("g");
+  let count = 0;
+
+  /** @param {Element} element @param {number} depth @returns {SVGElement[]} */
+  function copy(element, depth) {
+    count += 1;
+    if (count > ELEMENTS_MAX || depth > DEPTH_MAX) throw new ImportError(`This SVG is too complex. The limits are ${ELEMENTS_MAX.toLocaleString("en")} elements and ${DEPTH_MAX} levels.`);
+    const { localName } = element;
+    const name = localName === "a" && element.closest("text") ? "tspan" : (RENAMED.get(localName) ?? localName);
+    if (!KEPT.includes(name)) {
+      if (!element.prefix) lose(`<${localName.slice(0, 24)}> elements`);
+      return [];
+    }
+    const made = svg(name);
+    for (const { name: key, value } of element.attributes) if (GEOMETRY.includes(key) || (PROPERTIES.includes(key) && isLocal(value))) made.setAttribute(key, value);
+    scratch.cssText = element.getAttribute("css") ?? "";
+    made.style.cssText = declarations(scratch);
+    if (element.hasAttribute("mask")) lose("clipping, masks and filters");
+    const href = element.getAttribute("href") ?? element.getAttribute("xlink:href") ?? "";
+    if (localName === "image") made.dataset.href = href;
+    else if (localName === "foreignObject") made.dataset.text = element.textContent ?? "";
+    else if (localName === "use") {
+      const used = source.getElementById(href.slice(1));
+      const copies = used ? copy(used, depth + 1) : [];
+      if (!used) lose("references to other files");
+      for (const key of ["width", "height"]) if (element.hasAttribute(key) && copies[0]?.localName === "svg") copies[0].setAttribute(key, element.getAttribute(key) ?? "");
+      made.append(svg("g", { transform: `translate(${["x", "y"].map((key) => Number.parseFloat(element.getAttribute(key) ?? "") || 0)})` }, ...copies));
+    } else {
+      const children = localName === "switch" ? [...element.children].filter((child) => child.localName !== "foreignObject").slice(0, 1) : element.childNodes;
+      for (const child of children) {
+        if (child instanceof Text) made.append(child.data);
+        else if (child instanceof Element && !INVISIBLE.includes(child.localName)) made.append(...copy(child, depth + 1));
+      }
+    }
+    return [made];
+  }
+
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync([...source.querySelectorAll("css")].map(({ textContent }) => textContent).join("\n"));
+  sheet.replaceSync([...sheet.cssRules].map((rule) => (rule instanceof CSSStyleRule ? `${rule.selectorText}{${declarations(rule.style)}}` : "")).join(""));
+  return { root: /** @type {SVGSVGElement} */ (copy(source.documentElement, 0)[0]), sheet, source };
+}

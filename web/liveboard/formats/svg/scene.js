@@ -1,0 +1,121 @@
+// Reads an SVG as Excalidraw elements, so that its shapes and texts stay editable. The browser resolves styles and transforms.
+
+import { html } from "../../../assets/dom.js";
+import { hexOf } from "../../render/colours.js";
+import { subpathsOf } from "./path.js";
+import { safeCopy } from "./safe_copy.js";
+
+/** @typedef {import("./path.js").Point} Point */
+/** @typedef {{source: Document, canvas: OffscreenCanvasRenderingContext2D, files: Record<string, any>, lose: (what: string) => void}} Context */
+
+/** A drawing without a size of its own is at least this wide, in pixels. */
+const WIDTH_MIN = 240;
+
+/** @param {string} text @param {Context["lose"]} lose @returns {import("../excalidraw/scene.js").Scene} */
+export function sceneOfSvg(text, lose) {
+  const { root, sheet, source } = safeCopy(text, lose);
+  const holder = html("div");
+  holder.style.cssText = `all: initial; position: fixed; top: 0; left: 0; opacity: 0; color-scheme: light; font-family: "Quartet Board"`;
+  holder.style.width = `${Math.max(root.viewBox.baseVal?.width || 800, WIDTH_MIN)}px`;
+  const shadow = holder.attachShadow({ mode: "closed" });
+  shadow.adoptedStyleSheets = [sheet];
+  shadow.append(root);
+  document.body.append(holder);
+  try {
+    const canvas = /** @type {OffscreenCanvasRenderingContext2D} */ (new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true }));
+    const context = { source, canvas, files: {}, lose };
+    return { elements: elementsOf(root, 100, context), files: context.files };
+  } finally {
+    holder.remove();
+  }
+}
+
+/** @param {Element} node @param {number} inherited opacity in percent @param {Context} context @returns {any[]} */
+function elementsOf(node, inherited, context) {
+  const style = getComputedStyle(node);
+  const opacity = inherited * Number(style.opacity);
+  const matrix = node instanceof SVGGraphicsElement && node.getScreenCTM();
+  if (style.display === "none" || !opacity || !matrix) return [];
+  if ([style.clipPath, style.maskImage, style.filter].some((value) => value !== "none")) context.lose("clipping, masks and filters");
+  const { localName } = node;
+  if (localName === "g" || localName === "svg") return [...node.children].flatMap((child) => elementsOf(child, opacity, context));
+  if (style.visibility !== "visible") return [];
+  const { a, b, c, d, e, f } = matrix;
+  const scale = Math.sqrt(Math.abs(a * d - b * c));
+  const place = (/** @type {Point} */ [x, y]) => /** @type {Point} */ ([a * x + c * y + e, b * x + d * y + f]);
+  const boxOf = (/** @type {{x: number, y: number, width: number, height: number}} */ own) => {
+    const [[x, y], width, height] = [place([own.x + own.width / 2, own.y + own.height / 2]), own.width * Math.hypot(a, b), own.height * Math.hypot(c, d)];
+    return { x: x - width / 2, y: y - height / 2, width, height, angle: Math.atan2(b, a) };
+  };
+  const strokeWidth = Number.parseFloat(style.strokeWidth) * scale;
+  const fill = paintOf(localName === "line" ? "none" : style.fill, Number(style.fillOpacity), context);
+  const stroke = paintOf(strokeWidth ? style.stroke : "none", Number(style.strokeOpacity), context);
+  const base = { groupIds: ["svg"], opacity: opacity * (fill.alpha || stroke.alpha || 1), strokeWidth, strokeColor: stroke.color, backgroundColor: fill.color, strokeStyle: /[1-9]/.test(style.strokeDasharray) ? "dashed" : "solid" };
+  if (node instanceof SVGTextElement || "text" in node.dataset) {
+    const lines = node instanceof SVGTextElement ? linesOf(node) : [{ text: node.dataset.text ?? "", box: node.getBBox(), owner: node }];
+    return lines.filter(({ text }) => text.trim()).map(({ text, box, owner }) => {
+      const own = getComputedStyle(owner);
+      const strokeColor = paintOf("text" in node.dataset ? own.color : own.fill, 1, context).color;
+      return { ...base, ...boxOf(box), type: "text", text: text.replace(/\s+/g, " ").trim(), textAlign: "center", strokeColor, fontSize: Number.parseFloat(own.fontSize) * scale };
+    });
+  }
+  if (node instanceof SVGImageElement) {
+    const fileId = Object.keys(context.files).length;
+    context.files[fileId] = { dataURL: node.dataset.href };
+    const [x = 0, y = 0, width = 0, height = 0] = [node.x, node.y, node.width, node.height].map(({ baseVal }) => baseVal.value);
+    return [{ ...base, ...boxOf({ x, y, width, height }), type: "image", fileId }];
+  }
+  if (!fill.alpha && !stroke.alpha) return [];
+  if (["rect", "circle", "ellipse"].includes(localName)) {
+    const radius = node instanceof SVGRectElement && (node.rx.baseVal.value || node.ry.baseVal.value);
+    const box = boxOf(node.getBBox());
+    if (Math.abs(a * c + b * d) > 0.01 * scale ** 2) context.lose("skew");
+    return box.width && box.height ? [{ ...base, ...box, type: localName === "rect" ? "rectangle" : "ellipse", roundness: radius && { value: radius * scale } }] : [];
+  }
+  const [startArrowhead, endArrowhead] = [style.markerStart, style.markerEnd].map((marker) => (marker === "none" ? null : "arrow"));
+  const line = { ...base, type: "line", x: 0, y: 0, startArrowhead, endArrowhead, evenOdd: style.fillRule === "evenodd" };
+  return outlinesOf(subpathsOf(pathDataOf(node)).map((path) => path.map(place)), line);
+}
+
+/** A path's fill is one polygon, so that holes stay holes. Its outline is one line per subpath. @param {Point[][]} paths @param {any} line */
+function outlinesOf(paths, line) {
+  const [first] = paths;
+  if (!first) return [];
+  if (paths.length === 1 && String(first[0]) === String(first.at(-1))) return [{ ...line, points: first }];
+  const area = { ...line, strokeColor: "transparent", startArrowhead: null, endArrowhead: null, points: paths.flatMap((path) => [...path, path[0], first[0]]) };
+  return [
+    ...(line.backgroundColor !== "transparent" && paths.some(({ length }) => length > 2) ? [area] : []),
+    ...(line.strokeColor === "transparent" ? [] : paths.map((points) => ({ ...line, backgroundColor: "transparent", points }))),
+  ];
+}
+
+/** @param {Element} node */
+function pathDataOf(node) {
+  if (node instanceof SVGLineElement) return `M${[node.x1, node.y1, node.x2, node.y2].map(({ baseVal }) => baseVal.value)}`;
+  return node.getAttribute("d") ?? `M${node.getAttribute("points") ?? ""}${node.localName === "polygon" ? "z" : ""}`;
+}
+
+/** A `<tspan>` with a position of its own starts a line. @param {SVGTextElement} text */
+function linesOf(text) {
+  for (const child of [...text.childNodes]) {
+    const isStart = child instanceof Element && child.matches("[x], [y], [dy]");
+    if (isStart) continue;
+    const line = child.previousSibling ?? text.insertBefore(document.createElementNS(text.namespaceURI, "tspan"), child);
+    line.appendChild(child);
+  }
+  return /** @type {SVGGraphicsElement[]} */ ([...text.children]).map((owner) => ({ text: owner.textContent ?? "", box: owner.getBBox(), owner }));
+}
+
+/** A gradient becomes its first colour. @param {string} paint @param {number} opacity @param {Context} context */
+function paintOf(paint, opacity, { source, canvas, lose }) {
+  if (paint === "none") return { color: "transparent", alpha: 0 };
+  const [, id] = /#([^")]+)/.exec(paint) ?? [];
+  const stop = id ? source.getElementById(id)?.querySelector("stop") : null;
+  if (id) lose("gradients and patterns");
+  canvas.fillStyle = "silver";
+  canvas.fillStyle = stop?.getAttribute("stop-color") ?? /stop-color:([^;]+)/.exec(stop?.getAttribute("css") ?? "")?.[1] ?? paint;
+  canvas.clearRect(0, 0, 1, 1);
+  canvas.fillRect(0, 0, 1, 1);
+  const [red = 0, green = 0, blue = 0, alpha = 0] = canvas.getImageData(0, 0, 1, 1).data;
+  return { color: alpha * opacity ? hexOf((red << 16) | (green << 8) | blue) : "transparent", alpha: (alpha / 255) * opacity };
+}

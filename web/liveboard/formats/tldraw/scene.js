@@ -1,0 +1,167 @@
+// Reads tldraw files and snapshots (version 2 and later) as Excalidraw elements. Pages are placed side by side.
+
+import { ImportError } from "../../client/board_file.js";
+import { turned } from "../../geometry/boxes.js";
+import { boxOfPoints } from "../../geometry/shapes.js";
+import { LINE_HEIGHT } from "../../geometry/text_layout.js";
+import { hexOf } from "../../render/colours.js";
+import { tint } from "../excalidraw/elements.js";
+import { arc, polygon, segmentPoints } from "./points.js";
+
+/** @typedef {import("./points.js").Point} Point */
+/** @typedef {{shapes: Map<string, any>, bindings: Map<string, any>, lose: (what: string) => void}} Context */
+
+/** tldraw's colour names, in the board's palette. @type {Record<string, number>} */
+const COLOURS = {
+  black: 0x1d1b17, grey: 0x9aa3ad, white: 0xffffff, red: 0xd4453b, "light-red": 0xf47c7c, orange: 0xdd6b1a, yellow: 0xf0b040,
+  green: 0x0c8f66, "light-green": 0x50b060, blue: 0x4466e0, "light-blue": 0x50a0f0, violet: 0xaa40c8, "light-violet": 0xdd88f0,
+};
+/** Line width, text size and label size in pixels. @type {Record<string, number[]>} */
+const SIZES = { s: [2, 18, 18], m: [3.5, 24, 22], l: [5, 36, 26], xl: [10, 44, 32] };
+/** How much of its colour each kind of fill has. @type {Record<string, number>} */
+const FILLS = { semi: 0, solid: 0.2, pattern: 0.35, fill: 1, "lined-fill": 0.85 };
+const NOTE_SIDE = 200;
+const NOTE_YELLOW = 0xfbe7a1;
+const PAGE_GAP = 400;
+
+/** @param {any} file parsed JSON @param {Context["lose"]} lose @returns {import("../excalidraw/scene.js").Scene | null} null for other formats */
+export function sceneOfTldraw(file, lose) {
+  if (file.document?.pages) throw new ImportError("This file is from tldraw 1. Open it in tldraw and save it again.");
+  const store = file.tldrawFileFormatVersion ? file.records : (file.document ?? file).store;
+  if (!store) return null;
+  /** @type {any[]} */
+  const records = Object.values(store).filter(Boolean).sort(byIndex);
+  const all = (/** @type {string} */ name) => records.filter(({ typeName }) => typeName === name);
+  /** @type {Map<string, any[]>} */
+  const children = new Map();
+  for (const shape of all("shape")) if (!children.get(shape.parentId)?.push(shape)) children.set(shape.parentId, [shape]);
+  const bindings = new Map(all("binding").map(({ fromId, toId, props }) => [`${fromId} ${props?.terminal}`, { ...props, boundShapeId: toId }]));
+  /** @type {number | undefined} */
+  let right;
+  const elements = all("page").flatMap(({ id }) => {
+    const shapes = descendants({ id, x: 0, y: 0, rotation: 0, opacity: 1, groupIds: [] }, children);
+    const context = { shapes: new Map(shapes.map((shape) => [shape.id, shape])), bindings, lose };
+    const page = shapes.flatMap((shape) => {
+      try {
+        return elementsOf(shape, context);
+      } catch (error) {
+        if (!(error instanceof TypeError || error instanceof RangeError || error instanceof DOMException)) throw error;
+        lose("damaged elements");
+        return [];
+      }
+    });
+    const { x0, x1 } = boxOfPoints(page.flatMap(({ points, x, width }) => points?.flat() ?? [x, 0, x + width, 0]));
+    const dx = right === undefined ? 0 : right - x0;
+    if (x0 <= x1) right = x1 + dx + PAGE_GAP;
+    return page.map((element) => ({ ...element, x: element.x + dx }));
+  });
+  [...children.values()].flat().forEach(() => lose("shapes without a page"));
+  return { elements, files: Object.fromEntries(all("asset").map(({ id, props }) => [id, { dataURL: props?.src }])) };
+}
+
+/** @param {any} one @param {any} other */
+const byIndex = ({ index: one = "" }, { index: other = "" }) => (one < other ? -1 : Number(one > other));
+
+/** Shapes in page coordinates, the lowest first. Takes them out of `children`. @param {any} parent @param {Map<string, any[]>} children @returns {any[]} */
+function descendants(parent, children) {
+  const own = children.get(parent.id) ?? [];
+  children.delete(parent.id);
+  return own.flatMap((child) => {
+    const [x, y] = onPage(parent, [child.x, child.y]);
+    const groupIds = parent.type === "group" ? [parent.id, ...parent.groupIds] : parent.groupIds;
+    const shape = { ...child, x, y, groupIds, rotation: parent.rotation + (child.rotation ?? 0), opacity: parent.opacity * (child.opacity ?? 1) };
+    return [shape, ...descendants(shape, children)];
+  });
+}
+
+/** tldraw rotates a shape about its top left corner. @param {any} shape @param {Point} point */
+const onPage = ({ x, y, rotation }, [dx, dy]) => turned([x + dx, y + dy], [x, y], rotation);
+
+/** @param {any} shape @returns {Point} */
+function sizeOf({ type, props }) {
+  const { w, h = 0, growY = 0, scale = 1, size } = props;
+  if (type === "text") return [w * scale, textOf(props).split("\n").length * Number(SIZES[size]?.[1]) * LINE_HEIGHT * scale];
+  return type === "note" ? [NOTE_SIDE * scale, (NOTE_SIDE + growY) * scale] : [w ?? 0, h + growY];
+}
+
+/** @param {any} props */
+const textOf = ({ text = "", richText }) => (richText ? plainText(richText) : String(text));
+
+/** @param {any} node of a ProseMirror document @returns {string} */
+function plainText({ type, text, content = [] }) {
+  if (type === "hardBreak") return "\n";
+  return text ?? (type === "listItem" ? "• " : "") + content.map(plainText).join(["paragraph", "heading"].includes(type) ? "" : "\n");
+}
+
+/** @param {any} shape @param {Context} context @returns {any[]} */
+function elementsOf(shape, context) {
+  const { id, type, props, rotation, groupIds } = shape;
+  const [strokeWidth = 2, fontSize = 24, labelSize = 22] = (SIZES[props.size] ?? []).map((size) => size * (props.scale ?? 1));
+  const color = COLOURS[props.color] ?? 0;
+  const fill = FILLS[props.fill];
+  const base = {
+    id, groupIds, strokeWidth, locked: shape.isLocked, link: props.url, opacity: 100 * shape.opacity, strokeColor: hexOf(color),
+    strokeStyle: props.dash, backgroundColor: fill === undefined ? "transparent" : hexOf(tint(color, fill)),
+  };
+  const [width, height] = sizeOf(shape);
+  const [middleX, middleY] = onPage(shape, [width / 2, height / 2]);
+  const box = { ...base, x: middleX - width / 2, y: middleY - height / 2, width, height, angle: rotation };
+  const line = (/** @type {Point[]} */ points) => ({ ...base, type: "line", x: 0, y: 0, points: points.map((point) => onPage(shape, point)) });
+  const text = textOf(props);
+  if (JSON.stringify(props.richText)?.includes('"marks":[{')) context.lose("text formatting");
+  const textAlign = { start: "left", end: "right" }[String(props.textAlign ?? props.align).replace("-legacy", "")] ?? "center";
+  const verticalAlign = { start: "top", end: "bottom" }[String(props.verticalAlign)];
+  const words = { type: "text", text, textAlign, verticalAlign, fontSize: labelSize, strokeColor: hexOf(COLOURS[props.labelColor ?? "black"] ?? 0) };
+  const label = text ? [{ ...words, containerId: id }] : [];
+  switch (type) {
+    case "group":
+      return [];
+    case "geo": {
+      const corners = polygon(props.geo, width, height);
+      const isKnown = ["rectangle", "ellipse", "diamond"].includes(props.geo);
+      if (!corners && !isKnown) context.lose(`outlines of the shape ${String(props.geo).slice(0, 24)}`);
+      return [corners ? line(corners) : { ...box, type: isKnown ? props.geo : "rectangle", roundness: props.geo === "oval" }, ...label];
+    }
+    case "text":
+      return [{ ...box, type, text, textAlign, fontSize, wraps: !props.autoSize }];
+    case "note":
+      return [{ ...box, ...words, note: props.color === "black" ? NOTE_YELLOW : tint(color, 0.45) }];
+    case "arrow":
+      return [{ ...base, ...arrowOf(shape, context) }, ...label];
+    case "line":
+      return [{ ...line(Object.values(props.points ?? props.handles).sort(byIndex).map(({ x, y }) => [x, y])), roundness: props.spline === "cubic" }];
+    case "draw":
+    case "highlight": {
+      /** @type {Point[]} */
+      const points = props.segments.flatMap(segmentPoints).map((/** @type {any} */ { x, y }) => [x * (props.scaleX ?? 1), y * (props.scaleY ?? 1)]);
+      if (props.isPen) context.lose("pen pressure");
+      if (props.isClosed) return [line([...points, ...points.slice(0, 1)])];
+      const marker = { strokeWidth: fontSize / 4, opacity: 0.4 * base.opacity, ...(props.color === "black" && { strokeColor: "#ffdd00" }) };
+      const isStraight = type === "draw" && props.segments.some((/** @type {any} */ segment) => segment.type === "straight");
+      return [isStraight ? line(points) : { ...line(points), type: "freedraw", strokeWidth: strokeWidth / 4, ...(type === "highlight" && marker) }];
+    }
+    case "image":
+      return [{ ...box, type, fileId: props.assetId, crop: props.crop || props.flipX || props.flipY }];
+    case "bookmark":
+    case "embed":
+      return [{ ...box, type: "embeddable" }];
+    default:
+      return [{ ...box, type, name: props.name || null }];
+  }
+}
+
+/** Older files keep a binding inside the arrow's end, newer ones in a record. @param {any} shape @param {Context} context */
+function arrowOf(shape, { shapes, bindings, lose }) {
+  const { id, props } = shape;
+  const endOf = (/** @type {string} */ name) => {
+    const { boundShapeId, normalizedAnchor, isPrecise = true } = bindings.get(`${id} ${name}`) ?? props[name];
+    const target = shapes.get(boundShapeId);
+    if (!target) return { point: onPage(shape, [props[name].x, props[name].y]) };
+    const [{ x, y }, [width, height]] = [isPrecise ? normalizedAnchor : { x: 0.5, y: 0.5 }, sizeOf(target)];
+    return { point: onPage(target, [x * width, y * height]), binding: { elementId: boundShapeId, fixedPoint: [x, y] } };
+  };
+  const [start, end] = [endOf("start"), endOf("end")];
+  const [startArrowhead, endArrowhead] = [props.arrowheadStart, props.arrowheadEnd].map((head) => (head === "none" ? null : head));
+  if (props.kind === "elbow") lose("elbows of arrows");
+  return { type: "arrow", x: 0, y: 0, points: arc(start.point, end.point, props.bend ?? 0), startBinding: start.binding, endBinding: end.binding, startArrowhead, endArrowhead };
+}

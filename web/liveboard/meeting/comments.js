@@ -1,0 +1,59 @@
+// The comments panel: one thread per mark.
+
+import { html, write } from "/assets/dom.js";
+import { threadsOf } from "./state.js";
+import { button, captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
+import { VALUE_BYTES_MAX } from "../core/properties.js";
+
+/** @param {import("../page/commands.js").App} app */
+export function createComments(app) {
+  const { editor, editor: { board } } = app;
+  const field = html("textarea", { id: "comment-text", rows: 3, dir: "auto", required: true });
+  const composer = form("Comment", field, "Post comment", post);
+  const hint = html("p", { class: "small soft" });
+  const list = html("div", { id: "threads" });
+  const side = panel(app, "Comments", hint, composer, list);
+  field.addEventListener("keydown", ({ key, ctrlKey, metaKey }) => key === "Enter" && (ctrlKey || metaKey) && composer.requestSubmit());
+
+  function post() {
+    const comment = { id: randomId(), person: me, name: board.person.name, text: field.value.trim(), at: Date.now() };
+    const targets = editor.idsOf([currentMark(app)]);
+    if (!comment.text || !targets.length) return;
+    if (new Blob([JSON.stringify(comment)]).size > VALUE_BYTES_MAX) return editor.say("This comment is too long. Split it into several.");
+    board.attach(targets, "comment", comment);
+    field.value = "";
+  }
+
+  /** @param {import("./state.js").Thread} thread */
+  function threadElement({ key, comments, written, isResolved }) {
+    const attach = (/** @type {string} */ name, /** @type {object} */ value) => board.attach(editor.idsOf([key]), name, value);
+    const items = comments.map(({ id, person, name, text, at }) => {
+      const time = new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
+      const remove = person === me && editor.canEdit ? button("Delete", () => attach("comment", { id, person }), { class: "mark-link" }) : "";
+      return html("div", {}, html("p", { class: "small soft" }, html("bdi", {}, name), ` · ${time} `, remove), html("p", { class: "comment", dir: "auto" }, text));
+    });
+    const resolve = editor.canEdit ? button(isResolved ? "Reopen" : "Resolve", () => attach("resolved", { seen: isResolved ? 0 : written })) : "";
+    const body = isResolved ? [html("details", {}, html("summary", {}, "Resolved"), ...items)] : items;
+    return html("section", { class: "thread" }, html("div", { class: "panel-head" }, markLink(app, key), resolve), ...body);
+  }
+
+  /** @returns {import("./meeting.js").Badge[]} */
+  function update() {
+    const current = currentMark(app);
+    const order = (/** @type {import("./state.js").Thread} */ { key, isResolved }) => (key === current ? -1 : Number(isResolved));
+    const threads = threadsOf(board.replica.picture).sort((one, other) => order(one) - order(other));
+    composer.hidden = !current || !editor.canEdit;
+    write(hint, !editor.canEdit ? "This link is view-only." : current ? `About: ${captionOf(app, current)}` : "Select an object to comment on it.");
+    render(list, [threads, threads.map(({ key }) => captionOf(app, key)), editor.canEdit], () => threads.map(threadElement));
+    return threads.flatMap(({ key, comments, isResolved }) => (isResolved ? [] : { key, kind: /** @type {const} */ ("comment"), count: comments.length }));
+  }
+
+  function open() {
+    if (editor.canEdit) editor.choose("select");
+    update();
+    side.open();
+    field.focus();
+  }
+
+  return { open, update };
+}

@@ -1,0 +1,67 @@
+// Connects comments, votes, the timer and the board's name to the page. Loaded when a board first uses one of them.
+
+import { html } from "/assets/dom.js";
+import { requestJson } from "/assets/fetch.js";
+import { headersOf } from "../page/address.js";
+import { byId } from "../page/elements.js";
+import { createComments } from "./comments.js";
+import { createTimer } from "./timer.js";
+import { createVoting } from "./voting.js";
+import { button, render } from "./widgets.js";
+
+/** A count at the corner of a mark. @typedef {{key: string, kind: "comment" | "vote", count: number}} Badge */
+/** @typedef {Record<"comments" | "voting" | "timer", {open: () => void}>} Meeting */
+
+/** @param {import("../page/commands.js").App} app @returns {Promise<Meeting>} */
+export async function startMeeting(app) {
+  const { editor, editor: { board, stage, view }, frame } = app;
+  const [layer, bar] = [html("div", { class: "badges" }), html("div", { class: "meeting-bar" })];
+  byId("above").after(layer);
+  frame.append(bar);
+  const [timer, voting, comments] = [await createTimer(app, bar), createVoting(app, bar), createComments(app)];
+  /** @type {Badge[]} */
+  let badges = [];
+  let [request, renames] = [0, 0];
+
+  function placeBadges() {
+    layer.querySelectorAll("button").forEach((element, at) => {
+      const box = stage.scene.boxOf(badges[at]?.key ?? "");
+      const [left, top] = box ? view.toCanvas(badges[at]?.kind === "vote" ? box.x0 : box.x1, box.y0) : [-1, -1];
+      element.hidden = left < 0 || top < 0 || left > view.width || top > view.height;
+      element.style.translate = `${left}px ${top}px`;
+    });
+  }
+
+  function update() {
+    request = 0;
+    timer.update();
+    badges = [...comments.update(), ...voting.update()];
+    render(layer, badges, () => badges.map(({ key, kind, count }) => {
+      const title = `${count} ${kind}${count === 1 ? "" : "s"}`;
+      return button(String(count), () => {
+        (kind === "vote" ? voting : comments).open();
+        editor.point(key);
+      }, { class: `badge-${kind}`, title, "aria-label": title });
+    }));
+    placeBadges();
+    const count = board.replica.picture.attachments.filter(({ key }) => key === "renamed").length;
+    // If this fails, the next connection brings the name.
+    if (count !== renames) fetchTitle(app).catch(() => {});
+    renames = count;
+  }
+
+  const updateSoon = () => (request ||= requestAnimationFrame(update));
+  board.addEventListener("change", updateSoon);
+  editor.addEventListener("selection", updateSoon);
+  editor.addEventListener("looked", placeBadges);
+  new MutationObserver(updateSoon).observe(frame, { attributeFilter: ["data-travel", "data-present"] });
+  update();
+  return { comments, voting, timer };
+}
+
+/** @param {import("../page/commands.js").App} app */
+async function fetchTitle({ editor: { board }, place }) {
+  const { data } = await requestJson(`/api/liveboard/rooms/${place.room}`, { headers: headersOf(board.person) });
+  byId("title").textContent = board.title = data.title;
+  document.title = `${board.title} · Liveboard`;
+}

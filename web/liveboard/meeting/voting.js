@@ -1,0 +1,54 @@
+// Dot voting. Everybody has the same number of votes, and the page shows totals only after the vote has ended.
+
+import { html, write } from "/assets/dom.js";
+import { pollOf, sum, VOTES_MAX } from "./state.js";
+import { button, captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
+
+/** @param {import("../page/commands.js").App} app @param {HTMLElement} bar shows that a vote is running */
+export function createVoting(app, bar) {
+  const { editor, editor: { board } } = app;
+  const field = html("input", { id: "vote-allowance", type: "number", min: 1, max: VOTES_MAX, value: 3, required: true });
+  const starter = form("Votes per person", field, "Start vote", () => board.attach([], "poll", { id: randomId(), votes: field.valueAsNumber, open: true }));
+  const hint = html("p", { class: "small soft", role: "status" });
+  const list = html("ol", { id: "votes" });
+  const ender = button("End vote", () => {
+    const poll = pollOf(board.replica.picture);
+    board.attach([], "poll", poll?.isOpen ? { id: poll.id, votes: poll.allowance, open: false } : {});
+  });
+  const side = panel(app, "Vote", hint, list, ender, starter);
+  const opener = button("", open, { id: "vote-status", hidden: true });
+  bar.append(opener);
+
+  /** @returns {import("./meeting.js").Badge[]} */
+  function update() {
+    const poll = pollOf(board.replica.picture);
+    const mine = poll?.ballots.get(me) ?? new Map();
+    const left = poll ? poll.allowance - sum(mine) : 0;
+    const canVote = poll?.isOpen && editor.canEdit;
+    const current = canVote ? currentMark(app) : "";
+    /** @type {[string, number][]} */
+    const rows = poll?.isOpen ? [...new Map([...(current ? /** @type {const} */ ([[current, 0]]) : []), ...[...mine].sort()])] : [...(poll?.totals ?? [])].sort((one, other) => other[1] - one[1]);
+    const voters = `Voters: ${[...(poll?.ballots.values() ?? [])].filter(({ size }) => size).length}.`;
+    starter.hidden = poll?.isOpen || !editor.canEdit;
+    ender.hidden = !poll || !editor.canEdit;
+    opener.hidden = !poll;
+    write(ender, poll?.isOpen ? "End vote" : "Clear results");
+    write(opener, canVote ? `Vote: ${left} left` : poll?.isOpen ? "Vote running" : "Vote results");
+    write(hint, !poll ? "Everybody votes on objects. The totals appear when the vote ends." : canVote ? `Select an object, then add a vote. You have ${left} left. ${voters}` : voters);
+    render(list, [poll?.id, canVote, rows, rows.map(([key]) => captionOf(app, key))], () => rows.map(([key, count]) => {
+      const step = (/** @type {number} */ by, /** @type {boolean} */ isPossible) => {
+        const vote = () => isPossible && board.attach(editor.idsOf([key]), "vote", { poll: poll?.id, person: me, count: count + by });
+        return canVote ? button(by > 0 ? "+" : "−", vote, { "aria-label": by > 0 ? "Add a vote" : "Remove a vote", "aria-disabled": String(!isPossible) }) : "";
+      };
+      return html("li", {}, markLink(app, key), step(-1, count > 0), html("b", {}, String(count)), step(1, left > 0));
+    }));
+    return rows.flatMap(([key, count]) => (count ? { key, kind: /** @type {const} */ ("vote"), count } : []));
+  }
+
+  function open() {
+    if (editor.canEdit) editor.choose("select");
+    side.open();
+  }
+
+  return { open, update };
+}

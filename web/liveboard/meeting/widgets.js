@@ -1,0 +1,94 @@
+// The parts that comments, votes, the timer and templates share: panels, buttons, and the mark that they are about.
+
+import { html } from "/assets/dom.js";
+import { toHex } from "../core/bytes.js";
+import { middleOf } from "../geometry/boxes.js";
+import { recall, remember } from "../page/address.js";
+import { describe, short } from "../page/describe.js";
+import { byId } from "../page/elements.js";
+
+/** @typedef {import("../page/commands.js").App} App */
+
+export const randomId = () => toHex(crypto.getRandomValues(new Uint8Array(8)));
+
+/** Identifies this browser across tabs and reloads. Boards have no accounts, so it proves nothing. */
+export const me = recall("liveboard-person") || randomId();
+remember("liveboard-person", me);
+
+await new Promise((done) => {
+  const link = html("link", { rel: "stylesheet", href: new URL("../styles/meeting.css", import.meta.url).href });
+  link.onload = link.onerror = done;
+  document.head.append(link);
+});
+
+/** @param {string} label @param {() => void} action @param {Parameters<typeof html>[1]} [attributes] */
+export function button(label, action, attributes = {}) {
+  const element = html("button", { type: "button", class: "button button-small", ...attributes }, label);
+  element.onclick = action;
+  return element;
+}
+
+/** A form with one field. @param {string} label @param {HTMLElement} field @param {string} verb @param {() => void} submit */
+export function form(label, field, verb, submit) {
+  const element = html("form", {}, html("label", { for: field.id }, label), field, html("button", { class: "button button-primary button-small" }, verb));
+  element.onsubmit = (event) => {
+    event.preventDefault();
+    submit();
+  };
+  return element;
+}
+
+/** A side panel. Opening one closes the others. @param {App} app @param {string} title @param {...Node} content */
+export function panel({ frame }, title, ...content) {
+  const close = () => {
+    element.hidden = true;
+    byId("above").focus();
+  };
+  const closer = button("Close", close);
+  const element = html("aside", { class: "panel meeting-panel", "aria-label": title, tabindex: -1, hidden: true }, html("div", { class: "panel-head" }, html("h2", {}, title), closer), ...content);
+  element.addEventListener("keydown", ({ key, isComposing }) => key === "Escape" && !isComposing && close());
+  frame.append(element);
+  const open = () => {
+    for (const other of frame.querySelectorAll(".meeting-panel")) other.toggleAttribute("hidden", other !== element);
+    closer.focus();
+  };
+  return { open, close };
+}
+
+/** @type {WeakMap<HTMLElement, string>} */
+const rendered = new WeakMap();
+
+/** Rebuilds a list only when its state has changed, and keeps the focus in place. @param {HTMLElement} parent @param {unknown} state @param {() => Node[]} children */
+export function render(parent, state, children) {
+  const json = JSON.stringify(state);
+  if (rendered.get(parent) === json) return;
+  rendered.set(parent, json);
+  const at = [...parent.querySelectorAll("button")].findIndex((each) => each === document.activeElement);
+  parent.replaceChildren(...children());
+  if (at >= 0) (parent.querySelectorAll("button")[at] ?? parent.closest("aside"))?.focus();
+}
+
+/** The key of the mark that was clicked or selected last; "" for none. @param {App} app */
+export function currentMark({ editor }) {
+  const [selected = ""] = editor.selected;
+  return [editor.pointedAt, selected].find((key) => editor.stage.scene.get(key)) ?? "";
+}
+
+/** @param {App} app @param {string} key */
+export function captionOf({ editor }, key) {
+  const shown = editor.board.replica.picture.get(key);
+  if (!shown) return "";
+  return short(shown.operation.kind === "text" ? shown.operation.text : (shown.features?.words ?? "")) || describe(shown.operation);
+}
+
+/** A button that scrolls to a mark and makes it the current one. @param {App} app @param {string} key */
+export function markLink(app, key) {
+  const { editor, look } = app;
+  return button(captionOf(app, key), () => {
+    const box = editor.stage.scene.boxOf(key);
+    if (box) editor.view.goTo(...middleOf(box));
+    editor.select([]);
+    editor.point(key);
+    look(true);
+  }, { class: "mark-link", dir: "auto" });
+}

@@ -1,0 +1,88 @@
+// One screen of a board: its canvases, its view and its pointer. Repaints when something has changed.
+
+import { EditorState } from "../editor/editor_state.js";
+import { Overlay } from "../editor/overlay.js";
+import { Pointers } from "../editor/pointers.js";
+import { PresenceSender } from "../editor/presence_sender.js";
+import { InkTool } from "../editor/tools/ink.js";
+import { View } from "../geometry/view.js";
+import { Stage } from "../render/stage.js";
+
+/** Calls `load` once, and again only after a failure. @template T @param {() => Promise<T>} load */
+export function lazy(load) {
+  /** @type {Promise<T> | null} */
+  let loaded = null;
+  return () => {
+    loaded ??= load();
+    loaded.catch(() => (loaded = null));
+    return loaded;
+  };
+}
+
+/** @param {HTMLElement} frame holds the two canvases @param {import("../client/board.js").Board} board @param {string} room */
+export function createScreen(frame, board, room) {
+  const [marks, above] = /** @type {[HTMLCanvasElement, HTMLCanvasElement]} */ ([...frame.querySelectorAll("canvas")]);
+  const view = new View();
+  const stage = new Stage(marks, above, view);
+  const editor = new EditorState(board, view, stage);
+  const [pen, highlighter] = [new InkTool(editor, "pen"), new InkTool(editor, "highlighter")];
+  /** @type {Record<string, import("../editor/editor_state.js").Tool>} */
+  const tools = { pen, highlighter };
+  const toolOf = (/** @type {string} */ tool) => tools[tool] ?? pen;
+  const overlay = new Overlay(stage, view, board);
+  const pointers = new Pointers(above, editor, toolOf, look);
+  const presence = new PresenceSender(editor, pointers, () => ({ strokes: pen.strokes + highlighter.strokes, body: highlighter.body() ?? pen.body() }));
+  const images = lazy(async () => new (await import("./board_images.js")).BoardImages(editor, room));
+  let [request, imagesPending, isDirty, isComplete] = [0, 0, true, false];
+
+  /** @param {boolean} [all] the marks too, not only the overlay */
+  function draw(all = true) {
+    isDirty ||= all;
+    if (all) frame.dataset.painted = "";
+    request ||= requestAnimationFrame(paint);
+  }
+
+  function paint() {
+    request = 0;
+    if (isDirty) isComplete = stage.drawMarks();
+    isDirty = false;
+    const isMoving = overlay.draw(editor.draft, toolOf(editor.tool));
+    frame.dataset.painted = isComplete && !imagesPending && !stage.fontsPending && !frame.dataset.travel ? board.replica.saved.digest : "";
+    if (isMoving) draw(false);
+  }
+
+  /** The view has changed. @param {boolean} isByHand */
+  function look(isByHand) {
+    editor.dispatchEvent(new CustomEvent("looked", { detail: isByHand }));
+    presence.tell();
+    draw();
+  }
+
+  /** @param {Iterable<import("../core/types.d.ts").Shown | undefined>} shown */
+  function showImages(shown) {
+    const hashes = [...shown].flatMap((mark) => (mark?.operation.kind === "image" ? mark.operation.sha256 : []));
+    if (!hashes.length) return;
+    imagesPending += 1;
+    void images().then((all) => all.fetch(hashes)).finally(() => ((imagesPending -= 1), draw()));
+  }
+
+  board.addEventListener("picture", (event) => {
+    const changed = stage.bindings.looks(/** @type {CustomEvent} */ (event).detail, board.replica.picture);
+    if (!frame.dataset.travel) stage.put(changed);
+    const left = [...editor.selected].filter((key) => stage.scene.get(key));
+    if (left.length < editor.selected.size) editor.select(left);
+    showImages(changed.values());
+    draw();
+  });
+  for (const name of ["moves", "people", "change"]) board.addEventListener(name, () => draw(false));
+  for (const name of ["tool", "moved"]) editor.addEventListener(name, () => (presence.tell(), draw(false)));
+  stage.addEventListener("tiles", () => draw());
+  editor.addEventListener("draw", () => draw(false));
+  editor.addEventListener("view", () => look(true));
+  new ResizeObserver(() => (stage.resize(), look(false))).observe(above);
+  const retheme = () => (stage.retheme(), editor.dispatchEvent(new Event("theme")), draw());
+  new MutationObserver(retheme).observe(document.documentElement, { attributeFilter: ["data-theme"] });
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme);
+  setInterval(() => draw(false), 1000);
+  return { frame, editor, tools, toolOf, pointers, images, showImages, look };
+}
