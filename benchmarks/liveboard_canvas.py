@@ -1,11 +1,12 @@
 """How smooth the board is with ten thousand strokes on screen: the time between frames while one moves about and draws.
 
-    python -m benchmarks.liveboard_canvas [--strokes N] [--seconds S]
+    python -m benchmarks.liveboard_canvas [--strokes N] [--large N] [--seconds S]
 
 A host of its own, a board of random strokes opened from a file, and the system's Chromium at 1440 by 900, without a
 graphics processor. Each gesture is one event a frame, dispatched to the board, which does the rest as for a hand.
 Prints one JSON object: per gesture `frames`, `fps`, and `p50_ms`, `p99_ms`, `max_ms` between frames; `redraw_ms` is how
 long all tiles take to be drawn anew, off the page's thread; `idle` the same clock with nothing to do, the floor.
+`large.open_ms` is how long a new visitor waits until a board of `--large` strokes is fully painted.
 """
 
 import argparse
@@ -13,6 +14,7 @@ import json
 import math
 import os
 import tempfile
+import time
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -129,27 +131,46 @@ def measure(page: Page, seconds: float, strokes: int) -> dict[str, Any]:
     return {"strokes": strokes, **result}
 
 
+def fill(page: Page, url: str, strokes: int, file: Path) -> None:
+    """Import random strokes into an empty board, and wait until they are saved and painted."""
+    file.write_text(json.dumps(drawing(strokes)))
+    page.goto(url)
+    expect(page.locator(".board")).to_have_attribute("data-state", "live", timeout=TIMEOUT_MS)
+    with page.expect_file_chooser() as chooser:
+        page.keyboard.press("Control+o")
+    chooser.value.set_files(file, timeout=TIMEOUT_MS)
+    expect(page.locator(".board")).to_have_attribute("data-rev", str(strokes), timeout=TIMEOUT_MS)
+    painted(page)
+
+
+def open_ms(page: Page, url: str, strokes: int) -> int:
+    started = time.perf_counter()
+    page.goto(url)
+    expect(page.locator(".board")).to_have_attribute("data-rev", str(strokes), timeout=TIMEOUT_MS)
+    painted(page)
+    return round(1000 * (time.perf_counter() - started))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--strokes", type=int, default=10_000)
+    parser.add_argument("--large", type=int, default=50_000)
     parser.add_argument("--seconds", type=float, default=5.0)
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
         file = Path(folder, "board.json")
-        file.write_text(json.dumps(drawing(options.strokes)))
         chromium = os.environ.get("QUARTET_CHROMIUM", CHROMIUM)
         browser = playwright.chromium.launch(executable_path=chromium, args=ARGUMENTS)
-        with host_process({"liveboard": {}}, data_dir=Path(folder)) as host:
+        # The rate limit would only slow down the preparation.
+        with host_process({"liveboard": {"operations_per_s": 100_000}}, data_dir=Path(folder)) as host:
             page = browser.new_page(viewport={"width": WIDTH, "height": HEIGHT})
-            page.goto(f"{host.url}/liveboard/benchmark")
-            board = page.locator(".board")
-            expect(board).to_have_attribute("data-state", "live")
-            with page.expect_file_chooser() as chooser:
-                page.keyboard.press("Control+o")
-            chooser.value.set_files(file)
-            expect(board).to_have_attribute("data-rev", str(options.strokes), timeout=TIMEOUT_MS)
-            painted(page)
+            fill(page, f"{host.url}/liveboard/benchmark", options.strokes, file)
             result = measure(page, options.seconds, options.strokes)
+            url = f"{host.url}/liveboard/large"
+            fill(page, url, options.large, file)
+            page.close()
+            visitor = browser.new_page(viewport={"width": WIDTH, "height": HEIGHT})
+            result["large"] = {"strokes": options.large, "open_ms": open_ms(visitor, url, options.large)}
         browser.close()
     about = {"seconds": options.seconds, "cores": os.cpu_count(), "load": os.getloadavg()[0]}
     print(json.dumps({**result, **about}))

@@ -156,9 +156,9 @@ LIVEBOARD: Final = (
                     f"clients.{number}.deliveries_per_s",
                     "a second",
                     beside=(Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s"),),
-                    times=1.5,
+                    times=times,
                 )
-                for clients, number in (("100", "100"), ("1,000", "1000"))
+                for clients, number, times in (("100", "100", 3), ("1,000", "1000", 10))
             ),
             Measure(
                 "p99 from drawing to the last of 100 screens", "clients.100.p99_ms", "ms", is_less_better=True, most=50
@@ -182,12 +182,16 @@ LIVEBOARD: Final = (
         "liveboard",
         "Ten thousand strokes on screen",
         "Chromium without a graphics processor, 1440 by 900, one gesture a frame.",
-        tuple(
-            Measure(f"frames while {doing}", f"{name}.fps", "a second", least=59)
-            for doing, name in (("moving about", "pan"), ("zooming", "zoom"), ("drawing", "draw"))
+        (
+            *(
+                Measure(f"frames while {doing}", f"{name}.fps", "a second", least=59)
+                for doing, name in (("moving about", "pan"), ("zooming", "zoom"), ("drawing", "draw"))
+            ),
+            Measure("opening and painting a board of 50,000 strokes", "large.open_ms", "ms", is_less_better=True),
         ),
         ("--seconds", "4"),
-        quick=("--strokes", "500", "--seconds", "1"),
+        quick=("--strokes", "500", "--large", "500", "--seconds", "1"),
+        limit_s=300,
     ),
 )
 _RIVALS: Final = (("LiteLLM", "litellm"), ("Portkey", "portkey"))

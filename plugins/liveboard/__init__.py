@@ -1,8 +1,7 @@
-"""Liveboard: a canvas that comes out the same on every screen, and shows that it does.
+"""Liveboard: a shared whiteboard on which every screen ends with the same picture.
 
-A board is a grow-only set of operations in the order of (Lamport clock, site, number); `core` is that set in pure
-functions, `room` a board that is shared, `session` one client of it. README.md has the promises and their tests,
-docs/liveboard-protocol.md what a client of one's own needs.
+A board is a grow-only set of operations, ordered by (Lamport clock, site, sequence number). `core` implements that set,
+`room` shares one board, and `session` serves one client. README.md lists the guarantees and their tests.
 """
 
 from collections.abc import Iterable
@@ -34,25 +33,25 @@ PROOF_TIMEOUT_S: Final = 120.0
 _COUNTERS: Final = {
     "saved": "Operations saved",
     "commits": "Commits, each of one or more operations",
-    "conflicts": "Commits that found that another host was faster, and were judged anew",
-    "failures": "Commits that the database failed, and that were tried again",
-    "refused": "Operations refused, each with a reason told",
+    "conflicts": "Commits retried because another host committed first",
+    "failures": "Commits retried after a database failure",
+    "refused": "Operations refused",
     "known": "Operations offered again that were saved before",
-    "relayed": "Operations times the others who were there when they were saved: messages relayed",
+    "relayed": "Messages relayed: saved operations times the other clients in the room",
     "operations": "Operations sent to anybody, the author's own and late joiners' boards included",
     "frames": "Frames sent to clients",
     "bytes": "Bytes of frames sent to clients",
-    "skipped": "Tellings of presence and people that a slow client did not get, because newer ones were there",
+    "skipped": "Outdated presence updates skipped for slow clients",
     "images_kept": "Images uploaded and kept, known ones included",
     "image_bytes": "Bytes of images uploaded and kept, known ones included",
-    "images_refused": "Images refused: no image, not what its type says, or more than a room may have",
+    "images_refused": "Images refused for their type or size",
     "pages": "Frames made for a client that was behind, from the log of its board",
-    "presence_dropped": "Signs of presence that were dropped, because their client sent too many",
-    "joined": "Clients that came with nothing",
-    "resumed": "Clients that came back, and went on behind the revision that they had",
+    "presence_dropped": "Presence updates dropped because their client sent too many",
+    "joined": "Clients that joined without a copy of the board",
+    "resumed": "Clients that resumed from their last revision",
     "resynced": "Clients that came back with another board, and were merged",
-    "checks_passed": "Clients' digests that were the board's",
-    "checks_failed": "Clients' digests that were not: 0, or a promise is broken",
+    "checks_passed": "Client digests that matched the board's",
+    "checks_failed": "Client digests that differed from the board's; should stay 0",
 }
 
 
@@ -60,7 +59,7 @@ _COUNTERS: Final = {
 def quartet_info() -> PluginInfo:
     """What Liveboard is and what it stands on."""
     return PluginInfo(
-        summary="A canvas that converges identically everywhere, and shows that it does.",
+        summary="A shared whiteboard on which every screen ends with the same picture.",
         services=frozenset({"postgres", "redis"}),
         config=Settings,
         migrations=Path(__file__).parent / "migrations",

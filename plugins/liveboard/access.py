@@ -1,4 +1,4 @@
-"""Who may enter a room, and as what: links that carry a key, and an optional password."""
+"""Access to a room: link keys, roles and the optional password."""
 
 import base64
 import hashlib

@@ -1,4 +1,4 @@
-"""A room's board in memory: its operations by revision, ready to be sent, and what is computed of them."""
+"""A board's operations in memory, by revision, with their digests and receipts."""
 
 import hmac
 from collections.abc import Iterable, Iterator, Sequence

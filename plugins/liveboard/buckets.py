@@ -1,4 +1,4 @@
-"""A token bucket: how fast a client may go, and how much at once."""
+"""A token bucket that limits a client's rate and bursts."""
 
 
 class Bucket:

@@ -1,8 +1,8 @@
-"""Certificates: a board's operations, signed, to be checked without the server.
+"""Certificates: signed copies of a board that anybody can verify without the server.
 
-The server signs the revision, the digest and the root with a key of the room's (Ed25519, RFC 8032): a receipt for all
-operations at once that anybody can check. Whoever verifies trusts that key and nothing else; everything is recomputed.
-The receipts of single operations are keyed hashes, by which the server alone knows again what it lost.
+The server signs the revision, digest and root with the room's key (Ed25519, RFC 8032). A verifier trusts only that key
+and recomputes everything else. Receipts of single operations are keyed hashes. They let the server recognise operations
+that it has lost.
 """
 
 import hmac

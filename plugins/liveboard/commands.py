@@ -16,8 +16,8 @@ STEP_SEEDS: Final = 250
 
 
 def _soak_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--seeds", type=int, default=10_000, help="how many, default 10,000")
-    parser.add_argument("--seed", type=int, default=0, help="the first, default 0")
+    parser.add_argument("--seeds", type=int, default=10_000, help="number of seeds, default 10,000")
+    parser.add_argument("--seed", type=int, default=0, help="first seed, default 0")
     parser.add_argument("--report", type=Path, metavar="FILE", help="write a summary as Markdown")
     parser.epilog = "example: quartet liveboard soak --seeds 500 --seed 42"
 
@@ -41,8 +41,8 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
 
 
 def _verify_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("file", type=Path, help="a board's certificate, as its page offers it")
-    parser.add_argument("--key", help="the room's key in hex, as known from elsewhere; else the certificate's own")
+    parser.add_argument("file", type=Path, help="a certificate downloaded from the board's Proof panel")
+    parser.add_argument("--key", help="the room's public key in hex; default: the key in the certificate")
     parser.epilog = "example: quartet liveboard verify board.json"
 
 
@@ -58,7 +58,7 @@ async def _verify(ctx: PluginContext, arguments: Namespace) -> int:
     return 0
 
 
-SOAK: Final = Command("soak", "Play the simulated network for many seeds.", _soak, _soak_arguments, frozenset())
+SOAK: Final = Command("soak", "Run the network simulation for many seeds.", _soak, _soak_arguments, frozenset())
 VERIFY: Final = Command(
     "verify", "Check a board's certificate without its server.", _verify, _verify_arguments, frozenset()
 )

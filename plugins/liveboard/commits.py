@@ -1,9 +1,8 @@
-"""From an offer to a saved operation: the one task of a room that writes, and that says what became of each offer.
+"""The one task per room that saves offered operations and reports each result.
 
-What waits is judged and saved together, in one statement that succeeds only when this host has seen all revisions there
-are. When another host was faster, its operations are fetched and the rest is judged anew. Nothing is told to anybody
-before the database has said that it is saved; an answer that was lost is looked up, for a statement that found its
-revision taken has no effect.
+It checks all waiting operations and saves them in one statement, which succeeds only if this host has seen the latest
+revision. If another host was faster, it fetches the new operations and checks the rest again. Clients receive an
+operation only after the commit. If the database's answer is lost, the task looks up the outcome.
 """
 
 from collections import deque
@@ -21,7 +20,7 @@ from plugins.liveboard.core.admission import Draft, Refused, Rules, admit
 from plugins.liveboard.core.opset import Entry, light_entry
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.store import Store
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 
 @dataclass(slots=True)
@@ -63,7 +62,7 @@ class Committer:
     logger: Any
     # How many times as large the room is as one in which every commit is told at once.
     interval_factor: Callable[[], float]
-    turns: Turns
+    slices: TimeSlices
     counts: CommitCounts = field(default_factory=CommitCounts)
     waiting: deque[Offered] = field(default_factory=deque)
     failing_since: float | None = None
@@ -144,7 +143,7 @@ class Committer:
         fresh: list[Offered] = []
         answers: list[Callable[[], None]] = []
         for offered in batch:
-            await self.turns.take()
+            await self.slices.take()
             entry = offered.entry
             known = draft.get(entry.operation.id)
             if known is not None and known.leaf == entry.leaf:
@@ -165,7 +164,7 @@ class Committer:
             self.counts.commits += 1
             self.counts.saved += len(fresh)
             for entry in draft.entries:
-                await self.turns.take()
+                await self.slices.take()
                 self.log.append(entry)
             self.on_saved(rev + 1, True)
         for answer in answers:
@@ -186,7 +185,7 @@ class Committer:
         while datas := await self.store.operations_after(self.room, log.rev):
             first = log.rev + 1
             for data in datas:
-                await self.turns.take()
+                await self.slices.take()
                 log.append(light_entry(data))
             fetched += len(datas)
             self.on_saved(first, False)

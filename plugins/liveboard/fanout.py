@@ -1,10 +1,8 @@
-"""How a room's frames reach its clients: each is built once, and each client has a cursor instead of a queue.
+"""Sends a room's frames to its clients. Each frame is built once, and each client has a cursor into the log.
 
-The log of the board is the queue. A client's subscriber remembers the last revision it sent, and while the socket takes
-more, it hands over the next frame from there: the room's ready-made one when it is just behind, a page of the log when
-it is far behind. Of what is told again and again (presence, the list of people) only the latest is sent, and what was
-skipped is counted. So a slow client costs a few numbers beside the line of its socket, which is bounded by
-`send_bytes_max`; nobody waits for it, and only while it is slow does it have a task.
+A subscriber sends the next frame while its socket has space: a cached frame if it is just behind, or a page of the log.
+For presence and the list of people it sends only the latest state. A slow client delays nobody and buffers at most
+`send_bytes_max`. It has a task only while its socket is full.
 """
 
 from collections import deque
@@ -17,7 +15,7 @@ import trio
 from host.api import ClientDisconnected, WebSocketFrame
 from plugins.liveboard.board_log import BoardLog
 from plugins.liveboard.core.frames import PROTOCOL_VERSION, Bye, encode_frame
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 CONTROLS_MAX: Final = 512
 """Answers to one client that wait to be sent. It asked for each of them; one that asks on and does not read is cut."""
@@ -79,9 +77,9 @@ class Deliveries:
 class Fanout:
     """A room's frames, and the subscribers that send them."""
 
-    def __init__(self, log: BoardLog, turns: Turns, *, chunk_bytes: int, frames_kept: int) -> None:
+    def __init__(self, log: BoardLog, slices: TimeSlices, *, chunk_bytes: int, frames_kept: int) -> None:
         self.log = log
-        self.turns = turns
+        self.slices = slices
         self.chunk_bytes = chunk_bytes
         self.subscribers: set[Subscriber] = set()
         self.latest = {"people": LatestValue(), "moves": LatestValue(), "reports": LatestValue()}
@@ -237,7 +235,7 @@ class Subscriber:
                     self.sending_since = None
                     self._note_sent(frame)
                     # A socket that takes everything would have the whole board made into frames at once.
-                    await self.fanout.turns.take()
+                    await self.fanout.slices.take()
             except (OSError, ClientDisconnected):
                 # The client left; its session reads that, too.
                 self.end()

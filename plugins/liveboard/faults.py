@@ -1,4 +1,4 @@
-"""Killing the service on purpose, from the proof drawer: what was saved is in the database, everybody comes back."""
+"""Crashes the plugin on a visitor's request, to show that no saved operation is lost."""
 
 from typing import Final
 
@@ -13,7 +13,7 @@ OPERATIONS: Final = (
         "POST",
         CRASH_PATH,
         "Kill the service, to see that nothing saved is lost; the host starts it again.",
-        responses={202: "It dies now.", 403: "Not on this host.", 429: "It has only just come up."},
+        responses={202: "It dies now.", 403: "This host does not allow it.", 429: "The plugin started too recently."},
     ),
 )
 
@@ -46,11 +46,11 @@ class Faults:
     async def crash(self, request: Request) -> Response:
         interval_s = self.settings.crash_interval
         if interval_s == 0:
-            raise HttpProblem(403, "this host lets nobody kill its board")
+            raise HttpProblem(403, "this host does not let visitors crash Liveboard")
         # The host gives a plugin up that dies too often: one that was killed is left alone for a while.
         wait_s = interval_s - (trio.current_time() - (self._up_since_s or trio.current_time()))
         if wait_s > 0:
             headers = {"Retry-After": str(round(wait_s + 0.5))}
-            raise HttpProblem(429, f"it has only just come up; try again in {wait_s:.0f} s", headers=headers)
+            raise HttpProblem(429, f"Liveboard has just started; try again in {wait_s:.0f} s", headers=headers)
         self._killed.set()
         return json_response({}, status=202)

@@ -1,4 +1,4 @@
-"""What kind of image a file is, by its first bytes: what somebody says of a file is no reason to believe it."""
+"""Detects an image's type from its first bytes, because the declared type may be wrong."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""The memory that all open boards take together: it has a bound, when one opens and while they grow."""
+"""The memory budget of all open boards. It applies when a board opens and while it grows."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -64,5 +64,5 @@ class Memory:
             if free >= needed:
                 break
             free += room.memory_bytes
-            room.close(ByeReason.RESTART, "the board was closed this very moment", retry_ms=100)
+            room.close(ByeReason.RESTART, "the board has just closed", retry_ms=100)
         return free

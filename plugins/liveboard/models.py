@@ -12,12 +12,10 @@ class RoomRequest(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    title: str = Field(
-        "", max_length=96, pattern=r"^[^\x00]*$", description="What it is called; its name when left out."
-    )
+    title: str = Field("", max_length=96, pattern=r"^[^\x00]*$", description="The title. Defaults to the room's id.")
     access: Literal["open", "link"] = Field("link", description="Who may enter: whoever has the address, or a link.")
-    others: bool = Field(True, description="Whether one may change what others drew.")
-    password: str = Field("", max_length=128, description="Asked of everybody who enters; none when empty.")
+    others: bool = Field(True, description="Whether people may edit each other's drawings.")
+    password: str = Field("", max_length=128, description="The password for entering; empty for none.")
 
 
 class RoomAnswer(BaseModel):
@@ -38,7 +36,7 @@ class ProofRequest(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
     seed: int = Field(0, ge=0, le=2**53 - 1, description="The first seed.")
-    seeds: int = Field(50, ge=1, le=PROOF_SEEDS_MAX, description="How many, one after another.")
+    seeds: int = Field(50, ge=1, le=PROOF_SEEDS_MAX, description="The number of consecutive seeds.")
 
 
 class ProofAnswer(BaseModel):

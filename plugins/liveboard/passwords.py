@@ -1,9 +1,8 @@
-"""Boards' passwords: checked in threads, a few at a time, and not for whoever guesses.
+"""Checks board passwords in a few threads, and limits guessing.
 
-A person chose the password, so it can be guessed, and each guess costs a hash of some 30 ms and 16 MiB. Wrong ones are
-counted for each board and client; clients that show the board's link to edit are counted apart from those that do not,
-so that nobody without it can lock its owner out. The guesses of one client are hashed one after another. A password
-that was right is remembered by a digest under a key of this process, so that a board's pictures cost no hash each.
+Each guess costs a hash of about 30 ms and 16 MiB. Failures are counted per board and client, and one client's guesses
+run one at a time. Clients with the edit link have a separate count, so strangers cannot lock the owner out. A correct
+password is cached as a keyed digest, so loading images needs no further hashing.
 """
 
 import hmac

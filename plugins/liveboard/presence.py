@@ -1,7 +1,7 @@
-"""Who is where: the latest of everybody, told once per tick to all in one frame. Nothing of it is kept.
+"""Collects cursors and unfinished strokes, and sends them in one frame per tick. Stores nothing.
 
-The bytes of a state and of ink (the points of a stroke in hand) are the clients' business. Of a state only the latest
-counts; ink adds up until the next tick, within a bound.
+The server does not parse these bytes. Only a person's latest state counts. Ink accumulates until the next tick, up to a
+limit.
 """
 
 from collections.abc import Iterable

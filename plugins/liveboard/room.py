@@ -1,4 +1,4 @@
-"""A room on this host: its board, its clients, and the tasks that save, tell and prune."""
+"""A room on this host: its board, its clients, and the tasks that save, broadcast and compact."""
 
 import secrets
 from collections import Counter
@@ -25,11 +25,11 @@ from plugins.liveboard.core.frames import (
 )
 from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
 from plugins.liveboard.fanout import Fanout, Goodbye, Subscriber
-from plugins.liveboard.interpreter import Interpreter
 from plugins.liveboard.presence import PresenceBoard, Present, RemotePresence
 from plugins.liveboard.settings import Settings
+from plugins.liveboard.stand_in_writer import StandInWriter
 from plugins.liveboard.store import RoomRow, Store
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 PERSON_NUMBERS: Final = 1 << 28
 """Numbers of people are drawn by lot, so that hosts need not agree: four bytes, and a clash is as good as never."""
@@ -46,13 +46,20 @@ class Room:
     """One room. `run` is its task; everything else is called from the tasks of its clients and never waits."""
 
     def __init__(
-        self, row: RoomRow, store: Store, settings: Settings, publish: Publish, host: bytes, logger: Any, turns: Turns
+        self,
+        row: RoomRow,
+        store: Store,
+        settings: Settings,
+        publish: Publish,
+        host: bytes,
+        logger: Any,
+        slices: TimeSlices,
     ) -> None:
         self.row = row
         self.settings = settings
         self.host = host
         self.log = BoardLog(row.id, row.secret)
-        self.fanout = Fanout(self.log, turns, chunk_bytes=settings.chunk_bytes, frames_kept=settings.frames_kept)
+        self.fanout = Fanout(self.log, slices, chunk_bytes=settings.chunk_bytes, frames_kept=settings.frames_kept)
         self.presence = PresenceBoard()
         self.fanout.latest["moves"].whole = self.presence.whole
         self.fanout.latest["people"].whole = self.presence.whole_people
@@ -64,15 +71,15 @@ class Room:
         self._store = store
         self._publish = publish
         self._logger = logger
-        self._turns = turns
+        self._slices = slices
         self._moved = trio.Event()
         self.committer = Committer(
-            row.id, self.log, store, settings, self._on_saved, self._rules(), logger, self._interval_factor, turns
+            row.id, self.log, store, settings, self._on_saved, self._rules(), logger, self._interval_factor, slices
         )
 
         # Clients of version 1.
         self._old_clients = 0
-        self.interpreter = Interpreter(self.committer, turns, lambda: self._old_clients > 0)
+        self.stand_in_writer = StandInWriter(self.committer, slices, lambda: self._old_clients > 0)
 
     @property
     def id(self) -> str:
@@ -107,13 +114,13 @@ class Room:
                     nursery.start_soon(self._tell_people)
                     nursery.start_soon(self._watch_sessions)
                     nursery.start_soon(self._compact_regularly)
-                    nursery.start_soon(self.interpreter.run)
+                    nursery.start_soon(self.stand_in_writer.run)
         except* RevisionRegressed as group:
             self._logger.error("a board lost revisions in the database", room=self.id, error=str(group.exceptions[0]))
             self.close(ByeReason.RESYNC, "the board has fewer revisions than before", retry_ms=100)
         except* Exception:
             self._logger.exception("a room failed", room=self.id)
-            self.close(ByeReason.UNAVAILABLE, "the room met a fault of the program", retry_ms=2000)
+            self.close(ByeReason.UNAVAILABLE, "internal error in the room", retry_ms=2000)
         finally:
             self._forget_the_board()
 
@@ -136,7 +143,7 @@ class Room:
     async def settle(self) -> None:
         """Hash what is new on the board, so that its root is there at once."""
         while not self.log.board.tree.settle(LEAVES_HASHED):
-            await self._turns.take()
+            await self._slices.take()
 
     def enter(self, subscriber: Subscriber, site: bytes, role: int, color: int, name: str, now: float) -> Present:
         """Let a client in."""
@@ -146,7 +153,7 @@ class Room:
         self.fanout.subscribers.add(subscriber)
         if subscriber.version == 1:
             self._old_clients += 1
-            self.interpreter.look()
+            self.stand_in_writer.look()
         self.idle_since = None
         return self.presence.enter(Person(number, site, role, color, name), now)
 
@@ -155,7 +162,7 @@ class Room:
         self.fanout.subscribers.discard(subscriber)
         if subscriber.version == 1:
             self._old_clients -= 1
-            self.interpreter.look()
+            self.stand_in_writer.look()
         self.presence.leave(present.person.number)
         if not self.fanout.subscribers:
             self.idle_since = now
@@ -230,7 +237,7 @@ class Room:
     def _on_saved(self, first: int, is_ours: bool) -> None:
         self.fanout.committed(first, is_ours)
         if self._old_clients:
-            self.interpreter.look()
+            self.stand_in_writer.look()
         if is_ours:
             self._publish(self.id, REV, self.log.rev.to_bytes(8, "big"))
 

@@ -1,4 +1,4 @@
-"""The API beside the socket: rooms and their links, images, the board as it stood, its certificate, and the proof."""
+"""The HTTP API: rooms, links, images, past digests, certificates and the simulation."""
 
 import hashlib
 import json
@@ -35,7 +35,7 @@ _IMAGE_HEADERS: Final = (
 
 _ENTRY: Final = {
     403: "This needs the room's key, or its password.",
-    404: "There is no such thing, or no such room.",
+    404: "The room or the item does not exist.",
     429: "Too many wrong passwords from this address; Retry-After says when to try again.",
 }
 OPERATIONS: Final = (
@@ -50,7 +50,7 @@ OPERATIONS: Final = (
         "/api/liveboard/rooms",
         "Make a room and get its links.",
         request=RoomRequest,
-        responses={201: RoomAnswer, 503: "There are as many rooms as there may be."},
+        responses={201: RoomAnswer, 503: "The host has reached rooms_max."},
     ),
     Operation(
         "GET",
@@ -74,17 +74,22 @@ OPERATIONS: Final = (
     Operation(
         "POST",
         "/api/liveboard/rooms/{room}/images",
-        "Keep an image; the body is the file, and its type the content type.",
-        responses={201: "Kept.", **_ENTRY, 413: "Too large, or too many.", 415: "Not what its type says."},
+        "Upload an image. Send the file as the body, with its content type.",
+        responses={
+            201: "Kept.",
+            **_ENTRY,
+            413: "Too large, or too many.",
+            415: "The file does not match its content type.",
+        },
     ),
     Operation(
         "GET", "/api/liveboard/rooms/{room}/images/{sha256}", "An image.", responses={200: "The image.", **_ENTRY}
     ),
-    Operation("GET", "/api/liveboard/figures", "What all boards have come to.", responses={200: "Figures."}),
+    Operation("GET", "/api/liveboard/figures", "Totals of all boards.", responses={200: "Figures."}),
     Operation(
         "POST",
         "/api/liveboard/proof",
-        "Play the simulated network for some seeds.",
+        "Run the network simulation for some seeds.",
         request=ProofRequest,
         responses={200: ProofAnswer},
     ),
@@ -139,7 +144,7 @@ class RoomRoutes:
             self.rooms.settings.rooms_max,
         )
         if row is None:
-            raise HttpProblem(503, "there are as many rooms as there may be")
+            raise HttpProblem(503, "the host has reached its limit of rooms")
         keys = {"edit_key": access.link_key(row, EDIT), "view_key": access.link_key(row, VIEW)}
         answer = {"room": name, "title": row.title, "access": row.access, **keys, **_links(row)}
         return json_response(answer, status=201)

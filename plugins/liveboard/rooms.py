@@ -1,8 +1,7 @@
-"""The rooms that are open on this host, and the word between hosts: hints that are quick and may be lost.
+"""The open rooms of this host, and the hints that hosts exchange through Redis.
 
-A hint says that a room has new revisions; the database says which. Hosts that miss one ask by themselves once per
-`poll_interval`. Presence between hosts has nothing but these messages, and is out of date for a moment when they are
-lost.
+A hint says that a room has new revisions in the database. Hints may be lost, so hosts also poll every `poll_interval`.
+Presence travels only through Redis, and is briefly stale when a message is lost.
 """
 
 import secrets
@@ -22,7 +21,7 @@ from plugins.liveboard.memory import Memory
 from plugins.liveboard.room import REV, Room
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.store import Store
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 CHANNEL: Final = "liveboard:"
 HOST_BYTES: Final = 8
@@ -57,7 +56,7 @@ class Rooms:
         self._made = ClientLimiter(NEW_ROOMS, "new boards")
         self._redis = redis
         self._logger = logger
-        self.turns = Turns()
+        self.slices = TimeSlices()
         self.memory = Memory(self.open, settings.memory_bytes_max, logger)
         self._nursery: trio.Nursery | None = None
         self._opening: dict[str, trio.Lock] = {}
@@ -136,7 +135,7 @@ class Rooms:
             raise RoomsFull(name)
         self._check_running()
         self.memory.reserve(row)
-        room = Room(row, self.store, self.settings, self.publish, self.host, self._logger, self.turns)
+        room = Room(row, self.store, self.settings, self.publish, self.host, self._logger, self.slices)
         assert self._nursery is not None, "rooms are opened while they are run"
         # Beside it: without Redis nobody should wait for its time-out to come in.
         self._nursery.start_soon(self._subscribe, name)
@@ -234,4 +233,4 @@ class Rooms:
         for room in list(self.open.values()):
             idle = room.idle_since
             if idle is not None and now - idle > self.settings.room_idle and room.is_idle:
-                room.close(ByeReason.RESTART, "the board was closed this very moment", retry_ms=100)
+                room.close(ByeReason.RESTART, "the board has just closed", retry_ms=100)

@@ -1,4 +1,4 @@
-"""Liveboard put together: what its routes, tasks, health checks and card share during one run of the plugin."""
+"""The state that Liveboard's routes, tasks, health checks and card share during one run."""
 
 import time
 from collections import Counter

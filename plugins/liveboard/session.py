@@ -1,4 +1,4 @@
-"""One client's WebSocket, from its hello to its goodbye: reads its frames, and hands each to the room."""
+"""Serves one client's WebSocket: reads its frames and passes them to the room."""
 
 import hashlib
 from typing import Any, Final
@@ -89,18 +89,18 @@ class WebSocketHandler:
             room = await self._open(request)
             role = access.role_of(room.row, hello.key)
             if role is None:
-                raise Goodbye(f.ByeReason.NO_ACCESS, "this room is entered by its link")
+                raise Goodbye(f.ByeReason.NO_ACCESS, "this room needs a link with a key")
             await self._check_password(room, request, hello)
             if len(room.fanout.subscribers) >= self.settings.clients_per_room_max:
                 raise Goodbye(f.ByeReason.FULL, "the room is full", 5000)
             if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token):
-                raise Goodbye(f.ByeReason.SITE_TAKEN, "the site is another's: draw a new one", 100)
+                raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
         except DOWN as error:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
         except NoRoom:
             raise Goodbye(f.ByeReason.NO_ROOM, "a room's name has letters a-z, digits and hyphens") from None
         except RoomsFull:
-            raise Goodbye(f.ByeReason.FULL, "there are as many rooms as there may be") from None
+            raise Goodbye(f.ByeReason.FULL, "the host has reached its limit of rooms") from None
         return room, role
 
     async def _open(self, request: Request) -> Room:
@@ -151,7 +151,7 @@ class Session:
         """Welcome the client and serve it. Raises `Goodbye` when it is sent away."""
         hello, room = self.hello, self.room
         if room.is_closed:
-            raise Goodbye(f.ByeReason.RESTART, "the room was closed this very moment", 100)
+            raise Goodbye(f.ByeReason.RESTART, "the room has just closed", 100)
         for other in [each for each in room.sessions if hello.site in each.sites]:
             # A page that lost its connection comes back before the old one is found dead; or a tab was duplicated,
             # and then the older draws a new site.
@@ -224,7 +224,7 @@ class Session:
             except WebSocketClosed:
                 return
             self.room.presence.hear(self._present, trio.current_time())
-            await self.rooms.turns.take()
+            await self.rooms.slices.take()
             await self._take(read(data))
 
     async def _take(self, frame: Any) -> None:
@@ -260,7 +260,7 @@ class Session:
         offered: list[Offered] = []
         has_memory = self.rooms.memory.grow(len(operations), sum(len(data) for data, _ in operations))
         for data, receipt in operations:
-            await self.rooms.turns.take()
+            await self.rooms.slices.take()
             try:
                 entry = entry_of(data)
             except CodecError as error:
@@ -292,7 +292,7 @@ class Session:
         # What one says of a mark leaves it as it is.
         if isinstance(body, o.CHANGES) and not isinstance(body, Attach):
             # Clients of version 1 know some of their own marks by those that stand in for them.
-            originals = map(self.room.interpreter.original_of, body.targets)
+            originals = map(self.room.stand_in_writer.original_of, body.targets)
             return all(target.site in self.sites for target in originals)
         if isinstance(body, o.Clear):
             return all(site in self.sites for site, _ in body.seen)

@@ -1,4 +1,4 @@
-"""The boards in Postgres. What is in these tables is the truth; memory, hints and caches are copies of it."""
+"""Stores boards in Postgres. Memory, hints and caches are only copies of these tables."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""A board's name, which whoever may draw there may change."""
+"""Renames a board. Anybody who may edit it may rename it."""
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -17,7 +17,7 @@ class TitleRequest(BaseModel):
 
     model_config = ConfigDict(extra="forbid")
 
-    title: str = Field(min_length=1, max_length=96, pattern=r"^[^\x00]*$", description="What it is called from now on.")
+    title: str = Field(min_length=1, max_length=96, pattern=r"^[^\x00]*$", description="The new title.")
 
 
 RENAME: Final = Operation(

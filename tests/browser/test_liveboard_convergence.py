@@ -1,4 +1,4 @@
-"""Four Chromium pages use all tools at random while the host is killed under them, and end with the same pixels and digest."""
+"""Four Chromium pages use all tools at random while the host is killed twice, and end with equal pixels."""
 
 import re
 from collections.abc import Iterator

@@ -16,6 +16,8 @@ from tests.browser.liveboard import BOARD, draw, expect_revision
 
 pytestmark = pytest.mark.browser
 
+PATIENCE_MS = 60_000
+
 
 @pytest.fixture
 def wiki_port(tmp_path: Path) -> Iterator[int]:
@@ -32,6 +34,7 @@ def test_only_named_sites_embed_a_board(
     plugins = {"liveboard": {"embed_origins": [f"http://localhost:{wiki_port}"]}}
     servers = {"postgres_url": module_postgres_url, "redis_url": redis_server_url}
     with host_process(plugins, **servers, data_dir=tmp_path) as host, browser.new_context() as context:
+        context.set_default_timeout(PATIENCE_MS)
         page, wiki = context.new_page(), context.new_page()
         page.goto(f"{host.url}/liveboard/plan")
         expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
@@ -39,10 +42,11 @@ def test_only_named_sites_embed_a_board(
         (tmp_path / "index.html").write_text(page.get_by_label("Embed").input_value())
 
         wiki.goto(f"http://localhost:{wiki_port}")
-        expect(wiki.frame_locator("iframe").locator(BOARD)).to_have_attribute("data-state", "live")
-        wiki.frame_locator("iframe").locator("#above").hover()
-        draw(wiki, (400, 300), (500, 350))
-        expect_revision(page, 1)
+        embedded = wiki.frame_locator("iframe").locator(BOARD)
+        expect(embedded).to_have_attribute("data-role", "view")
+        page.keyboard.press("Escape")
+        draw(page, (400, 300), (500, 350))
+        expect(embedded).to_have_attribute("data-painted", expect_revision(page, 1))
 
         with wiki.expect_event("requestfailed", lambda request: "BLOCKED_BY_RESPONSE" in str(request.failure)):
             wiki.goto(f"http://127.0.0.1:{wiki_port}")

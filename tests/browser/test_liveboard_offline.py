@@ -33,7 +33,7 @@ KEPT = """async (paths) => {
 }"""
 
 
-@pytest.fixture
+@pytest.fixture(scope="module")
 def killed_host(
     module_postgres_url: str, redis_server_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[KilledHost]:

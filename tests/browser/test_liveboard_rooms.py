@@ -75,8 +75,8 @@ def test_board_is_made_and_listed(open_page: Open) -> None:
     expect(page.locator("#room-list")).to_contain_text("For everybody")
     page.keyboard.press("Escape")
     page.get_by_role("button", name="Share").click()
-    expect(page.get_by_label("To draw", exact=True)).to_have_value(re.compile(r"/liveboard/[a-z0-9-]+#key="))
-    expect(page.get_by_label("To look only")).to_have_value(re.compile(r"/liveboard/[a-z0-9-]+#key="))
+    expect(page.get_by_label("Edit link", exact=True)).to_have_value(re.compile(r"/liveboard/[a-z0-9-]+#key="))
+    expect(page.get_by_label("View link")).to_have_value(re.compile(r"/liveboard/[a-z0-9-]+#key="))
 
 
 def test_what_others_drew_is_theirs_where_the_room_says_so(open_page: Open, host_url: str) -> None:
@@ -192,7 +192,7 @@ def test_certificate_is_checked_here_and_a_forged_one_is_not_taken(open_page: Op
     page.get_by_role("button", name="Proof").click()
     page.get_by_role("button", name="Check it here").click()
     note = page.locator("#certificate-note")
-    expect(note).to_have_text(re.compile("^It holds: 1 revisions? by 1 sites?.*this page’s"))
+    expect(note).to_have_text(re.compile("^Verified: 1 revisions? by 1 sites?.*this page’s"))
     with page.expect_download() as download:
         page.get_by_role("button", name="Download").click()
     certificate = json.loads(download.value.path().read_text())

@@ -1,7 +1,7 @@
-"""What the keeper of a board takes in, and by which rule it refuses the rest: every refusal is told, none is silent.
+"""Decides whether a board accepts an operation, and names the reason for each refusal.
 
-The keeper is the server, or the hub of a simulation. An operation is either taken as it is or not at all: nothing in it
-is ever rewritten, for two versions of one id would split the board.
+The server and the simulation both use these rules. They never rewrite an operation, because two versions of one id
+would make replicas differ.
 """
 
 from collections import ChainMap

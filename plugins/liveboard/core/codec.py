@@ -1,4 +1,4 @@
-"""The canonical encoding of an operation: for each operation exactly one string of bytes, and what is hashed.
+"""The canonical encoding: each operation has exactly one byte string, and that string is hashed.
 
     operation  = kind:byte site:8 bytes seq:varint lamport:varint body
     style      = color:varint size:varint opacity:varint

@@ -1,4 +1,4 @@
-"""Dropping the bodies of marks that can never show again, without changing any digest or picture.
+"""Drops the bodies of marks that can never show again, without changing any digest or picture.
 
 Forgetting is safe only where nobody can speak about it any more. Two things are needed:
 

@@ -1,10 +1,8 @@
-"""What two boards are compared by: a sum that no order changes, and a hash tree that finds where they differ.
+"""Hashes for comparing boards: an order-independent sum, and a tree that locates differences.
 
-`leaf_hash` of an operation is SHA-256 of 0x00 and its bytes. The *digest* is the sum of all leaf hashes modulo 2^256:
-it takes one addition an operation and is the same in whatever order they came, so it tells accidents apart at every
-moment. Against somebody who may choose operations freely a sum of this size is weak (Wagner, CRYPTO 2002); what is
-proved to strangers is the *root*: the Merkle Tree Hash of RFC 9162 §2.1.1 over the operations in the board's order.
-Equal roots mean the same operations in the same order, hence the same picture.
+`leaf_hash` is the SHA-256 of 0x00 and the operation's bytes. The *digest* is the sum of all leaf hashes modulo 2^256.
+It costs one addition per operation and detects accidents, but an attacker who chooses operations can forge it (Wagner,
+CRYPTO 2002). So certificates rely on the *root*, the Merkle Tree Hash of RFC 9162 §2.1.1 over the ordered operations.
 """
 
 from collections.abc import Iterable

@@ -1,4 +1,4 @@
-"""What the core refuses, and by which name a peer is told."""
+"""The core's errors, and the refusal reasons that clients receive."""
 
 from enum import IntEnum
 

@@ -1,4 +1,4 @@
-"""What the operations of `properties` make of a mark: its body as it is now, and what a body has no field for."""
+"""Applies property operations to a mark, which gives its current body and its extra properties."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
@@ -6,7 +6,7 @@ from typing import Final
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core import properties as p
-from plugins.liveboard.core.words import woven
+from plugins.liveboard.core.words import merge_text
 
 NAMES: Final = ("words", "box", "points", "start", "end", "said", *p.FEATURES)
 """By which the digest of a picture knows what was set."""
@@ -65,7 +65,7 @@ def featured(mark: o.Operation, changes: Iterable[Change]) -> tuple[o.Operation,
     if not by:
         return mark, None
     text = mark.body.text if isinstance(mark.body, o.Text) else ""
-    words = woven(mark.id, text, writes) if writes else text
+    words = merge_text(mark.id, text, writes) if writes else text
     body, points = _reshaped(mark.body, shape, box)
     if isinstance(body, o.Text):
         body, words = replace(body, text=words), ""

@@ -1,4 +1,4 @@
-"""The names of operations, on which everything else in the core stands."""
+"""Operation ids."""
 
 from typing import Final, NamedTuple
 

@@ -1,7 +1,7 @@
-"""A board as its host keeps it: the bytes of its operations by revision, and where each stands in the board's order.
+"""The host's compact form of a board: encoded operations by revision, and their order.
 
-It holds bytes and numbers only, in lists and a dictionary. The garbage collector looks at every other object there is
-and stops the program meanwhile: as objects, the operations of ten large boards would be a tenth of a second.
+It holds only bytes and numbers. The garbage collector pauses the program while it scans other objects, which would take
+a tenth of a second for ten large boards.
 """
 
 from bisect import bisect_left

@@ -1,4 +1,4 @@
-"""Frames of moves, put together from the parts of each person."""
+"""Assembles `moves` frames from each person's encoded presence."""
 
 from collections.abc import Iterable
 

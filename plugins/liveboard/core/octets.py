@@ -1,4 +1,4 @@
-"""Bytes read and written in the board's grammar: one way to write a value, and no other is read.
+"""Reads and writes primitive values. Each value has one valid encoding.
 
 `varint` is LEB128 of 0..2^53-1 in the fewest bytes; `signed` is a varint of the zigzag of a number (0, -1, 1, -2, …).
 """

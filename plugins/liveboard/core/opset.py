@@ -1,9 +1,8 @@
-"""The set of a board's operations: the whole state, of which versions, digests and picture are functions.
+"""The set of a board's operations. Versions, digests and the picture derive from it.
 
-Merging is union, so operations may come in any order, any number of times, through any path, and all replicas that have
-the same ones are the same. The same id with other bytes (equivocation) is refused: what came first stays, and the pair
-is kept as evidence. On a board with a server the server's version is everybody's: replicas take operations from it
-alone.
+Merging is set union, so operations may arrive in any order and any number of times. The set refuses different bytes
+under a known id (equivocation) and keeps the pair as evidence. Clients take operations only from the server, so the
+server's version counts.
 """
 
 from bisect import bisect_left

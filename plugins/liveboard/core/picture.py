@@ -1,4 +1,4 @@
-"""What a board shows: the fold of its operations in the order of (lamport, site, seq), kept up to date one at a time.
+"""Computes the visible marks from the operations, incrementally and in any order of arrival.
 
 A mark's appearance is a function of the operations that concern it alone, so an operation that arrives late changes
 just the marks it names, and the result is that of the whole fold from the beginning (the tests compare the two).

@@ -1,4 +1,4 @@
-"""The points of a stroke: by far the most of what is read and written, and so the part that is made to be quick.
+"""Encodes the points of a stroke. They are most of a board's bytes, so this code is optimised.
 
 The first point is a place, the second its difference from the first, every further one the change of that difference.
 """

@@ -1,10 +1,10 @@
-"""Operations that change a mark and leave it the mark that it was: its words, box, points, place in the pile and more.
+"""Operations that change an existing mark: its text, box, points, order and other properties.
 
-For each property the latest operation that counts decides, in the board's order; different properties do not meet.
-Words are the exception: they are letters with names of their own, so that people who write at once lose none (`woven`).
+For each property the latest operation that was not undone wins. Text is the exception: each letter has an id, so
+concurrent edits merge (see `words`).
 
-Boxes and points are those of the mark before all moves of it, so that a move and another size at the same time both
-hold. Clients of version 1 of the protocol know nothing of this module: `stand_ins` says what they see.
+Boxes and points exclude moves, so a concurrent move and resize both apply. Version 1 clients do not know these
+operations; see `stand_ins`.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The bytes of the operations in `properties`; `codec` has the grammar of the others, and the stamp before all of them.
+"""Encodes the operations in `properties`. `codec` encodes the common header and the other operations.
 
     id      = site:8 bytes seq:varint
     write   = id cuts:varint (id start:varint length:varint)* inserts:varint (id at:varint text)*

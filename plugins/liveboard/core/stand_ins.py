@@ -1,9 +1,8 @@
-"""The server's own marks, by which clients of version 1 see what others change.
+"""Stand-ins: marks that the server draws so that version 1 clients see changed properties.
 
-Those clients know no properties. Operations that set some reach them as pruned ones, which have the same hashes, so
-revisions and digests are those of everybody. For each mark that was changed the server draws marks of version 1 that
-look like it, erases the mark itself, and says in a `StandIn` which are for which. Clients of version 2 show none of
-this, and take what is done to a mark that stands in for another as done to that other.
+Those clients receive property operations as pruned ones with the same hashes, so revisions and digests agree. For each
+changed mark the server draws similar version 1 marks, erases the original, and records the mapping in a `StandIn`.
+Version 2 clients hide stand-ins, and apply changes of a stand-in to its original.
 """
 
 from collections.abc import Callable

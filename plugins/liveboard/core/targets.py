@@ -1,4 +1,4 @@
-"""How operations name the marks that they speak of, in bytes: by site, and for each its numbers, all ascending."""
+"""Encodes the targets of an operation: sites in ascending order, each with its sequence numbers."""
 
 from itertools import accumulate
 

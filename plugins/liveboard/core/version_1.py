@@ -1,4 +1,4 @@
-"""What a mark looks like to clients of version 1 of the protocol: the marks of that version that come nearest.
+"""Approximates a mark with the marks that version 1 of the protocol has.
 
 They know strokes, lines, arrows, rectangles, ellipses, texts and images, and no bends, ties, turned boxes or words in
 shapes. So a bent arrow is a row of lines, words in a shape are a text above it, and boxes stand upright. Only a browser

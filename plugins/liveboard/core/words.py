@@ -1,9 +1,8 @@
-"""The words of a mark, put together from what everybody wrote: a sequence CRDT of runs of letters.
+"""Merges concurrent edits of a mark's text: a sequence CRDT over runs of letters.
 
-Each letter is named by the operation that brought it and its place there, and never changes its place among the others.
-New letters stand right behind the letter they were written behind; of several at one place the latest come first. So
-what one person types stays together, whoever else types there. A letter that was taken out stays as a place for others.
-`web/liveboard/core/words.js` is the same in JavaScript.
+A letter's id is its operation and its index there. New letters follow the letter that they were typed after, latest
+first, so one person's typing stays together. A deleted letter stays as a tombstone. `web/liveboard/core/words.js` is
+the same in JavaScript.
 """
 
 from collections.abc import Iterable
@@ -15,7 +14,7 @@ Run = tuple[OpId, int, int]
 """Letters of an operation, from the first to before the last."""
 
 
-def woven(mark: OpId, text: str, writes: Iterable[tuple[OpId, Write, bool]]) -> str:
+def merge_text(mark: OpId, text: str, writes: Iterable[tuple[OpId, Write, bool]]) -> str:
     """The words of a mark that was made with `text`.
 
     `writes` are in the board's order, each with whether it counts: the letters of one that does not are places only.

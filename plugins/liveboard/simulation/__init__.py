@@ -1,1 +1,1 @@
-"""The board in a network that is as bad as one likes, simulated: a seed is a run, and the same run each time."""
+"""Simulates boards on a faulty network. The same seed always gives the same run."""

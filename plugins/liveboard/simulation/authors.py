@@ -1,7 +1,6 @@
-"""Boards made up at random, for properties, vectors and the simulation: valid operations, some naming what is not
-there.
+"""Generates random valid operations for tests, vectors and the simulation.
 
-Whatever draws is a function of a `random.Random`, so a seed names a board.
+Some refer to operations that do not exist. The same seed gives the same board.
 """
 
 from random import Random

@@ -1,4 +1,4 @@
-"""Many seeds of the simulated network, what they came to, and the page that says so."""
+"""Runs the simulation for many seeds and writes the report."""
 
 import hashlib
 import platform

@@ -11,7 +11,7 @@ from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
 from plugins.liveboard.core.opset import Entry, OperationSet, light_entry
 from plugins.liveboard.fanout import CONTROLS_MAX, Fanout, Goodbye, Subscriber
 from plugins.liveboard.simulation.authors import random_board
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 ENTRIES = [light_entry(entry.data) for entry in random_board(1, 600)]
 
@@ -47,7 +47,7 @@ class Socket:
 
 @pytest.fixture
 def fanout():
-    return Fanout(BoardLog("room", bytes(32)), Turns(), chunk_bytes=2000, frames_kept=8)
+    return Fanout(BoardLog("room", bytes(32)), TimeSlices(), chunk_bytes=2000, frames_kept=8)
 
 
 def fill(log: BoardLog, entries: list[Entry]) -> None:

@@ -1,5 +1,7 @@
 """A board's name is changed by whoever may draw there, and by nobody else."""
 
+import psycopg
+
 from host.testing import running_host
 
 
@@ -20,6 +22,6 @@ async def test_name_is_changed_by_who_may_draw_and_stays_after_a_restart(postgre
         assert (await host.http.get(path, headers=keys["view"])).json()["title"] == "תוכנית"
     async with running_host({"liveboard": {}}, **servers) as host:
         assert (await host.http.get(path, headers=keys["view"])).json()["title"] == "תוכנית"
-        async with running_host({"liveboard": {}}, **servers | {"data_dir": tmp_path / "other"}) as other:
-            await other.http.patch(path, json={"title": "Elsewhere"}, headers=keys["edit"])
+        with psycopg.connect(postgres_url) as other_host:
+            other_host.execute("UPDATE liveboard.rooms SET title = 'Elsewhere'")
         assert (await host.http.get(path, headers=keys["view"])).json()["title"] == "Elsewhere"

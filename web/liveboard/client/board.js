@@ -1,4 +1,4 @@
-// This page's part in the board: its copy, its connection, its own steps to undo. No drawing.
+// One client of a board: its replica, connection and undo history.
 
 import { keyOf, STAND_IN_SITE, TARGETS_MAX } from "../core/operations.js";
 import { toHex } from "../core/bytes.js";

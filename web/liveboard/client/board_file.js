@@ -1,4 +1,4 @@
-// Boards as files: what shows, out as JSON; such a file in as new operations.
+// Exports the visible marks as JSON, and imports such a file.
 
 import { CodecError, toHex } from "../core/bytes.js";
 import { decodeOperation, encodeOperation } from "../core/codec.js";

@@ -1,4 +1,4 @@
-// The connection of this page to its board: comes back by itself, and can be made to misbehave on purpose.
+// The WebSocket to the server. It reconnects by itself, and can simulate faults.
 
 import { delay_ms } from "/assets/backoff.js";
 import { decodeFrame, encodeFrame } from "./frames.js";
@@ -15,7 +15,7 @@ const GOODBYES = /** @type {Record<number, string>} */ ({
   2: "This link does not give access to the board. Ask its owner for a new one.",
   3: "This board has a password.",
   4: "This board is full. Try again later.",
-  11: "There is no such board, and no room for a new one.",
+  11: "This board does not exist, and the host cannot create it.",
 });
 
 /** @typedef {{type: string, [field: string]: any}} Frame */
@@ -83,7 +83,7 @@ export class Connection extends EventTarget {
     if (name === "cut" && on) {
       clearTimeout(this.#retry);
       this.#drop();
-      this.#tell("offline", "Cut off by you. Draw on: it is sent when you heal.");
+      this.#tell("offline", "Cut off by you. Your changes are sent when you reconnect.");
     } else if (name === "cut") {
       this.#attempt = 0;
       this.connect();
@@ -147,7 +147,7 @@ export class Connection extends EventTarget {
   #bye(frame) {
     this.#drop();
     this.dispatchEvent(new CustomEvent("bye", { detail: frame }));
-    const words = GOODBYES[frame.reason] ?? `The server said goodbye: ${frame.text}.`;
+    const words = GOODBYES[frame.reason] ?? `The server closed the connection: ${frame.text}.`;
     if (frame.retryMs === 0 && frame.reason !== 6) this.#tell("error", words);
     else this.#again(words, frame.retryMs);
   }
@@ -170,7 +170,7 @@ export class Connection extends EventTarget {
 
   #beat() {
     if (!this.#socket) return;
-    if (performance.now() - this.#heardAt > SILENCE_MS) this.resync("The server fell silent.");
+    if (performance.now() - this.#heardAt > SILENCE_MS) this.resync("The server stopped answering.");
     else this.send({ type: "ping", number: 0 });
   }
 

@@ -1,4 +1,4 @@
-// A board's past: what it showed at each revision, and the digest it had there. No I/O.
+// The picture and digest of a board at each revision.
 
 import { Digest } from "../core/digests.js";
 import { Picture } from "../core/picture.js";

@@ -1,4 +1,4 @@
-// Images by the hash of their file: kept beside the board, fetched once, and shown only if they are what the hash says.
+// Uploads and downloads images, and checks each against its hash.
 
 import { Problem, problemFrom } from "../../assets/fetch.js";
 

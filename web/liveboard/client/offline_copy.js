@@ -1,4 +1,4 @@
-// A copy of a board's saved operations in this browser: what one sees when the page is loaded and its host is away.
+// Caches a board's saved operations in the browser, for a reload without the host.
 
 import { decodeFrame, encodeFrame, FRAME_OPERATIONS_MAX } from "./frames.js";
 import { openKept } from "./storage.js";

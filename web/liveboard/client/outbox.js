@@ -1,4 +1,4 @@
-// What a page has drawn and the server has not saved, kept in the browser: it survives a reload, and being offline.
+// Stores unsaved operations in the browser, so that they survive a reload.
 
 import { CodecError } from "../core/bytes.js";
 import { openKept } from "./storage.js";

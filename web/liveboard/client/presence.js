@@ -1,4 +1,4 @@
-// Who else is here: where they point and look, and the strokes in their hands, as they come.
+// Other people's cursors, viewports and unfinished strokes.
 
 import { Reader, Writer } from "../core/bytes.js";
 import { integer, oneOf, points } from "../core/fields.js";

@@ -1,4 +1,4 @@
-// What somebody is about to do to marks, for others to see before it is done: operations that are never saved.
+// Encodes previews: unsaved operations that show others an edit in progress.
 
 import { CodecError, Reader, Writer } from "../core/bytes.js";
 import { decodeOperation, encodeOperation } from "../core/codec.js";

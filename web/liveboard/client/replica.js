@@ -1,4 +1,4 @@
-// One page's copy of a board: what is saved, what is still its own alone, and what to tell the server. No I/O, no clock.
+// A page's copy of a board: saved and unsaved operations, and the sync protocol. No I/O.
 
 import { INTEGER_MAX } from "../core/bytes.js";
 import { encodeOperation } from "../core/codec.js";

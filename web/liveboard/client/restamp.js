@@ -1,4 +1,4 @@
-// Stamping operations anew under another site: they keep their content, and what they say of one another.
+// Gives operations new ids under another site, and updates their references to each other.
 
 import { encodeOperation } from "../core/codec.js";
 import { keyOf } from "../core/operations.js";

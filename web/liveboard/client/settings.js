@@ -1,4 +1,4 @@
-// What was set on a mark beside its own fields, in files and copies: `set` of a mark, and the operations that set it again.
+// Converts a mark's properties to the `set` field of files and copies, and back to operations.
 
 import { keyOf, TARGETS_MAX, TEXT_BYTES_MAX } from "../core/operations.js";
 import { FEATURES } from "../core/properties.js";

@@ -1,4 +1,4 @@
-// One's own steps, to be undone and done again. A step is all operations that one act made.
+// The undo and redo stacks. A step is all operations of one action.
 
 import { keyOf } from "../core/operations.js";
 

@@ -1,4 +1,4 @@
-// Bytes read and written in the board's grammar: one way to write a value, and no other is read.
+// Reads and writes primitive values. Each value has one valid encoding.
 
 /** Bytes or values that are not one of the board's records. */
 export class CodecError extends Error {

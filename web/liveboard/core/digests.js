@@ -1,4 +1,4 @@
-// What boards are compared by: a sum that no order changes, and a hash tree (RFC 9162).
+// Hashes for comparing boards: an order-independent sum, and a tree (RFC 9162).
 
 import { toHex } from "./bytes.js";
 import { sha256 } from "./sha256.js";

@@ -1,4 +1,4 @@
-// What property operations make of a mark: its body as it is now, and what a body has no field for.
+// Applies property operations to a mark.
 
 import { compare } from "./operations.js";
 import { FEATURES } from "./properties.js";

@@ -1,4 +1,4 @@
-// The set of a board's operations: the whole state, of which versions, digests and picture are functions.
+// The set of a board's operations.
 
 import { fromHex, toHex } from "./bytes.js";
 import { decodeOperation } from "./codec.js";

@@ -1,4 +1,4 @@
-// What a board shows: the fold of its operations in their order, kept up to date one at a time, in whatever order.
+// Computes the visible marks, incrementally and in any order of arrival.
 
 import { INTEGER_MAX, Writer, toHex } from "./bytes.js";
 import { compareRanks, applyProperties, NAMES } from "./features.js";

@@ -1,4 +1,4 @@
-// Operations that change a mark and leave it the mark that it was; plugins/liveboard/core/properties.py says what each is.
+// Encodes property operations; see plugins/liveboard/core/properties.py.
 
 import { CodecError, INTEGER_MAX, SITE_BYTES } from "./bytes.js";
 import { integer, targets, text } from "./fields.js";

@@ -1,4 +1,4 @@
-// The words of a mark, put together from what everybody wrote; plugins/liveboard/core/words.py says how.
+// Merges concurrent text edits; see plugins/liveboard/core/words.py.
 
 import { keyOf } from "./operations.js";
 

@@ -1,4 +1,4 @@
-// Where the end of a line is tied to: the topmost mark with an area that it ends on.
+// Finds the shape that a line's end binds to.
 
 import { rotationOf, middleOf, turned } from "../geometry/boxes.js";
 import { uprightOf } from "../geometry/bindings.js";

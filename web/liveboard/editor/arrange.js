@@ -1,4 +1,4 @@
-// Order, groups, locks, turns and rows: what is done to marks that are selected, by name.
+// Reorders, groups, locks, rotates, aligns and distributes the selection.
 
 import { keyOf } from "../core/operations.js";
 import { middleOf, turned } from "../geometry/boxes.js";
@@ -37,11 +37,11 @@ export function arrange(editor, what) {
     const boxes = marks.flatMap((shown) => (shown.operation.kind === "shape" && shown.operation.form === "rectangle" ? keyOf(shown.operation) : []));
     const isFrame = marks.every(({ features }) => features?.values.frame);
     editor.change(boxes, (targets) => ({ kind: "arrange", targets, frame: isFrame ? 0 : 1 }));
-    editor.say(!boxes.length ? "Only a rectangle can be a frame." : isFrame ? "No frame any more." : "A frame: it takes along what lies in it. Enter gives it a title.");
+    editor.say(!boxes.length ? "Only a rectangle can be a frame." : isFrame ? "This is a plain rectangle again." : "This is now a frame. Its contents move with it. Press Enter to name it.");
   } else if (what === "lock") {
     const isLocked = marks.every(({ features }) => features?.values.locked);
     set({ locked: isLocked ? 0 : 1 });
-    editor.say(isLocked ? "Unlocked." : "Locked: it stays as it is until somebody unlocks it.");
+    editor.say(isLocked ? "Unlocked." : "Locked.");
   } else if (what === "turn") rotate(editor, marks);
   else if (what.startsWith("spread")) distribute(editor, unitsOf(editor, marks), what === "spread-across" ? 0 : 1);
   else {

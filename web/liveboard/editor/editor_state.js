@@ -1,4 +1,4 @@
-// What all tools work with: the board, the view, what is selected, the style to draw in, what is in the hand.
+// The state that tools share: board, view, selection, style and draft.
 
 import { keyOf, TARGETS_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 import { withContents } from "../geometry/groups.js";

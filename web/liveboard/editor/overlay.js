@@ -1,4 +1,4 @@
-// What lies above the board: strokes in hands, pointers and their names, lasers, the light of one's own strokes.
+// Draws the upper canvas: drafts, previews, cursors, lasers and save indicators.
 
 import { isMark, keyOf } from "../core/operations.js";
 import { draftOf, withRotation } from "./editor_state.js";

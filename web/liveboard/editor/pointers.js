@@ -1,4 +1,4 @@
-// Mouse, touch, pen and wheel on the board: the view is moved here, and the tool in use hears of the rest.
+// Handles mouse, touch, pen and wheel: pans and zooms, or calls the current tool.
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
 /** @typedef {import("./editor_state.js").Spot} Spot */

@@ -1,4 +1,4 @@
-// Tells others where this page's pointer is, what it sees, and the stroke in its hand; a few times a second.
+// Sends this page's cursor, viewport and draft to the others, at a limited rate.
 
 import { encodePreview } from "../client/previews.js";
 import { inkBytes, stateBytes } from "../client/presence.js";

@@ -1,4 +1,4 @@
-// What turns a picture back into an earlier one: the fewest operations of one's own that make it look so again. No I/O.
+// Computes the operations that change a board back to an earlier picture.
 
 import { checked, marksOf } from "../client/board_file.js";
 import { operationsOf } from "../client/settings.js";

@@ -1,4 +1,4 @@
-// Colour, width and fill of what is selected, and what they mean for each kind of mark.
+// Applies colour, width and fill to each kind of mark.
 
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { isOpenLine } from "../geometry/shapes.js";

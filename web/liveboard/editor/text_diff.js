@@ -1,4 +1,4 @@
-// What somebody did to the words of a mark, as operations: what others write there at the same time stays.
+// Turns a change of a text into `write` operations.
 
 import { writing } from "../client/settings.js";
 

@@ -1,4 +1,4 @@
-// Lines that are tied to marks end at their edges, wherever those are moved. No browser needed.
+// Makes bound lines end at the outlines of their marks.
 
 import { keyOf } from "../core/operations.js";
 import { boxBetween, boxOf, grown, meets, middleOf, turned, rotationOf } from "./boxes.js";

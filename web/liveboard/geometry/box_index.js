@@ -1,4 +1,4 @@
-// Finds the boxes that meet a box: cells of as many sizes as there are sizes of boxes, so that each box is in few of them.
+// A spatial index of boxes: one grid per size, so that each box is in few cells.
 
 /** @typedef {import("./boxes.js").Box} Box */
 

@@ -1,4 +1,4 @@
-// Words in shapes, above frames and on lines: drawn as texts that have no mark of their own.
+// Lays out the labels of shapes, frames and lines.
 
 import { extraStyle, natural, ownValue } from "../client/attachments.js";
 import { boxOfPoints, isOpenLine, pairsOf, pointsOf } from "./shapes.js";

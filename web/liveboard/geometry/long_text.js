@@ -1,4 +1,4 @@
-// Texts longer than an operation may hold: several texts, one below the other, without losing a letter.
+// Splits a text that is too long for one operation.
 
 import { TEXT_BYTES_MAX } from "../core/operations.js";
 import { layoutOf } from "./text_layout.js";

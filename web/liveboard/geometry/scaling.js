@@ -1,4 +1,4 @@
-// Marks in another size: as they look meanwhile, and the operations that make them so.
+// Scales marks, as a preview and as operations.
 
 import { COORDINATE_MAX, SIZE_MAX } from "../core/operations.js";
 

@@ -1,4 +1,4 @@
-// What there is to draw, where it is, and what changed: the picture of a board with boxes. In the page and in its worker.
+// The visible marks and their boxes. The page and its worker each have one.
 
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";

@@ -1,4 +1,4 @@
-// From what a pointer reports to the points of a stroke: steadied, thinned, with the pressure of the pen or of the pace.
+// Smooths and thins pointer events into the points of a stroke.
 
 /** How much of the way to the pointer the line goes at each report: less is steadier, and further behind. */
 const FOLLOW = 0.55;

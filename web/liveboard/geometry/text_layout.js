@@ -1,4 +1,4 @@
-// Where the lines of a text stand. Widths come from whoever can measure; everything is in units of the board.
+// Wraps and aligns text, in board units.
 
 export const LINE_HEIGHT = 1.3;
 /** The margin inside a note, in heights of its letters. */

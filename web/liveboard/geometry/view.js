@@ -1,4 +1,4 @@
-// Where on the board this page looks, and how close. Coordinates of the board are eighths of a pixel at zoom 1.
+// The viewport. A board unit is an eighth of a pixel at zoom 1.
 
 import { COORDINATE_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 

@@ -1,4 +1,4 @@
-// Which board this page is of, how it may be entered, and the seed of the faults: all from the address.
+// Reads the room, key and seed from the address, and wraps browser storage.
 
 const OPEN_ROOM = "lobby";
 

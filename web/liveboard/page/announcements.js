@@ -1,4 +1,4 @@
-// Says what others do, for those who listen: gathered, so that it is said no more often than one can hear it.
+// Announces other people's changes to screen readers, in batches.
 
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 

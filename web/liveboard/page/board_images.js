@@ -68,7 +68,7 @@ export class BoardImages {
         keys.push(this.#editor.board.do({ kind: "image", type: /** @type {ImageType} */ (type), sha256, fileBytes: bytes, ...box }));
       } catch (error) {
         const { headline } = explain(error);
-        this.#editor.say(error instanceof DOMException ? "This is no image that the browser can read." : headline);
+        this.#editor.say(error instanceof DOMException ? "The browser cannot read this image." : headline);
       }
     }
     if (!keys.length) return;

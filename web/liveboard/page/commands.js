@@ -1,4 +1,4 @@
-// What the menu, the buttons and the keys do, by name. What is rarely needed is loaded when it is.
+// The commands of menus, buttons and keys. Rare ones load on first use.
 
 import { byId, showSheet } from "./elements.js";
 

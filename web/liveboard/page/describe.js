@@ -1,4 +1,4 @@
-// The board in words: what a mark or an operation is, for those who listen and for the bar of time.
+// Describes marks and operations for screen readers and the history bar.
 
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 
@@ -26,7 +26,7 @@ export function describe(operation) {
     case "image":
       return "image";
     case "visibility":
-      return operation.visible ? "did it again" : "undid a step";
+      return operation.visible ? "redid a step" : "undid a step";
     case "erase":
       return `erased ${counted(operation.targets.length, operation.targets.every(({ ranges }) => ranges.length) ? "stroke in part" : "mark")}`;
     case "move":

@@ -1,4 +1,4 @@
-// What changes marks that are there, or is written: loaded when somebody takes up one of these tools.
+// The editing tools, which load on first use.
 
 import { copying } from "./copy_and_cut.js";
 import { EraserTool } from "../editor/tools/eraser.js";

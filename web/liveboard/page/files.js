@@ -1,4 +1,4 @@
-// Files: a board saved as JSON, SVG or PNG, and boards, drawings and images opened.
+// Saves and opens files.
 
 import { exportBoard, ImportError } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";

@@ -1,4 +1,4 @@
-// What comes from elsewhere, out of a file or the clipboard: marks with their images, else words.
+// Puts the contents of a file or the clipboard on the board.
 
 import { ImportError } from "../client/board_file.js";
 import { importAny } from "../formats/import.js";

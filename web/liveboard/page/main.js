@@ -1,4 +1,4 @@
-// The page of a board: puts its parts together, draws when something changed, and says how things stand.
+// Connects the parts of the board's page and shows its status.
 
 import { write } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
@@ -25,6 +25,7 @@ const COLOURS = [0x2468cf, 0x0c8577, 0x7247d6, 0xb97300, 0xc2417c];
 const frame = /** @type {HTMLElement} */ (document.querySelector(".board"));
 const above = /** @type {HTMLCanvasElement} */ (byId("above"));
 
+const hasTwoScreens = () => "twoScreens" in document.documentElement.dataset;
 const place = placeOf(location);
 const chance = crypto.getRandomValues(new Uint16Array(2));
 const name = recall("liveboard-name") || `Guest ${1000 + (Number(chance[0]) % 9000)}`;
@@ -100,9 +101,15 @@ function showState({ state, words }) {
   byId("title").textContent = board.title || place.room;
   if (state === "live" && board.title) document.title = `${board.title} · Liveboard`;
   if (state !== "connecting") trouble(state === "live" ? "" : words);
-  if (state === "live") setTimeout(() => void import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place), () => {}), KEEP_AFTER_MS);
+  // A first visitor who only looks does not download the offline copy.
+  if (state === "live" && hasTwoScreens()) addEventListener("click", cacheSoon, { once: true });
+  else if (state === "live") cacheSoon();
   else if (["offline", "off"].includes(state) && board.replica.rev === 0) void import("./offline.js").then(({ showCopy }) => showCopy(board, place));
   showCounts();
+}
+
+function cacheSoon() {
+  setTimeout(() => void import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place), () => {}), KEEP_AFTER_MS);
 }
 
 /** @param {string} words none: there is no trouble */
@@ -170,7 +177,10 @@ byId("about").addEventListener("submit", (event) => {
   board.enter({ name: wish });
 });
 
-board.addEventListener("picture", () => (minimap().catch(() => {}), showCounts()));
+board.addEventListener("picture", () => {
+  if (!hasTwoScreens()) minimap().catch(() => {});
+  showCounts();
+});
 board.addEventListener("people", () => (people.list(), showCounts()));
 board.addEventListener("change", () => {
   if (board.replica.picture.attachments.some(({ key }) => ["comment", "poll", "timer", "renamed"].includes(key))) meeting().catch(() => {});
@@ -184,7 +194,7 @@ board.addEventListener("bye", async (event) => {
 board.addEventListener("lost", (event) => {
   const reasons = new Set(/** @type {CustomEvent} */ (event).detail.map((/** @type {{reason: string}} */ each) => each.reason));
   const isFull = reasons.has("board-full");
-  trouble(isFull ? "This board is full: what you drew last was not taken. You can still undo and delete. To draw on, save it as JSON and open that on a new board." : `The server refused some of what you drew: ${[...reasons].join(", ")}.`);
+  trouble(isFull ? "This board is full: your last change was not saved. You can still undo and delete. To keep drawing, save it as JSON and open that on a new board." : `The server refused some of what you drew: ${[...reasons].join(", ")}.`);
 });
 editor.addEventListener("looked", (event) => {
   if (/** @type {CustomEvent} */ (event).detail) people.stop();
@@ -211,4 +221,4 @@ announceChanges(board, byId("news"));
 toolbar.retheme();
 frame.inert = false;
 void board.keep(place.room).finally(() => board.link.connect());
-if ("twoScreens" in document.documentElement.dataset) void import("./second_screen.js").then(({ showSecondScreen }) => showSecondScreen(app));
+if (hasTwoScreens()) void import("./second_screen.js").then(({ showSecondScreen }) => showSecondScreen(app));

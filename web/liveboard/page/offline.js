@@ -1,4 +1,4 @@
-// The page and its board without their host: both are kept in this browser while it is there.
+// Caches the page and its board for use without the host.
 
 import { openCopy } from "../client/offline_copy.js";
 import { recall, remember } from "./address.js";

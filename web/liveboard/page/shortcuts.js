@@ -1,4 +1,4 @@
-// What keys do; the sheet of keys in the page says the same.
+// Keyboard shortcuts. The help dialog in _panels.html lists them.
 
 const TOOLS = /** @type {Record<string, string>} */ ({
   v: "select", h: "hand", p: "pen", m: "highlighter", e: "eraser", l: "line", a: "arrow", r: "rectangle", o: "ellipse", t: "text", n: "note", k: "laser",

@@ -22,7 +22,7 @@ export async function showRooms(here) {
     const { data } = await requestJson("/api/liveboard/rooms");
     const items = data.rooms.map((/** @type {any} */ room) => itemOf(room, here));
     byId("room-list").replaceChildren(...items);
-    if (!items.length) byId("room-list").textContent = "There is none yet that anybody may enter.";
+    if (!items.length) byId("room-list").textContent = "There are no public boards yet.";
   } catch (error) {
     byId("room-list").textContent = explain(error).headline;
   }
@@ -60,7 +60,7 @@ export async function showSharing(editor, room) {
   try {
     const { data } = await requestJson(`/api/liveboard/rooms/${room}`, { headers: headersOf(board.person) });
     if (data.view_url) Object.assign(links, { view: data.view_url, edit: data.edit_url });
-    byId("sharing-words").textContent = data.access === "open" ? "Anybody may draw here who knows the address; the board is listed." : "Only whoever has a link may enter.";
+    byId("sharing-words").textContent = data.access === "open" ? "This board is public. Anybody can find and edit it." : "Only people with a link can open this board.";
   } catch {
     byId("sharing-words").textContent = "The server does not answer just now; the link works once it does.";
   }

@@ -1,4 +1,4 @@
-// The proof that one can take home: the board's certificate, downloaded, or checked on this page.
+// Downloads and verifies certificates.
 
 import { explain, requestJson } from "/assets/fetch.js";
 import { byId, fieldById } from "../page/elements.js";
@@ -13,7 +13,7 @@ export function certificates(editor, room) {
   /** @param {() => Promise<string>} work what it comes to, in words */
   const run = async (work) => {
     note("…");
-    note(await work().catch((error) => (error instanceof Error && error.name === "CertificateError" ? `It does not hold: ${error.message}` : explain(error).headline)));
+    note(await work().catch((error) => (error instanceof Error && error.name === "CertificateError" ? `Verification failed: ${error.message}` : explain(error).headline)));
   };
   byId("certificate-save").addEventListener("click", () => void run(async () => {
     const [certificate, { save }] = await Promise.all([fetched(), import("../page/files.js")]);
@@ -38,5 +38,5 @@ async function check(certificate, editor) {
   const signed = found.signature === "valid" ? "the signature is valid" : "this browser cannot check the signature";
   const replica = editor?.board.replica;
   const here = replica?.rev === found.rev ? ` Its digest is ${replica.saved.digest === found.digest ? "this page’s" : "not this page’s"}.` : "";
-  return `It holds: ${found.rev} revisions by ${found.sites} sites; digest and root come out as stated, and ${signed}.${here}`;
+  return `Verified: ${found.rev} revisions by ${found.sites} sites; digest and root match, and ${signed}.${here}`;
 }

@@ -10,8 +10,8 @@ export function askToClear(editor) {
   const { board, stage } = editor;
   const marks = [...stage.scene.marks()].filter(({ operation }) => editor.mayChange(operation));
   if (marks.length === 0) return editor.say(stage.scene.size ? "Nothing on this board is yours to clear." : "There is nothing on the board.");
-  const whose = board.mayChangeOthers ? "on it" : "of yours";
-  byId("clearing-words").textContent = `${marks.length === 1 ? `The one mark ${whose} goes` : `All ${marks.length} marks ${whose} go`}, on every screen. Only you can undo this.`;
+  const whose = board.mayChangeOthers ? "on this board" : "of yours";
+  byId("clearing-words").textContent = `This deletes ${marks.length === 1 ? "one object" : `${marks.length} objects`} ${whose}, for everybody. Undo or History brings them back.`;
   const sheet = showSheet("clearing");
   byId("clearing-yes").onclick = () => {
     sheet.close();

@@ -51,7 +51,7 @@ export function setUpFaults(editor, place) {
     const address = new URL(location.href);
     address.searchParams.set("seed", String(seed));
     history.replaceState(null, "", address);
-    note(`From here on chance follows seed ${seed}; the address says so.`);
+    note(`Shuffles now use seed ${seed}. The address includes it.`);
   });
 }
 
@@ -59,7 +59,7 @@ export function setUpFaults(editor, place) {
 async function kill(note) {
   try {
     await requestJson("/api/liveboard/faults/crash", { method: "POST", body: {} });
-    note("Killed: its sockets drop, the host starts it again, everybody comes back. What was saved is in the database.");
+    note("Killed. The host restarts Liveboard and everybody reconnects. Saved changes are in the database.");
   } catch (error) {
     note(explain(error).headline);
   }

@@ -1,4 +1,4 @@
-// Going through the board's history by revision, with the digest at each, and as a film.
+// The history bar: shows, replays and restores earlier revisions.
 
 import "/assets/components/verdict-mark.js";
 import { one } from "/assets/dom.js";
@@ -147,7 +147,7 @@ class HistoryBar {
     const { rev, picture } = this.#history.at(this.#rev);
     this.#close();
     const bodies = restoring(editor.board.replica, picture.shown(), (shown) => boxOf(shown, editor.stage.measure));
-    if (!bodies.length) return editor.say("The board looks like that now.");
+    if (!bodies.length) return editor.say("The board already looks like this.");
     const canEdit = bodies.every((body) => !("targets" in body) || body.targets.every((target) => editor.board.mayChangeOthers || target.site === editor.board.replica.identity.site));
     if (!canEdit) return editor.say("On this board you can only edit your own drawings.");
     editor.board.doAll(bodies);

@@ -1,4 +1,4 @@
-// The small map: the whole board, where one looks, and where the others do.
+// The minimap: the whole board, with everybody's viewport.
 
 import { inkOf } from "../render/colours.js";
 import { grown, united } from "../geometry/boxes.js";

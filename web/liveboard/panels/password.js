@@ -1,4 +1,4 @@
-// Asking for a board's password, when its server does.
+// Asks for the board's password.
 
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { remember } from "../page/address.js";

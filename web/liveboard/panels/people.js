@@ -1,4 +1,4 @@
-// Who is on the board, and following one of them: one sees what they see.
+// Lists the people on the board, and follows one person's view.
 
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { inkOf } from "../render/colours.js";
@@ -84,7 +84,7 @@ export class People {
     button.className = "person";
     button.dataset.person = String(number);
     const what = isMe ? `${name} (you)` : `${name}: see what they see`;
-    button.title = role === 0 ? `${what}; may only look` : what;
+    button.title = role === 0 ? `${what}; view only` : what;
     if (!isMe) button.setAttribute("aria-pressed", String(number === this.#followed));
     const picture = document.createElementNS(SVG, "svg");
     picture.setAttribute("viewBox", "0 0 32 32");

@@ -1,4 +1,4 @@
-// One frame after another fills the screen.
+// Presents the frames in full screen.
 
 import { compare, keyOf } from "../core/operations.js";
 import { ZOOM_MAX } from "../geometry/view.js";
@@ -13,7 +13,7 @@ export const framesOf = (scene) => [...scene.marks()].filter(({ features }) => f
 export function present({ editor, frame, look }) {
   const { stage, view } = editor;
   const frames = framesOf(stage.scene);
-  if (!frames.length) return editor.say("There is no frame yet. Select a rectangle, then choose Arrange and Frame.");
+  if (!frames.length) return editor.say("There is no frame yet. Select a rectangle, then choose Arrange and Toggle frame.");
   if ("present" in frame.dataset) return;
   const over = new AbortController();
   const { signal } = over;
@@ -65,6 +65,6 @@ export function present({ editor, frame, look }) {
     },
     () => {},
   );
-  editor.say(`${frames.length === 1 ? "One frame" : `${frames.length} frames`}. Press a key or the board for the next, Escape to end.`);
+  editor.say(`${frames.length === 1 ? "One frame" : `${frames.length} frames`}. Use the arrow keys or click to advance. Escape ends the presentation.`);
   show();
 }

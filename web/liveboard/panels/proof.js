@@ -63,7 +63,7 @@ class Proof {
     byId("operations").textContent = String(replica.saved.size);
     byId("unsaved").textContent = String(replica.unsaved.length);
     const isKept = this.#board.outbox?.isKept;
-    byId("kept").textContent = isKept ? "They are kept in this browser until then." : "This browser keeps nothing: they are lost with the page.";
+    byId("kept").textContent = isKept ? "This browser stores them until they are saved." : "This browser cannot store them, so keep the page open.";
     this.#judge(mine, rows.length, verdicts);
   }
 

@@ -1,4 +1,4 @@
-// The tool bar and the style beside it: what is pressed, and what pressing does.
+// The toolbar and the style panel.
 
 import { keyOf, TARGETS_MAX } from "../core/operations.js";
 import { fillOf, inkOf } from "../render/colours.js";

@@ -1,4 +1,4 @@
-// Colours of the board in both themes: what is too dark for a dark board is shown as light as it was dark, in its own hue.
+// Adapts colours to the dark theme: the same hue, another lightness.
 
 /** @type {Map<string, string>} */
 const known = new Map();

@@ -1,4 +1,4 @@
-// The letters that boards are drawn with, the same on every machine: files of this site, each loaded when a text needs it.
+// Loads the board's fonts when a text needs them, so that text looks the same everywhere.
 // In the page and in its worker. fonts/README.md says where they are from.
 
 const FAMILY = "Quartet Board";

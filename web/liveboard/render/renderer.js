@@ -1,4 +1,4 @@
-// The page's side of the worker that draws: tells it of marks once, and asks it for pictures.
+// Sends marks to the tile worker and requests pictures from it.
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("./tile_worker.js").Ask} Ask */

@@ -1,4 +1,4 @@
-// What is on the screen: the board as tiles below, hands and pointers above. Says how the theme looks to both.
+// The two canvases, with their scene, theme, fonts and images.
 
 import { keyOf } from "../core/operations.js";
 import { united } from "../geometry/boxes.js";

@@ -1,4 +1,4 @@
-// The board as tiles: drawn once by the worker, copied to the screen as often as it takes. Moving the view draws nothing.
+// Caches the board as tiles, so that panning only copies pixels.
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/scene.js").Change} Change */

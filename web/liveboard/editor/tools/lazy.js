@@ -1,4 +1,4 @@
-// Tools whose scripts are loaded when somebody takes them up.
+// A tool whose script loads on first use.
 
 /** @typedef {import("../editor_state.js").Spot} Spot */
 /** @typedef {import("../editor_state.js").Tool} Tool */

@@ -1,4 +1,4 @@
-// The corners of what is selected: dragging one makes it larger or smaller. And the handle above, which turns a single mark.
+// The handles of a selection: resizing, rotating, and moving the ends of a line.
 
 import { marksOf } from "../../client/board_file.js";
 import { keyOf } from "../../core/operations.js";

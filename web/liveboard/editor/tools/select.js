@@ -1,4 +1,4 @@
-// Selecting: one by a click, many by a box; and moving what is selected.
+// Selects marks by a click or a box, and moves them.
 
 import { COORDINATE_MAX, keyOf } from "../../core/operations.js";
 import { duplicate } from "../clipboard.js";
@@ -110,7 +110,7 @@ export class SelectTool {
     } else if (moved.length) this.#editor.stage.restoreAppearance();
     this.#rest();
     if (doing === "move" && !moved.length && this.#isHollow && !this.#isMany) this.#editor.select([]);
-    if (doing !== "box" || !from) return;
+    if (doing !== "box" || !from || Math.hypot(spot.left - from.left, spot.top - from.top) < START_PX) return;
     const within = this.#editor.stage.scene.within(boxBetween(from.x, from.y, spot.x, spot.y));
     this.#editor.select([...(this.#isMany ? this.#editor.selected : []), ...withGroups(this.#editor.stage.scene, this.#editor.changeable(within))]);
   }

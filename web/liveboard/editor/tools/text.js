@@ -1,4 +1,4 @@
-// Texts and notes, written where they stand.
+// The text and note tools, and the field that edits text in place.
 
 import { withSettings } from "../../client/settings.js";
 import { keyOf } from "../../core/operations.js";

@@ -2,15 +2,15 @@
 
 import trio
 
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 
 async def test_others_run_between_the_parts_of_long_work() -> None:
-    turns, done = Turns(turn_s=0), []
+    slices, done = TimeSlices(turn_s=0), []
 
     async def work(name: str) -> None:
         for _ in range(3):
-            await turns.take()
+            await slices.take()
             done.append(name)
 
     async def others() -> None:
@@ -26,9 +26,9 @@ async def test_others_run_between_the_parts_of_long_work() -> None:
 
 
 async def test_who_has_time_left_goes_on_at_once() -> None:
-    turns = Turns(turn_s=3600)
-    await turns.take()
+    slices = TimeSlices(turn_s=3600)
+    await slices.take()
     with trio.CancelScope() as scope:
         scope.cancel()
-        await turns.take()
+        await slices.take()
     assert not scope.cancelled_caught, "it did not even look up"

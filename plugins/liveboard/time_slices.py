@@ -1,7 +1,7 @@
-"""Long work on the event loop, shared out so that everybody else is served in between.
+"""Splits long work into time slices, so that the event loop serves other requests in between.
 
-Reading a stroke takes some 50 µs, and a client may send thousands at once. Whoever has such work asks for a turn before
-each small part of it. All of them together get `TURN_S` in each round of the loop, however many they are.
+Decoding a stroke takes about 50 µs, and a client may send thousands at once. Tasks call `take` before each small piece
+of work. Together they get `SLICE_S` per round of the loop.
 """
 
 from time import perf_counter
@@ -9,14 +9,14 @@ from typing import Final
 
 import trio
 
-TURN_S: Final = 0.002
+SLICE_S: Final = 0.002
 """A hundred times what a round of the loop costs by itself."""
 
 
-class Turns:
+class TimeSlices:
     """The line of those who have long work."""
 
-    def __init__(self, turn_s: float = TURN_S) -> None:
+    def __init__(self, turn_s: float = SLICE_S) -> None:
         self._turn_s = turn_s
         self._ends = 0.0
         # First come, first served; each who waits gets it in a round of its own.

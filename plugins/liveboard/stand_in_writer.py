@@ -1,7 +1,7 @@
-"""The task that keeps clients of version 1 in the picture, while there are any: it saves what `stand_ins` draws.
+"""The task that saves stand-ins while a version 1 client is connected.
 
-Hosts that do so for one room at once offer the same operations under the same names. The database takes those of one,
-and the other looks again.
+Several hosts may offer the same stand-ins at once. The database accepts one host's, and the others compute theirs
+again.
 """
 
 from collections.abc import Callable
@@ -15,18 +15,18 @@ from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.ids import STAND_IN_SITE, OpId
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.core.stand_ins import StandIns
-from plugins.liveboard.turns import Turns
+from plugins.liveboard.time_slices import TimeSlices
 
 INTERVAL_S: Final = 0.25
 """The least time between two looks: what somebody types comes to old clients in words, not in letters."""
 
 
-class Interpreter:
+class StandInWriter:
     """One room's. `look` says that the board has grown, or that somebody came."""
 
-    def __init__(self, committer: Committer, turns: Turns, is_needed: Callable[[], bool]) -> None:
+    def __init__(self, committer: Committer, slices: TimeSlices, is_needed: Callable[[], bool]) -> None:
         self._committer = committer
-        self._turns = turns
+        self._slices = slices
         self._is_needed = is_needed
         self._doubt = trio.Event()
         # None while there is no client of version 1.
@@ -59,7 +59,7 @@ class Interpreter:
             stand_ins = self._stand_ins = self._stand_ins or StandIns(self._data_of)
             while self._rev < log.rev:
                 self._take_next(stand_ins)
-                await self._turns.take()
+                await self._slices.take()
             last = log.board.versions.get(STAND_IN_SITE, 0)
             if last < self._offered:
                 continue
