@@ -142,7 +142,7 @@ def test_clearing_asks_first(open_page: Open) -> None:
     expect_revision(page, 1)
     choose(page, "clear")
     sheet = page.get_by_role("dialog", name="Clear the board?")
-    expect(sheet).to_contain_text("The one mark on it goes, on every screen.")
+    expect(sheet).to_contain_text("This deletes one object on this board, for everybody.")
     sheet.get_by_role("button", name="Cancel").click()
     expect(sheet).to_be_hidden()
     choose(page, "clear")

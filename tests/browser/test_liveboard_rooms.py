@@ -202,7 +202,7 @@ def test_certificate_is_checked_here_and_a_forged_one_is_not_taken(open_page: Op
     with page.expect_file_chooser() as chooser:
         page.get_by_role("button", name="Check a file").click()
     chooser.value.set_files(forged)
-    expect(note).to_have_text(re.compile("^It does not hold"))
+    expect(note).to_have_text(re.compile("^Verification failed"))
 
 
 def test_keys_are_on_a_sheet_and_letters_in_fields_are_letters(open_page: Open) -> None:
@@ -214,7 +214,7 @@ def test_keys_are_on_a_sheet_and_letters_in_fields_are_letters(open_page: Open) 
     expect(page.locator(BOARD)).to_have_attribute("data-tool", "pen")
     page.get_by_role("button", name="Menu").click()
     page.get_by_label("Your name on this board").fill("Eve")
-    page.get_by_role("button", name="Use it").first.click()
+    page.get_by_role("button", name="Set name").click()
     expect(page.locator(BOARD)).to_have_attribute("data-tool", "pen")
     expect(page.get_by_role("button", name="Eve (you)")).to_be_visible()
     nameless = page.evaluate(

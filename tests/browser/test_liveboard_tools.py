@@ -246,7 +246,7 @@ def test_excalidraw_freehand_opens(open_page: Open, tmp_path: Path) -> None:
     with page.expect_file_chooser() as chooser:
         page.keyboard.press("Control+o")
     chooser.value.set_files(tmp_path / "other.json")
-    expect(page.locator("#say")).to_contain_text("neither an exported board nor an .excalidraw file")
+    expect(page.locator("#say")).to_contain_text("not a Liveboard, Excalidraw, tldraw or SVG file")
 
 
 def test_wheel_moves_pinch_zooms_and_space_drags(open_page: Open) -> None:

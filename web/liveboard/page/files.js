@@ -128,7 +128,10 @@ export async function take(app, files, at) {
       editor.say(error.message);
     }
   }
-  if (images.length) await (await app.images()).add(images, place.x, place.y);
+  if (!images.length) return;
+  // New images are selected, and copying a selection needs the editing tools.
+  const [store] = await Promise.all([app.images(), app.editing()]);
+  await store.add(images, place.x, place.y);
 }
 
 /** Decodes by the byte-order mark, else as UTF-8, else as Windows-1252. @param {Uint8Array} bytes */

@@ -24,8 +24,8 @@ const declarations = (style) => PROPERTIES.map((name) => [name, style.getPropert
 
 /** @param {string} text @param {(what: string) => void} lose @throws {ImportError} */
 export function safeCopy(text, lose) {
-  // The page's Content-Security-Policy also forbids styles in a parsed document, so they get other names first.
-  const renamed = text.trimStart().replace(/<[^<>]*>/g, (tag) => tag.replace(/^(<\/?)style\b/, "$1css").replace(/(\s)style(\s*=)/, "$1css$2"));
+  // The page's Content-Security-Policy also reports styles and handlers in a parsed document, so they get other names first.
+  const renamed = text.trimStart().replace(/<[^<>]*>/g, (tag) => tag.replace(/^(<\/?)style\b/, "$1css").replace(/(\s)style(\s*=)/, "$1css$2").replace(/(\s)(on\w+\s*=)/g, "$1no-$2"));
   const source = new DOMParser().parseFromString(renamed, "image/svg+xml");
   if (source.querySelector("parsererror") || source.documentElement.localName !== "svg") throw new ImportError("This file is not valid SVG.");
   const { style: scratch } = svg("g");
