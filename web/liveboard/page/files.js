@@ -6,7 +6,6 @@ import { keyOf } from "../core/operations.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { textInPicture } from "../formats/import.js";
 import { textOf } from "../editor/clipboard.js";
-import { fieldById } from "./elements.js";
 import { grown } from "../geometry/boxes.js";
 import { marksIn, moved } from "./importing.js";
 import { framesOf } from "../panels/presentation.js";
@@ -97,16 +96,6 @@ export async function copyWithImages({ editor, images }, marks) {
   }
 }
 
-/** Asks for a file, and puts it onto the board. @param {App} app */
-export function openFile(app) {
-  if (app.editor.canEdit) choose(".json,.excalidraw,.excalidrawlib,.tldr,application/json,image/*", (files) => void take(app, files));
-}
-
-/** @param {App} app */
-export function chooseImage(app) {
-  if (app.editor.board.role !== 0) choose("image/*", (files) => void take(app, files));
-}
-
 /**
  * Takes files that were chosen or dropped: images and boards.
  * @param {App} app @param {File[]} files @param {{x: number, y: number}} [at] in units; the middle of the view
@@ -170,16 +159,6 @@ async function imageFiles(marks, images) {
     if (file) files.set(operation.sha256, file);
   }
   return files;
-}
-
-/** @param {string} accept @param {(files: File[]) => void} done */
-function choose(accept, done) {
-  const field = fieldById("file");
-  field.accept = accept;
-  field.multiple = true;
-  field.value = "";
-  field.onchange = () => done([...(field.files ?? [])]);
-  field.click();
 }
 
 /** @param {Blob} blob @param {string} name */

@@ -50,7 +50,7 @@ async function keepPage() {
       import("./editing_tools.js"), import("./files.js"), import("../editor/arrange.js"), import("../panels/boards.js"),
       import("../panels/certificates.js"), import("../panels/faults.js"), import("../panels/history.js"), import("../panels/object_list.js"),
       import("../panels/password.js"), import("../panels/presentation.js"), import("../panels/proof.js"), import("../panels/clear.js"),
-      import("../panels/minimap.js"), import("../meeting/meeting.js"), import("../meeting/templates.js"),
+      import("./file_picker.js"), import("../panels/minimap.js"), import("../meeting/meeting.js"), import("../meeting/templates.js"),
     ]);
   }
 }
