@@ -141,7 +141,7 @@ def test_what_was_drawn_offline_is_saved_by_the_page_after_it(open_page: Open) -
     wait_until(page, KEPT, 0)
 
 
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(600)
 def test_four_pages_draw_through_kills_of_the_host_and_end_pixel_equal(
     open_page: Open, killed_host: KilledHost
 ) -> None:

@@ -73,6 +73,7 @@ def test_all_that_needs_no_host_works_without_it_after_a_reload_too(
     killed_host.kill()
     expect(page.locator(BOARD)).to_have_attribute("data-state", "offline")
 
+    expect(page.locator(".gone-banner")).to_have_count(1, timeout=PATIENCE_MS)
     for _ in range(2):
         draw(page, (300, 400), (400, 450))
         assert marks_saved(page, tmp_path / "board.json") >= 2
