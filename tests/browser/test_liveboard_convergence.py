@@ -24,7 +24,8 @@ KILLED_AT = {3, 6}
 PATIENCE_MS = 60_000
 # A page caches these a few seconds after it opens. The host dies sooner here.
 LOAD_TOOLS = """async () => {
-  for (const name of ["page/editing_tools", "page/file_picker", "editor/arrange"]) await import(`/liveboard/${name}.js`);
+  for (const name of ["page/editing_tools", "page/file_picker", "editor/arrange"])
+    await import(`/liveboard/${name}.js`);
 }"""
 
 
