@@ -74,7 +74,7 @@ def test_escape_that_belongs_to_an_input_method_keeps_the_field_open(open_page: 
 
 
 def test_box_just_drawn_is_dragged_by_its_middle_and_let_go_by_a_click_there(open_page: Open) -> None:
-    page = enter(open_page, "middle")
+    page = enter(open_page, "dragged")
     page.keyboard.press("r")
     draw(page, (400, 300), (600, 420))
     expect_revision(page, 1)
