@@ -45,7 +45,7 @@ def test_two_people_write_in_one_note_and_nothing_is_lost(open_page: Open, tmp_p
 
 
 def test_arrow_follows_the_box_that_it_points_at_and_stays_when_that_goes(open_page: Open, tmp_path: Path) -> None:
-    page, other = enter(open_page, "follow"), enter(open_page, "follow")
+    page, other = enter(open_page, "bound-arrow"), enter(open_page, "bound-arrow")
     page.keyboard.press("r")
     draw(page, (300, 300), (400, 400))
     page.keyboard.press("a")
