@@ -4,7 +4,7 @@ from typing import Final
 
 import trio
 
-from host.api import HostError, HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HostError, HttpProblem, Operation, Request, Response, Router, Siblings, json_response
 from plugins.liveboard.settings import Settings
 
 CRASH_PATH: Final = "/api/liveboard/faults/crash"
@@ -25,10 +25,15 @@ class KilledOnPurpose(HostError):
 class Faults:
     """One run of the service, until somebody kills it: its boards are forgotten and its sockets drop."""
 
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, siblings: Siblings) -> None:
+        self._siblings = siblings
         self.settings = settings
         self._up_since_s: float | None = None
         self._killed = trio.Event()
+
+    def kill(self) -> None:
+        """End the service in this worker."""
+        self._killed.set()
 
     def add_to(self, router: Router) -> None:
         router.post(CRASH_PATH)(self.crash)
@@ -52,5 +57,6 @@ class Faults:
         if wait_s > 0:
             headers = {"Retry-After": str(round(wait_s + 0.5))}
             raise HttpProblem(429, f"Liveboard has just started; try again in {wait_s:.0f} s", headers=headers)
-        self._killed.set()
+        await self._siblings.ask({"kill": True})
+        self.kill()
         return json_response({}, status=202)

@@ -40,7 +40,8 @@ class Liveboard:
         self.rooms = Rooms(self.store, ctx.redis, self.settings, ctx.log)
         passwords = Passwords()
         self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
-        self.faults = Faults(self.settings)
+        self.faults = Faults(self.settings, ctx.siblings)
+        ctx.siblings.answer(self._on_worker_message)
         self.router = Router()
         self.totals: dict[str, int] = {}
         self._measured_at: float | None = None
@@ -91,6 +92,13 @@ class Liveboard:
         all."""
         await self.ctx.redis.ping()
 
+    async def _on_worker_message(self, message: dict[str, Any]) -> None:
+        """Another worker has new totals, or was asked to kill the service."""
+        for name, value in message.get("totals", {}).items():
+            self.totals[name] = max(value, self.totals.get(name, 0))
+        if message.get("kill"):
+            self.faults.kill()
+
     def _clients(self) -> int:
         return sum(len(room.fanout.subscribers) for room in self.rooms.open.values())
 
@@ -125,6 +133,7 @@ class Liveboard:
             if any(adding.values()) or not self.totals:
                 # Also the zeros, so that what never happened is said to be 0.
                 self.totals = await self.store.add_totals(dict.fromkeys(TOTALS.values(), 0) | adding)
+                await self.ctx.siblings.ask({"totals": self.totals})
             self._measured_at = time.time()
         except ServiceUnavailable:
             self._fresh.update(adding)

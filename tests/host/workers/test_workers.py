@@ -2,14 +2,21 @@
 
 import json
 import os
+import re
 import signal
+import socket
+import sys
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
+from uuid import uuid4
 
+import httpx
 import pytest
 import trio
+from aiosmtpd.controller import Controller
 
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
@@ -46,13 +53,42 @@ def quartet_routes(ctx):
 pytestmark = [pytest.mark.chaos, pytest.mark.timeout(400)]
 
 
+class Mailbox:
+    """The handler of a mail server on loopback."""
+
+    def __init__(self) -> None:
+        self.recipients: list[str] = []
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            self.port = free.getsockname()[1]
+
+    async def handle_DATA(self, server: Any, session: Any, envelope: Any) -> str:
+        self.recipients += envelope.rcpt_tos
+        return "250 OK"
+
+
+@pytest.fixture(scope="module")
+def mailbox() -> Iterator[Mailbox]:
+    mailbox = Mailbox()
+    server = Controller(mailbox, "127.0.0.1", mailbox.port, ready_timeout=PATIENCE_S)
+    server.start()
+    yield mailbox
+    server.stop()
+
+
 @pytest.fixture(scope="module")
 def host(
-    module_postgres_url: str, redis_server_url: str, tmp_path_factory: pytest.TempPathFactory
+    mailbox: Mailbox, module_postgres_url: str, redis_server_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[HostProcess]:
     folder = tmp_path_factory.mktemp("host")
     install(folder, "census", CENSUS)
-    sets = ("server.workers=2", "plugins.census.enabled=true")
+    sets = (
+        "server.workers=2",
+        "plugins.census.enabled=true",
+        "plugins.liveboard.crash_interval=1ms",
+        f"plugins.frontrow.mail_server=127.0.0.1:{mailbox.port}",
+        "plugins.frontrow.mail_security=none",
+        "plugins.frontrow.mail_from=tickets@example.org",
+    )
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYTHONPATH", str(folder), prepend=os.pathsep)
         with host_process(
@@ -130,6 +166,50 @@ async def test_a_stampede_under_way_can_be_followed_at_the_other_worker(host: Ho
             events = (await there.get(started.json()["events_url"])).text
             result = json.loads(events.partition("event: result")[2].partition("data: ")[2].partition("\n")[0])
             assert (result["verdict"], result["booked"]) == ("holds", 100)
+
+
+async def test_a_sale_goes_back_and_forth_and_its_mail_arrives(host: HostProcess, mailbox: Mailbox) -> None:
+    pids = await whole(host)
+    first, second = pids.values()
+    async with client_of(host, first, pids) as one, client_of(host, second, pids) as other:
+
+        async def post(http: httpx.AsyncClient, path: str, **body: Any) -> Any:
+            answer = await http.post(f"/api/frontrow/{path}", json=body, headers={"Idempotency-Key": uuid4().hex})
+            assert answer.is_success, answer.text
+            return answer.json()
+
+        event = (await post(one, "events", name="Across", sample="theatre", state="open"))["id"]
+        seat = (await other.get(f"/api/frontrow/events/{event}/seats")).json()["seats"][0]["id"]
+        hold = await post(other, "holds", event_id=event, seats=[seat], buyer="Ada")
+        order = await post(one, "orders", token=hold["token"], buyer="Ada", email="ada@example.org")
+        await post(other, f"orders/{order['id']}/payment", card="ok")
+        while not mailbox.recipients:  # noqa: ASYNC110
+            await trio.sleep(0.1)
+    assert mailbox.recipients == ["ada@example.org"]
+
+
+async def test_an_office_session_is_valid_in_each_worker(host: HostProcess) -> None:
+    command = [sys.executable, "-m", "quartet", "frontrow", "account", "ada", "--config", str(host.config)]
+    await trio.run_process(command, stdin=b"correct horse battery\n")
+    pids = await whole(host)
+    first, second = pids.values()
+    async with client_of(host, first, pids) as one, client_of(host, second, pids) as other:
+        token = re.findall(r'name="form_token" value="([^"]+)"', (await one.get("/frontrow/office/sign-in")).text)[0]
+        assert (await one.get("/frontrow/office/")).is_redirect
+        other.cookies = one.cookies
+        form = {"form_token": token, "name": "ada", "password": "correct horse battery"}
+        await other.post("/frontrow/office/sign-in", data=form)
+        one.cookies = other.cookies
+        assert (await one.get("/frontrow/office/")).status_code == 200
+
+
+async def test_killing_the_boards_service_reaches_each_worker(host: HostProcess) -> None:
+    await whole(host)
+    async with new_client(host) as http:
+        assert (await http.post("/api/liveboard/faults/crash", json={})).status_code == 202
+        restarted = r'^quartet_plugin_restarts_total.*"liveboard"} 1'
+        while len(re.findall(restarted, (await http.get("/metrics")).text, re.MULTILINE)) < 2:  # noqa: ASYNC110
+            await trio.sleep(0.1)
 
 
 async def test_a_killed_worker_loses_nothing_and_the_other_goes_on(host: HostProcess) -> None:
