@@ -123,7 +123,7 @@ def see_the_replay_out(page: Page) -> None:
 def kill_the_primary(page: Page) -> None:
     expect(page.locator("#phase")).to_have_text("Live. Each dot is a request.")
     page.get_by_role("button", name="Kill the primary under load").click()
-    expect(page.locator("gateway-proof verdict-mark")).to_have_text("Holds")
+    expect(page.locator("gateway-proof verdict-mark")).to_have_text("Passed")
     # Something to be seen on its way.
     page.locator(".break").scroll_into_view_if_needed()
     page.get_by_role("button", name="Send a steady stream").click()

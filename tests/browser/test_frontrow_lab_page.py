@@ -35,11 +35,11 @@ def test_strategies_are_compared_and_the_newest_comparison_stands_without_script
     for row in rows.all():
         [sold_twice, left_over] = [row.locator(f'[data-label="{name}"]') for name in ("Sold twice", "Left over")]
         is_broken = {sold_twice.text_content(), left_over.text_content()} != {"0"}
-        expect(row.locator("verdict-mark")).to_have_text("Broke" if is_broken else "Holds")
+        expect(row.locator("verdict-mark")).to_have_text("Failed" if is_broken else "Passed")
         for cell in (sold_twice, left_over):
             assert (cell.get_attribute("data-bad") == "broke") == (cell.text_content() != "0")
     for name in ("two_layers", "two_layers_flushed"):
-        expect(page.locator(f'[data-strategy="{name}"] verdict-mark')).to_have_text("Holds")
+        expect(page.locator(f'[data-strategy="{name}"] verdict-mark')).to_have_text("Passed")
     without_script = open_page("/frontrow", java_script_enabled=False).page
     expect(without_script.locator("#strategies tbody tr")).to_have_count(STRATEGIES)
     expect(without_script.locator("#compared")).to_contain_text("80 buyers for 6 seats")
@@ -59,7 +59,7 @@ def test_bad_figures_are_marked_by_shape_word_and_colour(open_page: Open) -> Non
     page.route("**/comparisons/c/events", lambda route: route.fulfill(status=200, headers=headers, body=body))
     page.locator("#compare").get_by_role("button").click()
     row = page.locator('[data-strategy="naive"]')
-    expect(row.locator("verdict-mark")).to_have_text("Broke")
+    expect(row.locator("verdict-mark")).to_have_text("Failed")
     expect(row.locator('[data-label="Sold twice"]')).to_have_attribute("data-bad", "broke")
     expect(row.locator('[data-label="Paid, no seat"]')).to_have_attribute("data-bad", "costs")
     expect(row.locator(".outcome")).to_have_text("Sells seats twice")
@@ -81,8 +81,8 @@ def test_fault_strikes_a_live_stampede_and_everything_is_counted_after(open_page
     page.get_by_role("button", name="With lost answers").click()
     result = page.locator("#chaos-result")
     expect(result).to_be_visible(timeout=LONG_MS)
-    expect(result.locator(".verdict-line verdict-mark")).to_have_text("Holds")
-    expect(result.locator(".judged verdict-mark")).to_have_text(["Holds", "Holds"])
+    expect(result.locator(".verdict-line verdict-mark")).to_have_text("Passed")
+    expect(result.locator(".judged verdict-mark")).to_have_text(["Passed", "Passed"])
     figures = dict(zip(result.locator("dt").all_text_contents(), result.locator("dd").all_text_contents(), strict=True))
     assert (figures["sold twice"], figures["left over"]) == ("0", "0")
     expect(page.locator("#chaos-timeline .course-label")).to_contain_text("clients-leave at")
@@ -104,10 +104,10 @@ def test_invariants_are_counted_now_and_say_when(open_page: Open) -> None:
     page = open_lab(open_page, "invariants")
     page.get_by_role("button", name="Check now").click()
     expect(page.locator("#audit-words")).to_contain_text("(request)")
-    expect(page.locator("#audit-verdict")).to_have_text("Holds")
+    expect(page.locator("#audit-verdict")).to_have_text("Passed")
     marks = page.locator("#audit-list verdict-mark")
-    expect(marks.first).to_have_text("Holds")
-    assert set(marks.all_text_contents()) == {"Holds"}
+    expect(marks.first).to_have_text("Passed")
+    assert set(marks.all_text_contents()) == {"Passed"}
     without_script = open_page("/frontrow", java_script_enabled=False).page
     expect(without_script.locator("#audit-list li")).not_to_have_count(0)
 

@@ -40,7 +40,7 @@ def main_verdict(page: Page) -> Locator:
 def test_pressing_the_button_shows_that_the_promise_holds(open_page: Open) -> None:
     page = open_page("/frontrow").page
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     expect_result(page, booked=1, rejected=999)
     expect(page.locator("run-result [data-count=undersold]")).to_have_text("0")
     invariants = page.locator("[data-invariants] li")
@@ -67,19 +67,19 @@ def test_five_seats_go_to_five_of_five_hundred(open_page: Open) -> None:
     choose(page, "500x5")
     expect(page.locator("#curl pre")).to_contain_text('"buyers":500,"seats":5')
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     expect_result(page, booked=5, rejected=495)
 
 
 def test_the_page_of_a_run_is_permanent(open_page: Open) -> None:
     page = open_page("/frontrow").page
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     took = page.locator("run-result [data-span]").text_content()
     page.get_by_role("link", name="Permanent page of this run").click()
     page.wait_for_url("**/frontrow/runs/*")
     for _ in range(2):
-        expect(main_verdict(page)).to_have_text("Holds")
+        expect(main_verdict(page)).to_have_text("Passed")
         expect_result(page, booked=1, rejected=999)
         expect(page.locator("run-result [data-span]")).to_have_text(str(took))
         page.reload()
@@ -92,7 +92,7 @@ def test_the_page_of_a_run_is_permanent(open_page: Open) -> None:
 def test_earlier_runs_lead_to_their_pages(open_page: Open) -> None:
     page = open_page("/frontrow").page
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     link = page.locator("#run-list a").first
     address = link.get_attribute("href")
     page.reload()
@@ -116,7 +116,7 @@ def test_keyboard_alone_is_enough(open_page: Open) -> None:
     page.keyboard.press("Tab")
     expect(page.get_by_role("button", name=FIRE)).to_be_focused()
     page.keyboard.press("Enter")
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     expect_result(page, booked=5, rejected=495)
 
 
@@ -135,7 +135,7 @@ def test_own_values_are_checked_before_they_are_sent(open_page: Open) -> None:
     field(page, "Seats").fill("30")
     field(page, "Seed").fill("7")
     field(page, "Seed").press("Enter")
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     expect_result(page, booked=20, rejected=0)
     expect(page.locator("[data-facts]")).to_contain_text("Seed7")
 
@@ -149,7 +149,7 @@ def test_values_of_a_run_come_along_with_its_link(open_page: Open) -> None:
 def test_reduced_motion_shows_the_end_at_once(open_page: Open) -> None:
     page = open_page("/frontrow", reduced_motion="reduce").page
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     expect(page.locator("[data-moment=rejected]")).to_have_text("999", timeout=500)
 
 
@@ -176,7 +176,7 @@ def canned(verdict: str, **figures: Any) -> dict[str, Any]:
 
 @pytest.mark.parametrize(
     ("verdict", "word", "token"),
-    [("holds", "Holds", "--holds"), ("broke", "Broke", "--broke"), ("unknown", "Unknown", "--ink-soft")],
+    [("holds", "Passed", "--holds"), ("broke", "Failed", "--broke"), ("unknown", "Unknown", "--ink-soft")],
 )
 def test_verdict_wears_the_colour_that_is_its_own(open_page: Open, verdict: str, word: str, token: str) -> None:
     page = open_page("/frontrow").page
@@ -202,7 +202,7 @@ def test_largest_result_fits_a_phone(open_page: Open) -> None:
     figures = {"booked": 1000, "rejected": 99_000, "elapsed_ms": 99_999.9, "winners": slow, "losers": slow}
     answer_stampede(page, 200, canned("holds", buyers=100_000, seats=1000, seed=2**53 - 1, **figures))
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     assert page.evaluate("document.documentElement.scrollWidth") <= 360
 
 
@@ -230,7 +230,7 @@ def test_refusal_is_told_with_what_to_do_next(open_page: Open, status: int, head
     expect(note).to_contain_text(following)
     page.unroute("**/api/frontrow/stampede")
     fire(page)
-    expect(main_verdict(page)).to_have_text("Holds")
+    expect(main_verdict(page)).to_have_text("Passed")
     expect(page.locator(".opening problem-note")).to_be_hidden()
 
 

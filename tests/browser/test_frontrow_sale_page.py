@@ -376,7 +376,7 @@ def test_lottery_is_checked_by_the_browser_itself(open_page: Open, host_url: str
     expect(page.locator(".room-place")).to_have_text("Your turn")
     page.get_by_text("How the lottery is kept honest").click()
     page.get_by_role("button", name="Check the lottery").click()
-    expect(page.locator(".room-findings verdict-mark")).to_have_text(["Holds", "Holds", "Holds"])
+    expect(page.locator(".room-findings verdict-mark")).to_have_text(["Passed", "Passed", "Passed"])
 
 
 def test_event_without_prices_gives_named_tickets_without_paying(open_page: Open, host_url: str) -> None:

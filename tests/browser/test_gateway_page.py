@@ -93,7 +93,7 @@ def test_proof_kills_the_primary_and_no_client_notices(page: Page) -> None:
     page.get_by_role("button", name=PROVE).click()
     mark = page.locator("gateway-proof verdict-mark")
     expect(mark).to_have_text("Running")
-    expect(mark).to_have_text("Holds", timeout=PROOF_TIMEOUT_MS)
+    expect(mark).to_have_text("Passed", timeout=PROOF_TIMEOUT_MS)
     expect(page.locator("gateway-proof [data-sentence]")).to_contain_text(" 0 failed.")
     expect(page.get_by_role("button", name=PROVE)).to_be_enabled()
 
@@ -112,7 +112,7 @@ def test_stream_of_requests_goes_on_while_the_primary_dies_and_comes_back(page: 
     expect(page.locator("steady-stream [data-note]")).to_contain_text("0 failed")
     assert counted(page, "failed") == 0
     assert counted(page, "cached") > 0
-    expect(page.locator("steady-stream verdict-mark")).to_have_text("Holds")
+    expect(page.locator("steady-stream verdict-mark")).to_have_text("Passed")
 
 
 def test_latest_requests_say_who_answered(page: Page) -> None:
@@ -135,7 +135,7 @@ def test_failure_at_the_client_breaks_the_claim(open_page: Open) -> None:
         lambda route: route.fulfill(status=502, body=problem, content_type="application/json"),
     )
     page.get_by_role("button", name=STEADY).click()
-    expect(page.locator("steady-stream verdict-mark")).to_have_text("Broke")
+    expect(page.locator("steady-stream verdict-mark")).to_have_text("Failed")
     expect(page.locator("steady-stream [data-note]")).to_contain_text("failed")
     page.get_by_role("button", name="Stop the stream").click()
 

@@ -33,7 +33,7 @@ ALIVE = {
 def test_stampede_works_on_a_phone(open_page: Open) -> None:
     page = open_page("/frontrow", width=360, height=740, has_touch=True, is_mobile=True).page
     page.get_by_role("button", name="Start the stampede").tap()
-    expect(page.locator("run-result .verdict-line verdict-mark")).to_have_text("Holds")
+    expect(page.locator("run-result .verdict-line verdict-mark")).to_have_text("Passed")
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
     targets = page.locator("main button:visible, main .preset").all()
     assert min((box or {"height": 0})["height"] for box in (each.bounding_box() for each in targets)) >= 44

@@ -43,7 +43,7 @@ def test_demonstrations_run_in_place(open_page: Open) -> None:
     expect(page.locator('[data-demo="comparison"]')).to_have_attribute("data-is", "ready")
     card = page.locator('proof-card[plugin="frontrow"]')
     card.locator("[data-prove]").click()
-    expect(card.locator("verdict-mark")).to_have_text("Holds")
+    expect(card.locator("verdict-mark")).to_have_text("Passed")
     expect(card.locator("[data-outcome]")).to_contain_text("1 booked, 999 rejected, 0 oversold")
 
 

@@ -67,11 +67,11 @@ def prove(card: Locator) -> None:
     mark = card.locator("verdict-mark")
     for _ in range(PROOF_TRIES):
         card.locator("[data-prove]").click()
-        expect(mark).to_have_text(re.compile("Holds|Broke|Unknown"), timeout=PROOF_TIMEOUT_MS)
+        expect(mark).to_have_text(re.compile("Passed|Failed|Unknown"), timeout=PROOF_TIMEOUT_MS)
         if "Unknown" not in mark.inner_text():
             break
         expect(card.locator("[data-prove]")).to_be_enabled()
-    expect(mark).to_have_text("Holds")
+    expect(mark).to_have_text("Passed")
 
 
 def prove_all(page: Page) -> None:
@@ -89,7 +89,7 @@ def prove_own(page: Page) -> None:
 
 def stampede(page: Page) -> None:
     page.get_by_role("button", name="Start the stampede").click()
-    expect(page.locator("run-result .verdict-line verdict-mark")).to_have_text("Holds", timeout=PROOF_TIMEOUT_MS)
+    expect(page.locator("run-result .verdict-line verdict-mark")).to_have_text("Passed", timeout=PROOF_TIMEOUT_MS)
     page.locator("#lab").scroll_into_view_if_needed()
     expect(page.get_by_role("tab")).to_have_count(3)
 

@@ -1,8 +1,8 @@
 // <verdict-mark verdict="holds|broke|unknown|running|none">: a verdict as shape, word and colour together.
 
 const WORDS = /** @type {Record<string, string>} */ ({
-  holds: "Holds",
-  broke: "Broke",
+  holds: "Passed",
+  broke: "Failed",
   unknown: "Unknown",
   running: "Running",
   none: "Not run yet",
