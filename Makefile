@@ -45,13 +45,13 @@ audit: setup
 
 ## soak: ten minutes of load on all plugins while things are broken at random; writes docs/soak.md
 soak: setup
-	@$(BIN)/python -m tests.soak --minutes 10 --report docs/soak.md
+	@$(BIN)/python -m tests.soak --minutes 10 --workers 2 --report docs/soak.md
 
 ## autobahn: Autobahn's WebSocket test suite against the native engine, summary in docs/autobahn.md (needs CPython 2.7)
 autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
-## bench: run every benchmark (some ten minutes on an idle machine), report in docs/benchmarks.md and on /benchmarks
+## bench: run every benchmark (about twenty minutes on an idle machine), report in docs/benchmarks.md and on /benchmarks
 bench: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks
 

@@ -9,7 +9,7 @@ FRONTROW: Final = (
         "stampede",
         "frontrow",
         "A stampede for one seat",
-        "1,000 buyers, 50 times, from the gun to the last verdict; the floor is their SET NX in one raw pipeline.",
+        "1,000 buyers, 50 times, from the start to the last verdict; the floor is their SET NX in one raw pipeline.",
         (
             Measure(
                 "median",

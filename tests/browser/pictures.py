@@ -39,7 +39,7 @@ def main() -> None:
     FOLDER.mkdir(exist_ok=True)
     with (
         tempfile.TemporaryDirectory() as folder,
-        host_process(data_dir=Path(folder), sets=CALM) as host,
+        host_process(data_dir=Path(folder), sets=(*CALM, "overview.prove_at_start=true")) as host,
         sync_playwright() as playwright,
     ):
         expect.set_options(timeout=PATIENCE_MS)

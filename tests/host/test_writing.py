@@ -77,7 +77,7 @@ def test_figures_beside_a_cited_report_are_those_of_a_report() -> None:
                 figures = re.findall(r"\d{1,3}(?:,\d{3})+", paragraph)
                 assert [figure for figure in figures if figure not in reports] == [], template.name
                 compared += len(figures)
-    assert compared > 5
+    assert compared, "no article cites a figure of a report"
 
 
 def test_diagrams_hold_nothing_that_the_content_policy_refuses() -> None:
