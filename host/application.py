@@ -259,7 +259,7 @@ class Application:
         self._change_asked.set()
 
     async def _settle(self) -> None:
-        """Wait until every plugin is up, backing off or given up, or the host is told to stop meanwhile."""
+        """Wait until every plugin is up, backing off or abandoned, or until shutdown is requested."""
         async with trio.open_nursery() as waiting:
 
             async def cancel_when_draining() -> None:
@@ -342,7 +342,7 @@ class Application:
             self._socket_files.pop().remove()
 
     async def _change_until_stopped(self, services: trio.Nursery) -> None:
-        """Carry out one change after another until the host is told to stop, which ends one that is under way.
+        """Apply changes one at a time until shutdown, which cancels any change in progress.
 
         Not in the task that takes the signals: a plugin may need long to stop, and Ctrl-C must be heard meanwhile.
         """

@@ -1,4 +1,4 @@
-"""ASGI 3 as types, and what a WebSocket does for a slow client."""
+"""ASGI 3 types, and the WebSocket policy for slow clients."""
 
 from collections.abc import Awaitable, Callable, MutableMapping
 from dataclasses import dataclass
@@ -13,7 +13,7 @@ ASGIApp = Callable[[Scope, Receive, Send], Awaitable[None]]
 
 @dataclass(frozen=True, slots=True)
 class WebSocketPolicy:
-    """What a mount's WebSockets do when a client takes less than is sent to it, and whether they compress.
+    """How a mount's WebSockets handle slow clients, and whether they use compression.
 
     More than `high_water_bytes` waiting to be sent (None: the host's `websocket_queue_bytes_max`) is "full":
 

@@ -23,7 +23,7 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
 
 
 def _hold_back_signals() -> None:
-    """Let the kernel keep SIGHUP, SIGUSR1 and SIGUSR2, which would end the process now, until the host hears them."""
+    """Block SIGHUP, SIGUSR1 and SIGUSR2 until the host handles them; they would kill the process."""
     import signal
 
     signal.pthread_sigmask(signal.SIG_BLOCK, (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2))

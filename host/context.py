@@ -1,4 +1,4 @@
-"""What the host lends to a plugin for one run, from start to stop."""
+"""The resources the host provides to a plugin for one run, from start to stop."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
@@ -44,7 +44,7 @@ def _no_plugin_beside(name: str) -> NoReturn:
 
 @dataclass(slots=True)
 class PluginContext:
-    """A plugin's view of the host. Made anew at each start; nothing in it outlives that run.
+    """A plugin's view of the host. Recreated at each start; nothing in it outlives that run.
 
     `config` is the validated model of the plugin's section (None when it has none). `metrics` maps the names
     of `quartet_metrics` to their Prometheus objects. `data_dir` exists and belongs to the plugin alone. `threads` is

@@ -15,7 +15,7 @@ PASSING: Final = (trio.Cancelled, KeyboardInterrupt, GeneratorExit)
 
 
 def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:
-    """The part of an exception that is a plugin's crash, and the part that must go on (see `PASSING`)."""
+    """Split an exception into the plugin's crash and the part that must propagate (see `PASSING`)."""
     if isinstance(error, BaseExceptionGroup):
         return error.split(_is_leaf_of_crash)
     return (None, error) if isinstance(error, PASSING) else (error, None)

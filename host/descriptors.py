@@ -29,7 +29,7 @@ RestartPolicy = Literal["permanent", "transient", "temporary"]
 
 @dataclass(frozen=True, slots=True)
 class PluginInfo:
-    """What a plugin is and what it stands on; the first thing the host asks of it.
+    """A plugin's description and dependencies, which the host requests first.
 
     `requires_api` is the lowest `host.api.API_VERSION` it works with, as "MAJOR.MINOR"; another MAJOR is refused.
     `requires` are plugins that must be enabled, start before and stop after this one; `after` only orders the start.

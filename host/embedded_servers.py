@@ -13,19 +13,19 @@ from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded
 from host.start_report import start_line
 
 CONNECTIONS_MIN = 100
-"""Of the embedded Postgres: for the plugins of one process, the commands beside it, and people."""
+"""Minimum connection limit of embedded Postgres: covers one process's plugins, commands and users."""
 CONNECTIONS_SPARE = 20
 
 
 class EmbeddedServers:
-    """What runs of them is in `endpoints`, by service. `announce` takes a line for each start."""
+    """The embedded servers. `endpoints` maps running ones by service; `announce` gets a line per start."""
 
     def __init__(self, announce: Callable[[str], None]) -> None:
         self.endpoints: dict[str, Endpoint] = {}
         self._announce = announce
 
     def url_of(self, settings: Settings, service: Literal["postgres", "redis"]) -> str:
-        """Where a service is: what is embedded may start only when a reload enables the first plugin that needs it."""
+        """A service's URL. An embedded server may not start until a reload enables a plugin that needs it."""
         endpoint, configured = self.endpoints.get(service), getattr(settings, service).url
         return endpoint.url if endpoint else str(configured.reveal())
 

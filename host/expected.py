@@ -60,7 +60,7 @@ EXPECTED: Final[Mapping[str, str]] = {
 
 
 def phrase(details: ErrorDetails) -> str:
-    """What was expected instead, in words."""
+    """Describe the expected value for a validation error."""
     template = EXPECTED.get(details["type"])
     if template is None:
         return re.sub(r"^(Input|Value) should be ", "", details["msg"])
@@ -72,7 +72,7 @@ def phrase(details: ErrorDetails) -> str:
 
 
 def complaint(details: ErrorDetails) -> str:
-    """What is wrong with one value of a JSON document or a query, without its place."""
+    """The error message for one value in a JSON document or query, without its location."""
     kind = details["type"]
     if kind == "missing":
         return "is missing"

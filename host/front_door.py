@@ -42,7 +42,7 @@ def with_middleware(app: ASGIApp, dispatcher: Dispatcher, settings: Settings) ->
 
 
 def policy_of(server: ServerSettings, *, loopback: bool) -> Policy:
-    """Who may talk to the host. `loopback`: nobody beyond this machine can connect."""
+    """Build the host's access policy. `loopback`: only this machine can connect."""
     return Policy(
         loopback=loopback,
         allowed_hosts=server.allowed_hosts,
@@ -52,7 +52,7 @@ def policy_of(server: ServerSettings, *, loopback: bool) -> Policy:
 
 
 def trusts_machine(settings: Settings, sockets: Sequence[socket.socket], *, warns: bool = True) -> bool:
-    """Whether this machine's user administers the host without a token. Warns of what lets others in, or nobody."""
+    """Whether the local user is an administrator without a token. Warns of unsafe settings or lockout."""
     loopback = is_loopback(sockets)
     trusts = loopback and settings.trusts_machine and not any(map(is_unix, sockets))
     if warns and not trusts:

@@ -22,7 +22,7 @@ hookimpl = pluggy.HookimplMarker("quartet")
 
 @hookspec(firstresult=True)
 def quartet_info() -> PluginInfo:
-    """What the plugin is, what it needs, and the model of its configuration. The only hook that must be there."""
+    """Return the plugin's description, requirements and configuration model. The only required hook."""
     raise NotImplementedError
 
 

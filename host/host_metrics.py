@@ -65,7 +65,7 @@ class HostCollector(Collector):
         yield statuses
 
     def describe(self) -> Iterable[Metric]:
-        """Nothing ahead of time: what there is depends on what runs."""
+        """Declare no metrics in advance, because they depend on what is running."""
         return ()
 
     def _plugins(self) -> Iterable[Metric]:
@@ -100,7 +100,7 @@ class HostCollector(Collector):
         return [state, restarts, waiting, failing, tasks, threads, failed]
 
     def _services(self) -> Iterable[Metric]:
-        """The statistics of the pools and connections that plugins were lent."""
+        """Statistics for the pools and connections provided to plugins."""
         for service, prefix in (("postgres", "postgres"), ("redis", "redis"), ("http_transport", "http_client")):
             samples: dict[tuple[str, ...], Any] = {}
             for unit in self._site.supervisor.units.values():

@@ -13,7 +13,7 @@ from host.plugins import Candidate, LoadedPlugin, find_candidates, load, start_o
 
 @dataclass(slots=True)
 class Inventory:
-    """What came of looking at every plugin once.
+    """The result of inspecting every plugin once.
 
     `disabled` were never imported. Of those that were `loaded`, `ordered` can run, in start order. `errors` has the
     first error of each that was meant to run and cannot; `problems` are the lines about their configuration. `required`

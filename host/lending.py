@@ -32,9 +32,8 @@ class Lender:
 
     @asynccontextmanager
     async def lend(self, plugin: LoadedPlugin, settings: RunSettings) -> AsyncIterator[Lent]:
-        """Open what the plugin declared. Connections are made when first used, and a server that is away fails nothing
-        yet. When the block ends, or is cancelled, all of them are closed.
-        """
+        """Open the services the plugin declared. Connections open on first use, so an unavailable server causes no
+        error yet. All are closed when the block exits or is cancelled."""
         services = plugin.info.services if settings.services is None else settings.services
         lent = Lent()
         # Imports stand where they are needed, so that a host whose plugins use none of it starts without their weight.
@@ -74,7 +73,7 @@ class Lender:
 
 
 async def _close_expired(transport: "TrioTransport") -> None:
-    """Close what has been idle for too long, also in a plugin that has stopped calling."""
+    """Close connections that have been idle too long, even if the plugin makes no more requests."""
     while True:
         await trio.sleep(EXPIRY_INTERVAL_S)
         transport.close_expired()

@@ -1,4 +1,4 @@
-"""What `python -m benchmarks` has measured, as the file that it writes and the page `/benchmarks` reads.
+"""The results file that `python -m benchmarks` writes and the `/benchmarks` page reads.
 
 A figure stands beside its peers and floors of the same run. `ratio` says how many times better than a peer it is,
 above 1 better, whichever way better is; of a floor it says how many times that it is, which nothing can beat.
@@ -14,7 +14,7 @@ from host.errors import HostError
 from host.expected import complaint
 
 PLACE: Final = Path("benchmarks") / "latest.json"
-"""Of the file, in the folder of the site's pages."""
+"""The file's path, relative to the folder of the site's pages."""
 SYSTEMS: Final = {
     "host": "The host",
     "frontrow": "FrontRow",
@@ -22,9 +22,9 @@ SYSTEMS: Final = {
     "liveboard": "Liveboard",
     "gateway": "LLM gateway",
 }
-"""What is measured, in the order in which it is shown, by title."""
+"""The measured systems and their titles, in display order."""
 BUSY_SHARE_MAX: Final = 0.1
-"""Of all cores, used by others before a benchmark began: above it, its figures are called noisy."""
+"""Results count as noisy if other processes used more than this share of all cores beforehand."""
 
 
 class _Record(BaseModel):
@@ -32,7 +32,7 @@ class _Record(BaseModel):
 
 
 class Against(_Record):
-    """What a figure is held against. A floor is the same work with nothing around it; a peer is another program.
+    """A figure's baseline. A floor is the same work without overhead; a peer is another program.
 
     `ratio` None: one of the two is 0.
     """
@@ -44,7 +44,7 @@ class Against(_Record):
 
 
 class Target(_Record):
-    """What was to be reached, and what was. `is_met` None: what it is held against was not measured."""
+    """A target and the measured result. `is_met` is None if the baseline was not measured."""
 
     text: str
     reached: str
@@ -96,7 +96,7 @@ class Benchmark(_Record):
 
 
 class Machine(_Record):
-    """What it was measured on."""
+    """The machine that ran the benchmarks."""
 
     cpu: str
     cores: int
@@ -137,7 +137,7 @@ async def read_measurements(path: Path) -> Measurements | None:
 
 
 def parse_measurements(text: str, path: Path) -> Measurements:
-    """What a file says. Raises as `read_measurements`."""
+    """Parse a measurements file. Raises the same errors as `read_measurements`."""
     try:
         return Measurements.model_validate_json(text)
     except ValidationError as error:

@@ -34,7 +34,7 @@ FAILING_INTERVAL_S = 2.0
 
 
 class Routes(Protocol):
-    """What a run needs of the dispatcher."""
+    """The dispatcher interface that a plugin run needs."""
 
     def mount(self, owner: str, routes: list[Mount | Page]) -> None: ...
     def unmount(self, owner: str) -> None: ...
@@ -43,7 +43,7 @@ class Routes(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class HostServices:
-    """What the host gives to every run: where to put routes and metrics, and how to open the services.
+    """Host facilities for every run: registering routes and metrics, and opening services.
 
     `worker_dir` is for the files of plugins that run in every worker, where this is not the first: in `data_dir` they
     would be in each other's way.

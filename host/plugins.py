@@ -137,7 +137,7 @@ def find_candidates(*, safe_mode: bool = False) -> tuple[dict[str, Candidate], l
 
 
 def load(candidate: Candidate) -> LoadedPlugin:
-    """Import the plugin, check its hooks, and ask what it is.
+    """Import the plugin, check its hooks and get its info.
 
     Raises:
         PluginError: it does not fit this host, cannot be imported, or breaks a rule of hooks.

@@ -19,7 +19,7 @@ EXIT_FAILURE = 1
 EXIT_FORCED = 130
 
 HARMLESS = (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
-"""The signals that a running host carries out and goes on."""
+"""The signals that a running host handles without exiting."""
 
 HARD_STOP_S = 20.0
 """How long after the first signal, beyond the connections' grace period, the process is ended, whatever still runs."""
@@ -91,7 +91,7 @@ def spare_the_collector() -> None:
 
 
 def collect_a_run() -> None:
-    """Free what a run of a plugin has left, at once: nurseries, tasks and tracebacks refer to each other in circles.
+    """Collect a plugin run's garbage now: nurseries, tasks and tracebacks form reference cycles.
 
     It is old enough by then that the collector alone would come to it only much later. What the allocator of C keeps
     of it goes back to the system, where that is glibc.

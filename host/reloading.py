@@ -18,9 +18,8 @@ Prepare = Callable[[Settings, Inventory], Awaitable[None]]
 async def read_again(
     reload: Callable[[], Settings], prepare: Prepare, *, safe_mode: bool
 ) -> tuple[Settings, Inventory] | None:
-    """The new configuration, checked, once `prepare` has made ready what it needs; None, after a log line, if it cannot
-    be used: `prepare` raises `HostError` then.
-    """
+    """Reload and validate the configuration, and return it once `prepare` has set up its requirements. If it is
+    unusable (`prepare` raises `HostError`), log that and return None."""
     problems: list[str] = []
     try:
         new = reload()

@@ -38,7 +38,7 @@ class RunningPlugins:
             self._supervisor.add(plugin, self._configured(plugin))
 
     async def apply(self, inventory: Inventory, settings: Settings, changed: set[str]) -> None:
-        """Run what a new configuration enables. Of the others, only those in `changed` notice."""
+        """Run the plugins a new configuration enables. Those that stay are affected only if in `changed`."""
         self._take(inventory, settings)
         wanted = {plugin.name: plugin for plugin in self._placed(inventory)}
         for name in [name for name in self._supervisor.units if name not in wanted]:

@@ -42,7 +42,7 @@ class Secret:
         return self._value
 
     def shown(self) -> Any:
-        """What may be shown in its stead: where it comes from, in the form in which a configuration says it."""
+        """A safe substitute for display: the secret's source, in configuration syntax."""
         return dict(self._reference) if self._reference else REDACTED
 
     def __repr__(self) -> str:
@@ -134,7 +134,7 @@ def _dump(secret: Secret, info: core_schema.SerializationInfo) -> Any:
 
 
 def _resolved(reference: Mapping[Any, Any], env: Mapping[str, str]) -> tuple[str]:
-    """The text that a reference stands for.
+    """Resolve a reference to its text.
 
     Raises:
         PydanticCustomError: the reference is malformed, or there is nothing behind it.

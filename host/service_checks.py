@@ -1,4 +1,4 @@
-"""Whether the services that a plugin was lent can do their work now.
+"""Health checks for the services provided to a plugin.
 
 A server that answers may still take no writes: it is full, read-only, or a replica since a failover. So these checks
 write, in a way that changes nothing.
@@ -24,7 +24,7 @@ PATIENCE_S: Final = 2.0
 
 
 def with_services(checks: Iterable[HealthCheck], lent: Lent) -> list[HealthCheck]:
-    """A plugin's own checks and one for each service that it was lent.
+    """A plugin's own checks, plus one for each service provided to it.
 
     Where both have the name of a service, the plugin's is asked first, for it can say what the trouble means.
     """
@@ -38,7 +38,7 @@ def with_services(checks: Iterable[HealthCheck], lent: Lent) -> list[HealthCheck
 
 
 async def trouble_of(lent: Lent) -> str:
-    """What is wrong with the first service that cannot do its work now; empty when all can."""
+    """Describe the problem with the first unhealthy service; empty if all are healthy."""
     for name, check in _service_checks(lent).items():
         try:
             with trio.fail_after(PATIENCE_S):

@@ -1,4 +1,4 @@
-"""What one plugin offers to the others during one of its runs.
+"""A service that one plugin offers to the others during one run.
 
 Others use it inside a block, which ends no later than the run: nobody holds on to a service that is gone, or waits for
 an answer that nobody will give.
@@ -44,7 +44,7 @@ class SharedService:
             raise OutcomeUnknown(f"plugin {self._owner!r} ended while it was used")
 
     async def drain(self, timeout_s: float) -> None:
-        """Lend it to nobody else, and wait until nobody uses it, for `timeout_s` at most."""
+        """Refuse new users, and wait up to `timeout_s` for current users to finish."""
         self._is_closed = True
         with trio.move_on_after(timeout_s):
             while self._uses:

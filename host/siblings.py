@@ -1,4 +1,4 @@
-"""The same plugin in the other workers of this host."""
+"""Access to instances of the same plugin in this host's other workers."""
 
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -7,7 +7,7 @@ Answer = Callable[[Any], Awaitable[Any]]
 
 
 class Siblings:
-    """What a plugin that runs in every worker asks of the others, so that a page can show the whole host.
+    """Lets a plugin that runs in every worker query the others, so a page can show the whole host.
 
     This one is for a host of one process, where there is nobody to ask.
     """
@@ -18,7 +18,7 @@ class Siblings:
         return True
 
     def answer(self, answer: Answer) -> None:
-        """Answer the others with `answer(question)` from now on: what it returns must be ready for JSON."""
+        """Register `answer(question)` to handle other workers' queries. Its result must be JSON-serializable."""
 
     async def ask(self, question: Any = None) -> list[Any]:
         """The answers of the others, in the order of their numbers. One that is down or late is left out."""

@@ -38,7 +38,7 @@ class Site:
         self.order: list[str] = []
         """The names of the plugins in start order, wherever they run."""
         self.elsewhere: dict[str, dict[str, Any]] = {}
-        """What is known of the plugins that another worker runs: its `record`, its `pages`."""
+        """The `record` and `pages` of each plugin that another worker runs."""
         self.moving: set[str] = set()
         """The plugins that were up in a worker that has ended, and that start in another."""
         self.takes_connections = True
@@ -89,7 +89,7 @@ class Site:
         return records
 
     def for_pages(self) -> dict[str, Any]:
-        """What every page's template sees as `site`: name, version, the pages of the navigation, and the plugins."""
+        """The `site` variable of every page template: name, version, navigation pages and plugins."""
         pages = [
             {"path": route.path, "title": route.title, "plugin": unit.name}
             for unit in self.supervisor.units.values()

@@ -142,7 +142,7 @@ class Supervisor:
                 unit.run.drain()
 
     def service_of(self, name: str) -> AbstractContextManager[Any]:
-        """Lend what a plugin offers to others, for a block.
+        """Borrow a plugin's shared service for the duration of a block.
 
         Raises:
             ServiceUnavailable: the plugin is not up.
@@ -368,7 +368,7 @@ class Supervisor:
 
 
 def _service_behind(error: BaseException) -> BaseException | None:
-    """The first error of a service when such errors alone, or what was raised from them, have ended a run."""
+    """The first service error, if the run ended only from service errors or exceptions raised from them."""
     causes = []
     for leaf in leaves(error):
         cause: BaseException | None = leaf

@@ -1,4 +1,4 @@
-"""What systemd and a service tell each other: listening sockets, readiness, and that it is alive.
+"""systemd integration: listening sockets, readiness and liveness notifications.
 
 The protocols are those of sd_listen_fds(3) and sd_notify(3). Without systemd nothing happens.
 """

@@ -58,7 +58,7 @@ def pytest_report_header() -> str | None:
 
 
 def engine_sets() -> tuple[str, ...]:
-    """What `ENGINE_VARIABLE` asks of a host, as items for `--set`: for tests that start one by other means."""
+    """The `--set` items for `ENGINE_VARIABLE`, for tests that start a host by other means."""
     name = os.environ.get(ENGINE_VARIABLE)
     return (f"server.engine={name}",) if name else ()
 
@@ -208,7 +208,7 @@ def host_url(
 
 
 def _read_output(host: HostProcess, ready: threading.Event) -> None:
-    """Collect the process's output; set `ready` when it says so, or has ended."""
+    """Collect the process's output; set `ready` when the process reports readiness or exits."""
     assert host.process.stdout is not None
     for line in host.process.stdout:
         host.output.append(line)

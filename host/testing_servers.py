@@ -80,7 +80,7 @@ def fresh_database(server_url: str) -> Iterator[str]:
 
 @pytest.fixture(scope="session")
 def postgres_server_url() -> Iterator[str]:
-    """The session's Postgres; what is left in its databases is seen by every test. Prefer `postgres_url`."""
+    """The session-wide Postgres. All tests see data left in its databases, so prefer `postgres_url`."""
     if url := os.environ.get("TEST_POSTGRES_URL"):
         yield url
         return
@@ -122,7 +122,7 @@ def module_postgres_url(postgres_server_url: str) -> Iterator[str]:
 
 @pytest.fixture(scope="session")
 def redis_server_url() -> Iterator[str]:
-    """The session's Redis; what is left in it is seen by every test. Prefer `redis_url`."""
+    """The session-wide Redis. All tests see data left in it, so prefer `redis_url`."""
     if url := os.environ.get("TEST_REDIS_URL"):
         yield url
         return

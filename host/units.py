@@ -42,7 +42,7 @@ _NUMBER_CHARS_MAX: Final = 40
 
 
 def unusable(expected: str, found: str = "") -> PydanticCustomError:
-    """The error of a validator that knows best what it expected. `found` replaces the display of the input."""
+    """Build a validation error with a custom expectation. `found` replaces the displayed input."""
     return PydanticCustomError("quartet_expected", "expected {expected}", {"expected": expected, "found": found})
 
 

@@ -45,7 +45,7 @@ class LoopWatchdog:
         self._stopped = False
 
     async def run(self) -> None:
-        """Watch until cancelled. Trio must hear the signals already."""
+        """Watch until cancelled. Trio must already be receiving the signals."""
         with self._thread():
             while True:
                 self._last_beat_s = time.monotonic()

@@ -19,7 +19,7 @@ class Clock:
         self.permille = permille
 
     def read(self) -> int:
-        """What it shows."""
+        """The clock's current reading."""
         now = now_us()
         if self.permille == 1000:
             return self._base_us + now - self._set_us

@@ -185,7 +185,7 @@ class Replica:
         return storage, durable
 
     async def _listen(self, nursery: trio.Nursery) -> dict[str, Any]:
-        """Listen for peers. Until the node runs, they are told that it does not."""
+        """Listen for peers. Until the node starts, reply that it is not running."""
         options = self.options
         server = Server(self, options.id, self._log, secret=options.secret, tls=options.tls_server)
         here = options.listen or options.peers[options.id]

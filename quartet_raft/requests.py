@@ -16,7 +16,7 @@ from quartet_raft.core.effects import Reason
 
 
 class Outcome(IntEnum):
-    """What became of a request. UNKNOWN: it may happen yet, or have happened."""
+    """The outcome of a request. UNKNOWN means it may have taken effect, or still may."""
 
     APPLIED = 0
     READY = 1
@@ -26,11 +26,11 @@ class Outcome(IntEnum):
 
 
 Fate = Outcome
-"""Its name in the first release."""
+"""The name of `Outcome` in the first release."""
 
 
 class NotTaken(HostError):
-    """The node refused; nothing was done. `leader` is a hint where to go, 0 when nobody is known."""
+    """The node rejected the request with no effect. `leader` is a redirect hint, or 0 if unknown."""
 
     def __init__(self, reason: Reason, leader: int) -> None:
         self.reason = reason

@@ -42,7 +42,7 @@ INBOX_MAX: Final = 8192
 PROPOSALS_MAX: Final = 32_768
 """Commands that wait for the core; more are refused as "overloaded"."""
 PASS_INPUTS: Final = 128
-"""Inputs between two looks at the rest of the program."""
+"""The number of inputs processed before yielding to other tasks."""
 PROPOSE_ITEMS: Final = 512
 """Commands in one `Propose`."""
 
@@ -97,7 +97,7 @@ class NodeRunner:
         self.storage = storage
         self.started = False
         self.results: list[bytes] = []
-        """What the machine answered to the entries of the last input, for an observer."""
+        """The state machine's results for the entries of the last input, for an observer."""
         self._transport = transport
         self._observer = observer
         self._threads = threads
@@ -194,7 +194,7 @@ class NodeRunner:
         self._proposals.clear()
 
     def _abandon_waiting(self) -> None:
-        """Tell those whose commands are in the log that nobody knows what becomes of them."""
+        """Report an unknown outcome to callers whose commands are in the log."""
         waiting, self._waiting = self._waiting, {}
         for index, (_, sink, tag) in waiting.items():
             sink(tag, Outcome.UNKNOWN, index, b"", self.node.leader)
@@ -215,13 +215,13 @@ class NodeRunner:
         self._post(Campaign())
 
     def take_snapshot(self) -> None:
-        """Take a snapshot of what is applied, if anything was since the last."""
+        """Snapshot the applied state if anything was applied since the last snapshot."""
         if self.machine.applied_index > max(self.node.snapshot.index, self._snapshot_asked):
             self._snapshot_asked = self.machine.applied_index
             self._post(SnapshotTaken(self.machine.applied_index, self.machine.snapshot()))
 
     def pause(self) -> None:
-        """Stand still, as a process that is stopped or in a long collection of garbage: what comes in waits."""
+        """Pause, like a stopped process or a long garbage collection. Inputs are queued meanwhile."""
         if self._resumed is None:
             self._resumed = trio.Event()
 
@@ -233,11 +233,11 @@ class NodeRunner:
 
     @property
     def is_paused(self) -> bool:
-        """Whether it stands still."""
+        """Whether the node is paused."""
         return self._resumed is not None
 
     def submit(self, command: bytes, sink: Sink, tag: int) -> None:
-        """Have a command applied; `sink` hears of it once. Commands that wait at the same time go together."""
+        """Submit a command; `sink` is notified once. Commands pending at the same time are batched."""
         if not self.started:
             sink(tag, Outcome.REFUSED, 0, "no-leader", 0)
         elif len(self._proposals) >= PROPOSALS_MAX:
@@ -260,7 +260,7 @@ class NodeRunner:
         return await call.wait(timeout_s)
 
     def read_into(self, query: bytes, sink: Sink, tag: int) -> None:
-        """As `read`, for whoever waits for many at once: `sink` gets the result. Raises NodeStopped."""
+        """Like `read`, for callers with many concurrent reads: `sink` gets the result. Raises NodeStopped."""
         machine = self.machine
 
         def served(tag: int, outcome: Outcome, index: int, value: bytes | Reason, leader: int) -> None:

@@ -1,4 +1,4 @@
-"""Taking a large snapshot while the node goes on: a little at a time on the loop, and written in a thread.
+"""Takes a large snapshot while the node runs: built incrementally on the loop, written in a thread.
 
 Half a second without a heartbeat costs a leader its term, and a store of a gigabyte takes longer than that to write.
 """
@@ -34,7 +34,7 @@ def freeze(node: Node, machine: Sessions) -> Frozen:
 
 
 async def store(frozen: Frozen, storage: Storage, threads: trio.CapacityLimiter | None) -> SnapshotTaken:
-    """Write a snapshot to the disk; what the core is to be told then.
+    """Write a snapshot to disk and return the event to feed to the core.
 
     Raises StorageFailed. After a cancellation a part of a file is left, which the next start deletes.
     """

@@ -30,7 +30,7 @@ class Response:
     headers: RawHeaders = field(default_factory=list)
 
     async def send(self, send: Send, *, head: bool = False) -> None:
-        """Send it; with `head` only what a HEAD request is owed (RFC 9110 §9.3.2)."""
+        """Send the response; with `head`, omit the body (RFC 9110 §9.3.2)."""
         headers = self.headers
         if self.status not in (204, 304):
             headers = [*headers, (b"content-length", b"%d" % len(self.body))]
@@ -76,7 +76,7 @@ def empty_response(status: int = 204, headers: Headers = ()) -> Response:
 
 
 def problem_response(problem: HttpProblem) -> Response:
-    """Answer with a problem document; nobody may keep it."""
+    """Build an uncacheable response with a problem document."""
     body = to_json(problem.body(), inf_nan_mode="null", fallback=str)
     return Response(problem.status, body, [_PROBLEM, (b"cache-control", b"no-store"), *encode_headers(problem.headers)])
 
@@ -92,7 +92,7 @@ async def send_problem(send: Send, problem: HttpProblem) -> None:
 
 
 def problem_from(error: BaseException) -> HttpProblem | None:
-    """The answer that an exception stands for, or None when it is a fault of the program.
+    """Map an exception to an HTTP problem; return None if it indicates a bug.
 
     `HttpProblem` is itself; a lent service that is away is 503 with Retry-After; a lost outcome is 503 of type
     "unknown", which says that it may have been done. A group counts when every leaf does; its first leaf answers.

@@ -1,4 +1,4 @@
-"""Request bodies: read within a limit, and turned into validated values or a problem that says what is wrong."""
+"""Request bodies: size-limited reading and validation, with errors reported as HTTP problems."""
 
 from typing import Any, TypeVar, overload
 
@@ -22,7 +22,7 @@ Model = TypeVar("Model", bound=BaseModel)
 
 
 class ClientDisconnected(HostError):
-    """The client left before its request was complete; there is nobody to answer."""
+    """The client disconnected before completing its request, so no response can be sent."""
 
 
 async def read_body(receive: Receive, bytes_max: int) -> bytes:
@@ -104,7 +104,7 @@ def _malformed(reason: str) -> HttpProblem:
 
 
 def invalid(error: ValidationError, where: str) -> HttpProblem:
-    """The 422 problem that lists what a model found wrong, at most `FAULTS_MAX` faults.
+    """Build a 422 problem that lists at most `FAULTS_MAX` validation errors.
 
     `where` is "body" (faults carry a JSON pointer, RFC 6901) or "query" (faults carry the parameter's name).
     """

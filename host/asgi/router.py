@@ -144,7 +144,7 @@ def _without_handler(method: str, path: str, methods: frozenset[str]) -> Respons
 
 
 class _Node:
-    """What may follow one prefix of segments."""
+    """The possible continuations of one prefix of path segments."""
 
     __slots__ = ("handlers", "literals", "name", "parameter", "rest", "rest_name")
 

@@ -141,7 +141,7 @@ class WebSocket:
         return self._send_queue is not None and self._send_queue.send_nowait(frame)
 
     async def close(self, code: int = 1000, reason: str = "") -> None:
-        """Close after what is in line; does nothing when the socket is closed already."""
+        """Close after sending the queued messages; do nothing if already closed."""
         if self.close_code is None:
             self.close_code = code
             if self._send_queue is not None:

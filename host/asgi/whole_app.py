@@ -31,7 +31,7 @@ def mount_app(path: str, app: Callable[..., Awaitable[None]], **options: Any) ->
 
 
 class _WholeApp:
-    """Shows the app the prefix as its `root_path`, and each request what the lifespan put into `state`."""
+    """Passes the prefix to the app as `root_path`, and the lifespan's `state` to each request."""
 
     def __init__(self, path: str, app: ASGIApp) -> None:
         self._path = path

@@ -14,7 +14,7 @@ from host.commands.terminal import Terminal
 
 
 class Exit(IntEnum):
-    """What the exit code of `quartet` says. It is also in `quartet --help`."""
+    """The exit codes of `quartet`, also listed in `quartet --help`."""
 
     OK = 0
     FAILURE = 1
@@ -25,7 +25,7 @@ class Exit(IntEnum):
 
 
 class CommandModule(Protocol):
-    """What a module of this package offers."""
+    """The interface of a command module in this package."""
 
     EXAMPLE: str
 

@@ -1,4 +1,4 @@
-"""What `dump`, `restore` and `psql` share: the database of the configuration, and PostgreSQL's own programs for it."""
+"""Shared by `dump`, `restore` and `psql`: the configured database and PostgreSQL's client tools."""
 
 from argparse import Namespace
 from collections.abc import Callable
@@ -38,7 +38,7 @@ class Database:
 def use_database(
     arguments: Namespace, use: Callable[[Database], int], *, make: bool = False, beside_host: bool = True
 ) -> int:
-    """Call `use` with the database, and return what it returns.
+    """Call `use` with the database and return its result.
 
     The embedded database is that of the host which runs, else a server runs for the length of the call. `make`: it need
     not exist yet. Without `beside_host`, a host that runs on it is an error.

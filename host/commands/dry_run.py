@@ -31,7 +31,7 @@ _NO_REDIS: Final = "unix:///nonexistent/redis.sock?db=0"
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """What the hooks of one plugin returned."""
+    """The return values of one plugin's hooks."""
 
     metrics: list[Metric]
     routes: list[Mount | Page]

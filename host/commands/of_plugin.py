@@ -31,7 +31,7 @@ from host.services.migrations import migrate
 
 
 def run(candidate: Candidate, words: Sequence[str], terminal: Terminal) -> int:
-    """Parse the rest of the command line by what the plugin declares, and run its command.
+    """Parse the remaining arguments as the plugin declares them, and run its command.
 
     The plugin need not be enabled. Nothing of it runs but the command: no task, no route.
 

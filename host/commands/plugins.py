@@ -142,7 +142,7 @@ def _records(inventory: Inventory) -> list[dict[str, Any]]:
 
 
 def _record(candidate: Candidate, state: str, reason: str = "") -> dict[str, Any]:
-    """What is known of a plugin that was not imported."""
+    """The record for a plugin that was not imported."""
     return {
         "name": candidate.name,
         "state": state,
@@ -174,7 +174,7 @@ def _check(arguments: Namespace, terminal: Terminal) -> int:
 
 
 def check_plugin(settings: Settings, name: str) -> list[Step]:
-    """What is known of a plugin after importing it and calling its hooks once; ends at the first step that stops it."""
+    """Import a plugin, call its hooks once and report each step, up to the first that stops it."""
     inventory = take_inventory(settings, only=[name])
     if name not in inventory.candidates:
         return [Step("found", problem=f"there is no plugin {name!r}{suggestion(name, inventory.candidates)}")]

@@ -1,4 +1,4 @@
-"""`quartet routes`: what the site would serve, by path."""
+"""`quartet routes`: list the routes the site would serve, by path."""
 
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterable, Iterator

@@ -1,4 +1,4 @@
-"""`quartet run`: run the host until it is told to stop."""
+"""`quartet run`: run the host until shutdown is requested."""
 
 import os
 from argparse import ArgumentParser, Namespace

@@ -1,4 +1,4 @@
-"""What `quartet run` says while it starts: lines for people, records where the logs are JSON.
+"""Startup output of `quartet run`: readable lines, or records if the log format is JSON.
 
 Scripts wait for the line that begins with "Ready on ". It stays a line of its own unless `log.format` is "json": then
 nothing but records is written.
@@ -15,7 +15,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
 
 def start_lines(terminal: Terminal, format: LogFormat) -> Callable[[str], None]:
-    """What takes each line of the start."""
+    """Return the callback that outputs each startup line."""
     if is_for_people(format, terminal.err):
         return terminal.note
 

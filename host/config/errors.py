@@ -78,7 +78,7 @@ def hint(name: str, known: Iterable[str]) -> str:
 
 
 def show(value: object) -> str:
-    """A value as TOML would have it, cut short; what is not a scalar by its kind alone."""
+    """Format a value as truncated TOML; for a non-scalar, show only its type."""
     if isinstance(value, Mapping):
         return "a table"
     if isinstance(value, (list, tuple)):
@@ -128,7 +128,7 @@ def _members(annotation: Any) -> Iterator[Any]:
 
 
 def _expectation_at(model: type[BaseModel], keys: Keys) -> str:
-    """What a missing field expects: its own complaint about a value that fits nothing."""
+    """Describe a missing field's expected value, using its error for a value that matches no type."""
     owners = [kind for kind in types_at(model, keys[:-1]) if isinstance(kind, type) and issubclass(kind, BaseModel)]
     for owner in owners:
         for name, info in owner.model_fields.items():

@@ -1,4 +1,4 @@
-"""The types of the host's keys in config.toml. Each says what it expects, with an example."""
+"""Types for the host's keys in config.toml. Each describes its expected value with an example."""
 
 import os
 import re
@@ -58,7 +58,7 @@ def _host_name(value: str) -> str:
 
 
 def _listener(value: str) -> str:
-    """What `host.http.engine.bind` can listen on, as far as the text says."""
+    """Validate the syntax of a listen address for `host.http.engine.bind`."""
     expected = 'an address or a name of this machine without the port, "*" for all addresses, or "unix:/path"'
     if value.startswith("unix:"):
         if not 0 < len(os.fsencode(value.removeprefix("unix:"))) <= UNIX_PATH_BYTES_MAX:

@@ -188,7 +188,7 @@ def changed_plugins(old: Settings, new: Settings) -> set[str] | Literal["host"]:
 
 
 def _check_plugin_section(raw: RawConfig, name: str, section: object, env: Mapping[str, str]) -> list[str]:
-    """What can be said about a plugin's section without its model: its name, its shape, and the host's keys."""
+    """Check a plugin's section without its model: the name, the shape and the host's keys."""
     keys = ("plugins", name)
     if not PLUGIN_NAME.fullmatch(name):
         return [f"{place(keys, raw)}: expected the name of a plugin in lower snake case, found {show(name)}"]
@@ -224,7 +224,7 @@ def _section(
 def _secrets_by_reference(
     data: Mapping[str, Any], model: type[BaseModel], raw: RawConfig, keys: tuple[str, ...]
 ) -> dict[str, Any]:
-    """`data` with each secret whose value stands in an environment variable turned into a reference to that variable.
+    """Return `data` with each secret from an environment variable replaced by a reference to it.
 
     The environment is as good a place for the value itself as for a reference; and `QUARTET__…__TOKEN=0123` must not
     become a number on its way.
@@ -244,7 +244,7 @@ def _secrets_by_reference(
 
 
 def _kind_only(value: object) -> str:
-    """The kind of a value that stands where a table should, which may hold secrets: never the value."""
+    """Name only the type of a value given instead of a table, since the value may contain secrets."""
     return "text" if isinstance(value, str) else show(value)
 
 

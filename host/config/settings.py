@@ -52,7 +52,7 @@ PLUGIN_NAME: Final = re.compile(r"[a-z][a-z0-9_]*", re.ASCII)
 
 
 class Section(BaseModel):
-    """What all sections share: unknown keys are errors, and nothing changes after the configuration was read.
+    """Base class of all sections: rejects unknown keys and is immutable once loaded.
 
     Strict, so that `port = true` is not port 1.
     """
@@ -88,7 +88,7 @@ class LimitsSettings(Section):
     http2_streams_max: Items = _LIMITS.http2_streams_max
 
     def to_limits(self) -> Limits:
-        """The same as the record that engines and the dispatcher take."""
+        """Convert to the `Limits` record used by the engines and the dispatcher."""
         return Limits(**dict(self))
 
 
@@ -104,7 +104,7 @@ class RateLimitSettings(Section):
     exempt_loopback: bool = _RATES.exempt_loopback
 
     def to_rates(self) -> RateLimits:
-        """The same as the record that the dispatcher takes."""
+        """Convert to the `RateLimits` record used by the dispatcher."""
         site = None if self.requests_per_s is None else RateLimit(self.requests_per_s, self.burst_requests)
         return RateLimits(site, self.clients_max, self.exempt_loopback)
 
@@ -118,7 +118,7 @@ class CertificateSettings(Section):
 
     @property
     def tls(self) -> TLS:
-        """The same as the record that engines take."""
+        """The TLS settings as the record used by the engines."""
         return TLS(self.certfile, self.keyfile, self.keyfile_password.reveal() if self.keyfile_password else None)
 
 
@@ -185,7 +185,7 @@ class AdminSettings(Section):
 
 
 def _scheme(*schemes: str) -> AfterValidator:
-    """What an address other than "embedded" must begin with."""
+    """Build a validator for the scheme of any address other than "embedded"."""
 
     def check(url: ServiceUrl) -> ServiceUrl:
         scheme = url.reveal().partition("://")[0]
@@ -198,7 +198,7 @@ def _scheme(*schemes: str) -> AfterValidator:
 
 
 class PostgresSettings(Section):
-    """`[postgres]`: the database lent to plugins, and how much of it each may use."""
+    """`[postgres]`: the database provided to plugins, and the per-plugin limits."""
 
     url: Annotated[ServiceUrl, _scheme("postgresql", "postgres")] = ServiceUrl("embedded")
     connections_max: Count = 10
@@ -207,7 +207,7 @@ class PostgresSettings(Section):
 
 
 class RedisSettings(Section):
-    """`[redis]`: the Redis lent to plugins."""
+    """`[redis]`: the Redis server provided to plugins."""
 
     url: Annotated[ServiceUrl, _scheme("redis", "rediss", "unix")] = ServiceUrl("embedded")
     timeout: Duration = 5.0

@@ -49,7 +49,7 @@ class RawConfig:
         return inside
 
     def put(self, keys: Keys, value: Any, source: str) -> None:
-        """Set one value over what was there, making the tables on the way to it."""
+        """Set or overwrite one value, creating its parent tables as needed."""
         table = self.data
         for depth, key in enumerate(keys[:-1]):
             inner = table.setdefault(key, {})
@@ -141,7 +141,7 @@ def parse_key(text: str) -> Keys:
 
 
 def key_lines(text: str) -> Iterator[tuple[Keys, int]]:
-    """The keys of a valid TOML document and the line, from 1, on which each stands.
+    """Yield each key of a valid TOML document with its 1-based line number.
 
     The standard parser keeps no positions. This scanner knows as much of TOML as that needs: table headers, keys, and
     where a value that runs over several lines ends. Keys inside inline tables have the line of their table; elements

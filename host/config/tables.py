@@ -1,4 +1,4 @@
-"""Every key of the configuration as tables in Markdown: type, default, bounds, and what it is for.
+"""Markdown tables of all configuration keys: type, default, bounds and purpose.
 
 Types, defaults and bounds are read off the models. The words are those of the shipped config.toml, which describes each
 key of the host and of the built-in plugins; of other keys they are the descriptions in the models.
@@ -58,7 +58,7 @@ def markdown(models: Models) -> str:
 
 
 def _words_of(lines: list[str]) -> dict[Keys, str]:
-    """What the comments of the shipped config.toml say of each key."""
+    """Extract each key's description from the comments in the shipped config.toml."""
     found: dict[Keys, str] = {}
     table: Keys = ()
     comment: list[str] = []
@@ -105,7 +105,7 @@ def _rows(keys: Keys, model: type[BaseModel], words: Mapping[Keys, str]) -> Iter
 
 
 def _inner_models(model: type[BaseModel]) -> Iterator[tuple[Keys, type[BaseModel]]]:
-    """The models inside, by the keys that lead there; NAME stands for one that a person chooses."""
+    """Yield the nested models with their key paths; NAME is a placeholder for a user-chosen key."""
     for name, field in model.model_fields.items():
         annotation = field.annotation
         if _is_model(annotation):
@@ -182,7 +182,7 @@ def _bounds_of(field: FieldInfo) -> Iterator[str]:
 
 
 def _metadata_of(field: FieldInfo) -> Iterator[Any]:
-    """What annotates a field, and what stands first in its union."""
+    """Yield the metadata of a field and of the first member of its union."""
     yield from field.metadata
     annotation: Any = field.annotation
     while get_origin(annotation) in (Annotated, Union, UnionType):

@@ -14,7 +14,7 @@ import trio
 
 PAUSE_S: Final = 0.001
 PAUSES_MAX: Final = 10
-"""A process that accepts nothing during so many pauses is busy or stuck, and the others stop waiting for it."""
+"""After this many pauses with no accept, a process counts as busy or stuck and others stop waiting."""
 _COUNT_BYTES: Final = 8
 
 

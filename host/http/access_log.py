@@ -17,7 +17,7 @@ SAMPLED_ONE_IN = 100
 
 
 class AccessLog:
-    """Stands before the app and logs what it answered, without query and headers, and without the tokens in paths."""
+    """Middleware that logs the app's responses, omitting queries, headers and tokens in paths."""
 
     def __init__(self, app: ASGIApp, mode: AccessMode) -> None:
         assert mode != "off", "nobody should pay for a log that is off"

@@ -16,7 +16,7 @@ from host.http.client_limiter import ClientLimiter
 from host.http.security import is_from_this_machine
 
 UNGUESSABLE_CHARS: Final = 20
-"""Random characters that nobody finds by asking, were there no limit at all: some 80 bits in hex."""
+"""Length at which a random token is unguessable even with no rate limit: about 80 bits in hex."""
 
 FROM_HOST: Final = "quartet.from_host"
 """A key in the scope of a request that the host sends to itself. No engine sets it."""
@@ -26,7 +26,7 @@ _CHALLENGE: Final = {"WWW-Authenticate": 'Bearer realm="admin"'}
 
 
 def admin_guard(token: str | None, *, trusts_machine: bool) -> Callable[[Scope], None]:
-    """What `PluginContext.require_admin` calls.
+    """Build the check that `PluginContext.require_admin` calls.
 
     With a token, the request must show it as `Authorization: Bearer TOKEN`. Without one, `trusts_machine` lets this
     machine's user in, and otherwise nobody is the administrator.

@@ -42,7 +42,7 @@ class Answer:
 
     @property
     def app_send(self) -> Send:
-        """What the app sends to."""
+        """The `send` callable passed to the app."""
         return self.send if self.page is None else self._send_page
 
     async def _send_page(self, message: Message) -> None:

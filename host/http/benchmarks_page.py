@@ -39,7 +39,7 @@ def benchmarks_page(web: Path) -> Page:
 
 
 def view(found: Measurements) -> dict[str, Any]:
-    """What the template shows."""
+    """Build the template context."""
     states = [target.is_met for _, _, target in found.targets]
     days = sorted({each.at.date() for each in found.benchmarks})
     return {

@@ -32,6 +32,6 @@ KeptDocument = CachedDocument
 
 
 def knows_tag(request: Request, etag: str) -> bool:
-    """Whether the client has what has this tag (If-None-Match, RFC 9110 §13.1.2)."""
+    """Whether the client has the version with this ETag (If-None-Match, RFC 9110 §13.1.2)."""
     tags = request.headers.get("if-none-match", "")
     return tags.strip() == "*" or any(tag.strip().removeprefix("W/") == etag for tag in tags.split(","))

@@ -89,7 +89,7 @@ class Certificates:
         return default, by_name
 
     def _signature(self) -> list[tuple[int, ...]]:
-        """What differs once a file has another content; a missing file has none."""
+        """A signature per file that changes with its content; a missing file has none."""
         return [_stamp(path) for one in (self._tls, *self._tls.others) for path in (one.certfile, one.keyfile)]
 
 

@@ -19,7 +19,7 @@ _COUNTED_MAX: Final = 10_000
 
 
 class ClientLimiter:
-    """Counts what clients do. Synchronous; remembers `_COUNTED_MAX` of them, and forgets who was counted longest ago.
+    """Counts client actions synchronously. Tracks `_COUNTED_MAX` clients, evicting the least recent.
 
     `what` names it for those who did too much of it.
     """
@@ -36,7 +36,7 @@ class ClientLimiter:
         self._paid_at_ns: OrderedDict[Hashable, int] = OrderedDict()
 
     def check(self, scope: Scope, thing: Hashable = "") -> None:
-        """Let the client of a request do it once more; `thing` tells apart what is counted for itself.
+        """Check the rate limit for a request's client; each `thing` is counted separately.
 
         Raises:
             HttpProblem: 429 with Retry-After, when it was counted too often.

@@ -22,13 +22,13 @@ VARY: Final = (b"vary", b"accept-encoding")
 
 
 def accepts_gzip(request: Request) -> bool:
-    """Whether the client says so; one that says nothing gets what everybody can read."""
+    """Whether the client explicitly accepts gzip; otherwise it gets uncompressed content."""
     codings = [coding.strip().replace(" ", "") for coding in request.headers.get("accept-encoding", "").split(",")]
     return any(coding == "gzip" or (coding.startswith("gzip;q=") and coding not in _REFUSED) for coding in codings)
 
 
 def gzipped(content: bytes, level: int = KEPT_LEVEL) -> bytes:
-    """The same bytes for the same content, whenever it is made. About 30 µs a KiB, at `FAST_LEVEL` 10."""
+    """Compress deterministically. Takes about 30 µs per KiB, or 10 µs at `FAST_LEVEL`."""
     return gzip.compress(content, compresslevel=level, mtime=0)
 
 

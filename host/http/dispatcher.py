@@ -83,11 +83,11 @@ class Dispatcher:
         self._table.mount(owner, [self.place(route) if isinstance(route, Mount) else route for route in routes])
 
     def unmount(self, owner: str, retry_after_s: float = 1) -> None:
-        """Answer 503 with Retry-After on the owner's routes from now on. Requests under way go on; see `drain`."""
+        """Start returning 503 with Retry-After on the owner's routes. Active requests continue; see `drain`."""
         self._table.owner(owner).close(retry_after_s)
 
     def explain(self, owner: str, waits_for: str) -> None:
-        """Say in the 503 of an owner that is not running what it waits for; "" when that is nothing."""
+        """Set the dependency named in the 503 of an owner that is not running; "" for none."""
         self._table.owner(owner).waits_for = waits_for
 
     async def drain(self, owner: str, timeout_s: float) -> None:
@@ -247,7 +247,7 @@ class Dispatcher:
         await send_problem(exchange.app_send, HttpProblem(503, reason, headers={"Retry-After": "1"}))
 
     def _report(self, error: BaseException, owner: Owner, scope: Scope, request_id: bytes) -> BaseException | None:
-        """Log and count a crash. Returns the part of a group that is not a crash and must go on (`Cancelled`)."""
+        """Log and count a crash. Return the part of an exception group that must propagate (`Cancelled`)."""
         crash, rest = crash_in(error)
         if crash is None:
             return rest

@@ -183,7 +183,7 @@ def resolve(host: str, port: int) -> list[Any]:
 
 
 def is_loopback(sockets: Sequence[socket.socket]) -> bool:
-    """Whether nobody beyond this machine can reach any of the sockets."""
+    """Whether all the sockets are reachable only from this machine."""
     return all(is_unix(sock) or ipaddress.ip_address(sock.getsockname()[0]).is_loopback for sock in sockets)
 
 

@@ -5,7 +5,7 @@ import textwrap
 
 
 def excerpt(source: str, name: str, start: str = "") -> str:
-    """What a Python source defines as `name`, such as "CLAIM" or "Elections._grants".
+    """Extract the definition of `name`, such as "CLAIM" or "Elections._grants", from Python source.
 
     Of a text constant the text is shown, of functions and classes the code without the docstring. `start` leaves out
     what stands before the first line that begins with it.

@@ -13,7 +13,7 @@ MIB = 1024 * KIB
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """What one peer, and all of them together, may take. Times are seconds, sizes bytes.
+    """Per-peer and global resource limits. Times are in seconds, sizes in bytes.
 
     - `header_bytes_max`: request line and headers together (nginx 32 KiB); beyond is 431.
     - `header_count_max`: headers in one request (Apache 100); beyond is 431.

@@ -36,7 +36,7 @@ class OwnerStatistics:
 
 
 class Owner:
-    """Whose mounts these are: open or not, with its requests under way and its counts."""
+    """The owner of a set of mounts, with its open state, active requests and counters."""
 
     def __init__(self, name: str) -> None:
         self.name = name

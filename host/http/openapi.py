@@ -26,7 +26,7 @@ PROBLEM_SCHEMA: Mapping[str, Any] = {
 }
 
 HOST = "host"
-"""Whose operations are the host's own."""
+"""The owner name for the host's own operations."""
 
 _TOO_MANY = "Too many requests from this address; Retry-After says when to try again"
 _RATE_LIMIT_HEADERS: Mapping[str, Any] = {

@@ -33,7 +33,7 @@ _HERE = "loopback"
 
 @dataclass(frozen=True, slots=True)
 class RateLimits:
-    """What the configuration says, `[server.rate_limit]`.
+    """The settings from `[server.rate_limit]`.
 
     `site` holds for all mounts together that have no limit of their own; None switches every limit off.
     `exempt_loopback` lets clients on this machine do as they like, unless a proxy says that it asks for somebody else.
@@ -46,7 +46,7 @@ class RateLimits:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What becomes of one request. `paid_at_ns` is the client's new moment; `wait_ns` is 0 when it may pass.
+    """The decision on one request. `paid_at_ns` is the client's new timestamp; `wait_ns` is 0 if allowed.
 
     `remaining` requests may follow at once; after `reset_ns` without any, a full burst may.
     """
@@ -79,7 +79,7 @@ def judge(limit: RateLimit, paid_at_ns: int, now_ns: int) -> Verdict:
 
 
 def client_of(address: str) -> str:
-    """Who is counted as one: an IPv4 address, mapped into IPv6 or not, the /64 of an IPv6 address, or loopback."""
+    """The rate-limit key: an IPv4 address (plain or IPv6-mapped), an IPv6 /64, or loopback."""
     try:
         parsed = ip_address(address.partition("%")[0])
     except ValueError:

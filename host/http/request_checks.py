@@ -1,4 +1,4 @@
-"""What the dispatcher itself checks of a request: its size, framing, target and body."""
+"""The dispatcher's own request checks: size, framing, target and body."""
 
 from collections.abc import Mapping
 
@@ -16,7 +16,7 @@ def check_size(scope: Scope, limits: Limits) -> None:
 
 
 def check_framing(headers: Mapping[bytes, bytes]) -> None:
-    """Refuse a body with two lengths, and go on with nothing after it (RFC 9112 §6.1).
+    """Reject a body with two lengths, and process nothing after it (RFC 9112 §6.1).
 
     "A server MAY reject a request that contains both Content-Length and Transfer-Encoding [...]. Regardless, the server
     MUST close the connection after responding to such a request to avoid the potential attacks": what a proxy takes

@@ -1,4 +1,4 @@
-"""Who may talk to the host: Host and Origin checks, CORS, content types, security headers.
+"""Access control for the host: Host and Origin checks, CORS, content types, security headers.
 
 The threats: pages of other sites that make a visitor's browser act on this host (cross-site request forgery, WebSocket
 hijacking), names that are rebound to this machine's address (DNS rebinding), and pages of ours that are framed or
@@ -52,7 +52,7 @@ _KNOWN_HOSTS_MAX = 1024
 
 @dataclass(slots=True)
 class Policy:
-    """What the configuration says about names and origins.
+    """The configured rules for host names and origins.
 
     `loopback`: nobody beyond this machine can connect. Then only names that cannot be another's are answered
     (localhost, its subdomains, IP addresses, `allowed_hosts`), so that no foreign name rebound to 127.0.0.1 gets in.
@@ -100,7 +100,7 @@ class Policy:
         return known
 
     def transport_headers(self, scheme: str, host: bytes | None) -> RawHeaders:
-        """What an answer says about TLS.
+        """The TLS-related response headers.
 
         Nothing over plain http, where browsers must ignore it (RFC 6797 §8.1), and nothing for localhost: there it
         would bind every other server on that machine, too, whatever its port.
@@ -175,7 +175,7 @@ def check_content_type(headers: Mapping[bytes, bytes], accepted: frozenset[bytes
 
 
 def cors_headers(policy: Policy, origin: bytes | None, *, cross_origin: bool) -> RawHeaders:
-    """What lets a page of another site read the answer; empty when it may not, but for Vary."""
+    """Headers that let a cross-origin page read the response; none except Vary if it is not allowed."""
     expose = (b"access-control-expose-headers", _EXPOSED)
     if cross_origin:
         return [(b"access-control-allow-origin", b"*"), expose] if origin is not None else []

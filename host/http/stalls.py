@@ -50,7 +50,7 @@ class StallClock:
 
 
 def unacknowledged_bytes(number: int) -> int | None:
-    """What the kernel holds for a socket's peer (SIOCOUTQ of tcp(7) and unix(7)); None where it does not tell."""
+    """Bytes in the socket's kernel send queue (SIOCOUTQ in tcp(7) and unix(7)); None if unavailable."""
     if sys.platform != "win32":
         held = array.array("i", [0])
         with suppress(OSError):

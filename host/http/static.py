@@ -82,7 +82,7 @@ class _File:
 
     @property
     def kept_bytes(self) -> int:
-        """What it takes up."""
+        """The space it occupies, in bytes."""
         return self.size + (len(self.gzipped.content) if self.gzipped is not None else 0)
 
 

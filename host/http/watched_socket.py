@@ -59,7 +59,7 @@ class WatchedSocket:
         return wait_task_rescheduled(self._forget_reader)  # noqa: ASYNC105  Saves each request a coroutine.
 
     def wake(self, result: "outcome.Outcome[None] | None" = None) -> None:
-        """End the wait of whoever waits by the watch; `result` may be an error."""
+        """Wake the task waiting on the watch; `result` may be an error."""
         reader, self._reader = self._reader, None
         if reader is not None:
             if result is None:
@@ -125,7 +125,7 @@ class SocketWatch:
         return self._epoll is not None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Watch until cancelled; who waits then goes on waiting by Trio's own means. One at a time."""
+        """Watch until cancelled; waiters then fall back to Trio's own waiting. Only one may run at a time."""
         assert self._epoll is None, "this watch runs already"
         if not hasattr(select, "epoll"):
             task_status.started()

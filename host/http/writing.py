@@ -136,6 +136,6 @@ def excerpts(folder: Path) -> list[tuple[str, str, str]]:
 
 
 def _lines(text: str) -> list[dict[str, Any]]:
-    """The lines of a file, numbered; what is defined in one is its anchor."""
+    """A file's numbered lines. A line that defines a name uses that name as its anchor."""
     found = [(line, _DEFINITION.match(line)) for line in text.splitlines()]
     return [{"text": line, "anchor": name[1] if name else ""} for line, name in found]

@@ -16,7 +16,7 @@ from host.path_prefix.links import Change, Links, is_prefix
 
 FORWARDED: Final = "x-forwarded-prefix"
 LIVE: Final = "/-/live"
-"""Behind it stands the address of an event stream, which has the prefix, too."""
+"""This path is followed by an event stream's address, which also includes the prefix."""
 BUFFER_BYTES_MAX: Final = 16 * 2**20
 """A longer answer is passed on as it is, its addresses unchanged."""
 THREAD_BYTES_MIN: Final = 100_000
@@ -48,7 +48,7 @@ class _Kept:
 
 
 class PathPrefix:
-    """Serves `app` below `prefix`, or below what a trusted proxy says of each request when it is `FORWARDED`.
+    """Serves `app` under `prefix` or, if that is `FORWARDED`, under a trusted proxy's per-request prefix.
 
     Whether the proxy takes the prefix off a request or leaves it there makes no difference. `mounts` gives the paths of
     all mounts.
@@ -106,7 +106,7 @@ class _Answer:
         self._size = 0
 
     async def send(self, message: Message) -> None:
-        """Stands between the app and the `send` of what is in front of it."""
+        """Intercept a message from the app on its way to the outer `send`."""
         if message["type"] == "http.response.start":
             await self._begin(message)
         elif message["type"] != "http.response.body" or self._change is None:
@@ -186,7 +186,7 @@ async def _send_event(send: Send, change: Change, message: Message) -> None:
 
 
 def _forwarded(scope: Scope) -> str:
-    """What the proxy says that it took off the path, "" when it says nothing that can be one."""
+    """The prefix the proxy reports having stripped from the path; "" if missing or invalid."""
     said: str = scope.get("quartet.forwarded_prefix", "").rstrip("/")
     return said if is_prefix(said) else ""
 

@@ -39,7 +39,7 @@ class Links:
         self._mounts = [path.encode() for path in mounts if path != "/"]
 
     def by_media_type(self, media_type: bytes, origin: bytes) -> Change | None:
-        """What changes an answer's body of that type; None for one that is sent as it is.
+        """The rewriter for response bodies of this media type; None if they are sent unchanged.
 
         `origin` is the site's, as in https://quartet.example.
         """
@@ -61,7 +61,7 @@ class Links:
         return _REFRESH.sub(self._always, _ATTRIBUTE.sub(self._always, html))
 
     def script(self, source: bytes) -> bytes:
-        """A script: what it imports, and the literals that begin with the path of a mount."""
+        """Rewrite a script's imports and the literals that start with a mount's path."""
         return _LITERAL.sub(self._if_mounted, source)
 
     def style(self, source: bytes) -> bytes:

@@ -1,4 +1,4 @@
-"""A crash is one line in the log. Its traceback goes to a file; at debug level it also stands below the line."""
+"""Logs each crash as one line. The traceback goes to a file and, at debug level, also to the log."""
 
 import logging
 import sys
@@ -30,18 +30,18 @@ class CrashFile(RotatingFileHandler):
         self._make_file()
 
     def _make_file(self) -> None:
-        """Only the host's user may read it: an error's text may hold what a visitor sent."""
+        """Create the file readable only by the host's user, since errors may contain visitor input."""
         path = Path(self.baseFilename)
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch(mode=0o600)
 
     def handleError(self, record: logging.LogRecord) -> None:
-        """A full disk must not stop whoever logs."""
+        """Keep a full disk from interrupting the code that logs."""
         logging.getLogger("quartet.logs").warning("%s cannot be written: %s", self.baseFilename, sys.exc_info()[1])
 
 
 def reopen_files() -> None:
-    """Close the crash file. The next crash opens it again, so that a rotated file is let go."""
+    """Close the crash file to release it after rotation. The next crash reopens it."""
     for handler in logging.getLogger().handlers:
         if isinstance(handler, CrashFile):
             handler.close()
@@ -65,7 +65,7 @@ def shorten(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> Muta
 
 
 def _exception(logged: Any) -> BaseException | None:
-    """What `exc_info=` means: an exception, a triple, or True for the one that is handled now."""
+    """Resolve `exc_info=`: an exception, a triple, or True for the exception being handled."""
     if isinstance(logged, BaseException):
         return logged
     if isinstance(logged, tuple):

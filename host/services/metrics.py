@@ -32,14 +32,14 @@ class CountedHistogram(Collector):
         self._shown: dict[tuple[str, ...], tuple[tuple[int, ...], float]] = {}
 
     def show(self, counts: Sequence[int], total: float, **labels: str) -> None:
-        """Have these counts from now on: one for each bucket and one for what is beyond, each without those below it;
-        and the sum of what was counted. They must never fall."""
+        """Set the non-cumulative counts (one per bucket, plus one for overflow) and the sum of the observed values.
+        They must never decrease."""
         assert len(counts) == len(self._bounds), "one count for each bucket, and one for what is beyond"
         assert labels.keys() == set(self._labels), f"{self._name} has the labels {self._labels}"
         self._shown[tuple(labels[name] for name in self._labels)] = tuple(counts), total
 
     def collect(self) -> Iterable[HistogramMetricFamily]:
-        """What Prometheus' registry asks for."""
+        """Yield the metrics for the Prometheus registry."""
         family = HistogramMetricFamily(self._name, self._help, labels=self._labels)
         for values, (counts, total) in list(self._shown.items()):
             buckets = list(zip(self._bounds, map(float, accumulate(counts)), strict=True))

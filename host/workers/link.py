@@ -35,7 +35,7 @@ Start = Literal["first", "late", "trial"]
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """What a manager gives to a new worker. `channel` and `sockets` are file descriptors."""
+    """Startup data from the manager for a new worker. `channel` and `sockets` are file descriptors."""
 
     number: int
     worker_count: int
@@ -66,7 +66,7 @@ class Assignment:
 
 @dataclass(slots=True)
 class HostState:
-    """What the manager said last. `workers` has, for each that has reported, the plugins that it runs.
+    """The latest state from the manager. `workers` lists the plugins of each worker that has reported.
 
     `reloads` counts the configurations that were read, `restarts` the workers that died. `servers` are embedded.
     """

@@ -54,7 +54,7 @@ class Manager:
         self._pool = WorkerPool(self._sockets, self._stop, self._assignment, self._shared_state)
 
     async def run(self) -> int:
-        """Run until told to stop, and return the exit code.
+        """Run until shutdown is requested, and return the exit code.
 
         Raises:
             HostError: the host cannot start: the port is taken, an embedded server does not come up, and the like.
@@ -171,7 +171,7 @@ class Manager:
         return True
 
     def _keep_config(self, settings: Settings, text: bytes | None = None) -> None:
-        """Copy the checked file for the workers, so that one that is restarted later reads the same."""
+        """Copy the validated file for the workers, so a restarted worker reads the same configuration."""
         self.settings = settings
         if settings.path is not None:
             self._config_text = Path(settings.path).read_bytes() if text is None else text

@@ -37,7 +37,7 @@ class _Slot:
 
 
 class WorkerPool:
-    """The workers of one host. It sets `stop` when the host cannot go on, and restarts nothing after `stop`.
+    """The workers of one host. Sets `stop` if the host cannot continue; restarts nothing after `stop`.
 
     `assign` makes the assignment of a new worker. `shared_state` is the manager's part of what all workers are told.
     """

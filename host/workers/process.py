@@ -19,11 +19,11 @@ from host.workers.link import BEAT_S, VARIABLE, Assignment
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
 
 TOLD_EVERY_S: Final = 0.02
-"""Changes that come together are told together."""
+"""Changes within this interval are sent as one batch."""
 SILENT_S: Final = 20.0
 """A worker that says nothing for so long hangs, and is killed."""
 FIRST_REPORT_S: Final = 120.0
-"""The same for a worker that still imports its plugins."""
+"""Like `SILENT_S`, for a worker that is still importing its plugins."""
 
 
 class WorkerProcess:
@@ -73,7 +73,7 @@ class WorkerProcess:
 
     @property
     def plugins(self) -> dict[str, Any]:
-        """What the others need to know of the plugins that it runs."""
+        """The information other workers need about this worker's plugins."""
         return self._said.get("plugins") or {}
 
     @property
@@ -95,7 +95,7 @@ class WorkerProcess:
     async def run(
         self, on_news: Callable[[], None], state: Callable[[], Any], next_change: Callable[[], trio.Event]
     ) -> None:
-        """Run the process until it ends: tell it the `state` after each change, and note what it says."""
+        """Run the process until it exits, sending it `state` after each change and recording its reports."""
         ours, theirs = socket.socketpair()
         try:
             with theirs:

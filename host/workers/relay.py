@@ -22,7 +22,7 @@ from host.workers.frames import ChannelClosed, Frames
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
 
 LEAVE_S: Final = 2.0
-"""How long a WebSocket's handler may go on once it could read that its peer is gone."""
+"""How long a WebSocket handler may keep running once its peer's disconnect is readable."""
 _KEPT: Final = (
     *("type", "asgi", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "headers"),
     *("client", "server", "subprotocols"),
@@ -177,7 +177,7 @@ async def _connect(path: str) -> trio.SocketStream:
 
 
 def _plain(scope: Scope) -> Scope:
-    """What of a scope can be sent: without the objects that the engine and the dispatcher put there."""
+    """The serializable part of a scope, without the objects added by the engine and the dispatcher."""
     plain = {key: scope[key] for key in _KEPT if key in scope}
     headers = [pair for pair in scope["headers"] if pair[0] != b"x-request-id"]
     if "quartet.request_id" in scope:

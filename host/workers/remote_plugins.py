@@ -54,7 +54,7 @@ class RemotePlugins:
         return placed_here(plugins, leads=self._link.leads)
 
     def refresh(self) -> None:
-        """Take over what the manager said last."""
+        """Apply the latest state from the manager."""
         told = {
             name: plugin
             for number, worker in self._link.state.workers.items()
@@ -85,7 +85,7 @@ class RemotePlugins:
         self._changed = trio.Event()
 
     def report_of(self, unit: Supervised) -> dict[str, Any]:
-        """What other workers need to know of a plugin that runs here, in plain values."""
+        """Describe a local plugin for the other workers, in plain values."""
         starts = unit.state in _STARTING and not unit.failures and not unit.waits_for
         return {
             "record": {
@@ -120,7 +120,7 @@ class RemotePlugins:
                 await self._changed.wait()
 
     def _place(self, mount: Mount) -> Mount:
-        """Have the leader answer a mount that says so. While there is no leader, this worker answers."""
+        """Route a mount to the leader if the mount requests it. With no leader, this worker serves it."""
 
         async def in_leader(scope: Scope, receive: Receive, send: Send) -> None:
             leader = self._link.state.leader

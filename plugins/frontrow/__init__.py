@@ -52,7 +52,7 @@ BODY_BYTES_MAX: Final = 16 * 1024
 
 @hookimpl
 def quartet_info() -> PluginInfo:
-    """What FrontRow is and what it stands on."""
+    """FrontRow's description and dependencies."""
     return PluginInfo(
         summary="Seat booking that never sells a seat twice, proved by a stampede.",
         services=frozenset({"postgres", "redis", "http"}),
@@ -144,7 +144,7 @@ def quartet_tasks(ctx: PluginContext, state: Plugin) -> Iterable[Task]:
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: Plugin) -> Iterable[HealthCheck]:
-    """Neither makes the host unready: a page that says what is away is better than none."""
+    """Check Postgres and Redis. Neither makes the host unready, so pages can still report an outage."""
     yield HealthCheck("postgres", state.check_postgres)
     yield HealthCheck("redis", state.check_redis)
 

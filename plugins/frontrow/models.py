@@ -1,4 +1,4 @@
-"""What all requests have in common. The requests and answers themselves are in the `models` of each folder."""
+"""Types shared by all requests. Request and response models are in each folder's `models`."""
 
 from typing import Annotated, Any
 
@@ -15,11 +15,11 @@ def without_nul(value: Any) -> Any:
 
 
 Buyer = Annotated[str, StringConstraints(min_length=1, max_length=64, pattern=r"^[\x21-\x7e]+$")]
-"""Who a request says it is: visible ASCII. Scopes the Idempotency-Key and is written into the booking."""
+"""The buyer named by a request, in visible ASCII. Scopes the Idempotency-Key and is stored in the booking."""
 
 
 class StrictBody(BaseModel):
-    """What all requests have in common."""
+    """The base class of all request bodies."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 

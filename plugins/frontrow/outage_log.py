@@ -4,7 +4,7 @@ import structlog
 
 
 class OutageLog:
-    """What one task says in the log of one trouble, however often it meets it."""
+    """Logs one task's repeated failures as a single outage."""
 
     def __init__(self, log: "structlog.stdlib.BoundLogger", text: str) -> None:
         self._log = log

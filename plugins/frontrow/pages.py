@@ -72,7 +72,7 @@ class SalePages:
         }
 
     async def event(self, request: Request) -> dict[str, Any]:
-        """The page of an event: its prices, its areas, and whether a waiting room stands in front of it."""
+        """An event's page: its prices, its areas, and whether it has a waiting room."""
         text = request.params["event_id"]
         event_id = _id_in(text)
         event = None if event_id is None else await self._front_row.sale.venues.seat_map(event_id)
@@ -114,7 +114,7 @@ class SalePages:
         return await self._front_row.door.printed_list(request)
 
     async def order(self, request: Request) -> dict[str, Any]:
-        """The page of an order: its tickets, and what was paid."""
+        """An order's page: its tickets and the amount paid."""
         found = await find_order(self._front_row.orders, request.params["order_id"])
         language = language_of(request)
         if "paid" in request.query and found.state in ("held", "unpaid"):
@@ -142,7 +142,7 @@ def _id_in(text: str) -> int | None:
 
 
 def performance_document(performance: Performance, language: Language) -> dict[str, Any]:
-    """What a page says of when and where an event is."""
+    """An event's time and place, for display on a page."""
     texts, doors = texts_in(language), performance.doors_at
     state = performance.sale_state(datetime.now(UTC))
     sale = texts["sale_on_sale" if state == "open" else "sale_this_sale_is_not_open_now"]
@@ -174,7 +174,7 @@ def _listed(listing: Listing, language: Language) -> dict[str, Any]:
 
 
 def places_of(event: SeatMap, order: Order, lines: list[Line], language: Language) -> list[dict[str, Any]]:
-    """What an order is of: seats, or places of an area."""
+    """The seats or area places in an order."""
     names = {code: name for code, name, _ in event.tiers}
 
     def line(label: str, tier: str, price: int) -> dict[str, Any]:

@@ -66,7 +66,7 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
 
 
 class Plugin:
-    """What the host's hooks share during one run of the plugin."""
+    """The state shared by the host's hooks during one run of the plugin."""
 
     def __init__(self, ctx: PluginContext) -> None:
         """Opens nothing. Raises `HostError` when Kafka is configured and its package is missing."""

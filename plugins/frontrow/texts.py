@@ -21,7 +21,7 @@ Language = Literal["en", "de", "fr", "es"]
 LANGUAGES: Final[tuple[Language, ...]] = ("en", "de", "fr", "es")
 LANGUAGE_NAMES: Final = {"en": "English", "de": "Deutsch", "fr": "Français", "es": "Español"}
 COOKIE: Final = "frontrow_language"
-"""What a buyer chose; `?lang=` comes before it, and the browser's own languages after it."""
+"""The cookie for the buyer's language. Precedence: `?lang=`, this cookie, the browser's languages."""
 
 _ACCEPTED_MAX: Final = 20
 _LANGUAGE: Final = re.compile(r"\s*([a-zA-Z]{2,3})(?:-[\w-]*)?\s*(?:;\s*q=([01](?:\.\d{0,3})?))?\s*")
@@ -36,7 +36,7 @@ def texts_in(language: Language) -> Mapping[str, str]:
 
 @cache
 def words_in(language: Language) -> Mapping[str, str]:
-    """The same by their English, for templates and scripts that are written in English; none for English itself."""
+    """Translations keyed by English text, for templates and scripts written in English. Empty for English."""
     english = texts_in("en")
     return {} if language == "en" else {english[name]: text for name, text in texts_in(language).items()}
 

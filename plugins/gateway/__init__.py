@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 WEB: Final = Path(__file__).parents[2] / "web" / "gateway"
 KEY_CHARS_MIN: Final = 20
-"""Random characters that nobody finds by trying."""
+"""Minimum key length: enough random characters to resist guessing."""
 BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
 PROOF_S_MAX: Final = 120.0
@@ -54,7 +54,7 @@ def _notes(config: Settings) -> Iterable[str]:
 
 @hookimpl
 def quartet_info() -> PluginInfo:
-    """What the gateway is and what it stands on: nothing, unless its configuration says so."""
+    """The gateway's description and dependencies. It has no dependencies unless configured to."""
     return PluginInfo(
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
         services_of=_services,

@@ -62,8 +62,8 @@ _FIXED: Final[tuple[Callable[[Settings], Any], ...]] = (
     lambda settings: (settings.traces, settings.cache.semantic, settings.batches),
     lambda settings: settings.tool_servers,
 )
-"""What a run is built on: services, the pool of connections, the limits of its mount, the servers that it starts, the
-thread that sends its spans, the embedder, the connections to MCP servers."""
+"""Settings that are fixed for a run: services, connection pool, mount limits, the servers it starts, span export
+thread, embedder, and MCP server connections."""
 _STATES: Final = {"closed": 0, "half_open": 1, "open": 2}
 
 

@@ -18,7 +18,7 @@ _PROBE: Final = "quartet:gateway:probe"
 
 
 class SharedRedis:
-    """Whoever finds that it does not serve sets `is_unavailable`; `check`, called every second, clears it."""
+    """Callers set `is_unavailable` when Redis fails. `check`, called every second, clears it."""
 
     def __init__(self, client: "Redis") -> None:
         self.client = client

@@ -7,7 +7,7 @@ from host.api import PluginContext
 
 
 class Workers:
-    """Calls handlers by name. Arguments and results travel as JSON. A host with one process has nobody to call."""
+    """Calls handlers by name, with JSON arguments and results. A single-process host has no peers to call."""
 
     def __init__(self, ctx: PluginContext) -> None:
         self._siblings = ctx.siblings

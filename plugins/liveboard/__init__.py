@@ -57,7 +57,7 @@ _COUNTERS: Final = {
 
 @hookimpl
 def quartet_info() -> PluginInfo:
-    """What Liveboard is and what it stands on."""
+    """Liveboard's description and dependencies."""
     return PluginInfo(
         summary="A shared whiteboard on which every screen ends with the same picture.",
         services=frozenset({"postgres", "redis"}),
@@ -69,7 +69,7 @@ def quartet_info() -> PluginInfo:
 
 @hookimpl
 def quartet_metrics() -> Iterable[Metric]:
-    """What rooms count, and how things stand."""
+    """Metrics for the rooms' counters and current state."""
     yield from (Metric("counter", f"{name}_total", help) for name, help in _COUNTERS.items())
     yield Metric("gauge", "rooms", "Rooms open on this host")
     yield Metric("gauge", "clients", "Clients connected to this host")

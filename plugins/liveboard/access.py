@@ -17,7 +17,7 @@ _SCRYPT: Final = {"n": 2**14, "r": 8, "p": 1}
 
 
 def new_room_name() -> str:
-    """A name that nobody guesses: 80 bits in lower-case base 32."""
+    """An unguessable name: 80 bits in lower-case base 32."""
     return base64.b32encode(secrets.token_bytes(10)).decode().lower()
 
 
@@ -34,8 +34,7 @@ def is_link_key(row: RoomRow, role: int, key: str) -> bool:
 
 
 def role_of(row: RoomRow, key: str) -> int | None:
-    """What a key lets one be in the room, None for nothing. An open room takes everybody; its view link still only
-    views."""
+    """The role a key grants in the room, or None. An open room admits all; its view link stays read-only."""
     if is_link_key(row, VIEW, key):
         return VIEW
     if row.access == "open" or is_link_key(row, EDIT, key):
@@ -44,7 +43,7 @@ def role_of(row: RoomRow, key: str) -> int | None:
 
 
 def hash_password(password: str) -> bytes:
-    """What is kept of a password. For a thread."""
+    """Hash a password for storage. Run this in a thread."""
     salt = secrets.token_bytes(_SALT_BYTES)
     return salt + hashlib.scrypt(password.encode(), salt=salt, **_SCRYPT)
 

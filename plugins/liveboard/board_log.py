@@ -11,7 +11,7 @@ from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.core.stand_ins import for_version_1, is_of_version_2
 
 CHECKPOINT_OPERATIONS: Final = 256
-"""A digest is kept after so many operations each: any other takes fewer additions than this."""
+"""Operations between stored digests. Computing any other digest takes fewer additions than this."""
 PAGE_OPERATIONS_MAX: Final = 2048
 
 
@@ -75,7 +75,7 @@ class BoardLog:
         return self._frame(rev, range(rev, last + 1)), last
 
     def frame_for_version_1(self, rev: int, last: int) -> bytes | None:
-        """The same from one revision to another for clients of version 1; None when they can read the one of all."""
+        """The frame for a revision range for version 1 clients; None if they can read the shared frame."""
         revs = range(rev, last + 1)
         return self._frame(rev, revs, 1) if any(is_of_version_2(self.data(each)) for each in revs) else None
 
@@ -100,5 +100,5 @@ class BoardLog:
 
 
 def memory_bytes(operations: int, operation_bytes: int) -> int:
-    """About what a board of so many operations takes in memory."""
+    """Estimate the memory used by a board with this many operations."""
     return operation_bytes + operations * OPERATION_OVERHEAD_BYTES

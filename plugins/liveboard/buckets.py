@@ -2,7 +2,7 @@
 
 
 class Bucket:
-    """Holds up to `burst` tokens and gains `per_s` each second. Time is given by whoever asks."""
+    """Holds up to `burst` tokens and gains `per_s` per second. The caller supplies the time."""
 
     __slots__ = ("_at", "_burst", "_per_s", "_tokens")
 

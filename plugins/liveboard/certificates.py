@@ -30,7 +30,7 @@ def public_key(secret: bytes, room: str) -> str:
 
 
 def signed(secret: bytes, room: str, rev: int, digest: bytes, root: bytes) -> dict[str, Any]:
-    """A certificate but for its operations: what it says of them, signed with the key of the room of that secret."""
+    """A certificate without its operations: its claims, signed with the room key for `secret`."""
     key = _key(secret, room)
     return {
         "format": FORMAT,
@@ -50,7 +50,7 @@ def certified(data: bytes, leaf: bytes) -> dict[str, str]:
 
 
 def verify(certificate: Mapping[str, Any], key: str | None = None) -> dict[str, Any]:
-    """Recompute what a certificate says and check its signature; returns what was found, the picture's digest included.
+    """Recompute a certificate's claims and check its signature. Return the findings and picture digest.
 
     `key` is the room's as known from elsewhere, in hex; None takes the certificate's own, which then only shows that
     whoever has that key signed it.
@@ -118,5 +118,5 @@ def _check_signature(certificate: Mapping[str, Any], key: str | None) -> None:
 
 
 def _statement(room: str, rev: int, digest: str, root: str) -> bytes:
-    """What is signed: four lines."""
+    """The four-line statement to sign."""
     return f"{FORMAT} {room}\n{rev}\n{digest}\n{root}\n".encode()

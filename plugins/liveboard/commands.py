@@ -23,7 +23,7 @@ def _soak_arguments(parser: ArgumentParser) -> None:
 
 
 async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
-    """Play the simulated network seed by seed and print what it came to. Exit code 0 when all converged, else 1."""
+    """Run the network simulation for each seed and print the results. Exit 0 if all converged, else 1."""
     last = arguments.seed + arguments.seeds
     parts: list[dict[str, Any]] = []
     for first in range(arguments.seed, last, STEP_SEEDS):

@@ -35,7 +35,7 @@ class Offered:
 
 @dataclass(slots=True)
 class CommitCounts:
-    """What a room's commits have come to."""
+    """A room's commit counters."""
 
     saved: int = 0
     commits: int = 0
@@ -51,7 +51,7 @@ class RevisionRegressed(Exception):
 
 @dataclass
 class Committer:
-    """The waiting offers of a room, and the task that saves them. `on_saved` is told each new first revision."""
+    """A room's pending offers and the task that saves them. `on_saved` gets each new first revision."""
 
     room: str
     log: BoardLog
@@ -87,7 +87,7 @@ class Committer:
         self._wanted.set()
 
     async def run(self) -> None:
-        """Save what is in line, for ever. Raises `RevisionRegressed`."""
+        """Save queued offers forever. Raises `RevisionRegressed`."""
         while True:
             await self._wanted.wait()
             self._wanted = trio.Event()
@@ -138,7 +138,7 @@ class Committer:
                 await trio.sleep(self.settings.commit_retry)
 
     async def _try(self, batch: list[Offered]) -> list[Offered]:
-        """Judge and save; returns what is to be judged again, because others were faster."""
+        """Validate and save a batch; return the offers to revalidate because another writer committed first."""
         draft = Draft(self.log.board, self.log.board.bytes)
         fresh: list[Offered] = []
         answers: list[Callable[[], None]] = []

@@ -31,7 +31,7 @@ class Goodbye(Exception):
 
 
 class Socket(Protocol):
-    """What a subscriber needs of a `WebSocket`."""
+    """The part of the `WebSocket` interface that a subscriber needs."""
 
     def send_nowait(self, frame: WebSocketFrame) -> bool: ...
 
@@ -43,7 +43,7 @@ Spawn = Callable[[Callable[[], Awaitable[Any]]], None]
 
 @dataclass(slots=True)
 class LatestValue:
-    """Something that is told anew whenever it changes; `number` counts the tellings.
+    """A value that is republished whenever it changes; `number` counts the updates.
 
     `whole` builds what brings somebody up to date who missed some; None when each frame says it all.
     """
@@ -59,7 +59,7 @@ class LatestValue:
 
 @dataclass(slots=True)
 class Deliveries:
-    """What a room's subscribers have sent.
+    """Delivery counters for a room's subscribers.
 
     `relayed` are operations times the others who were there when they were saved; `operations` is all that was sent
     to anybody, the author's own and late joiners' boards included. `skipped` are tellings of presence and people that
@@ -131,14 +131,14 @@ class Fanout:
         return last, frame
 
     def forget_frames(self) -> None:
-        """After compaction: what is ready-made may hold what was pruned."""
+        """Drop cached frames after compaction, since they may contain pruned data."""
         self._frames.clear()
         self._frames_1.clear()
 
 
 @dataclass(eq=False, slots=True)
 class Subscriber:
-    """Sends one client what it is due, in the order of the log: from `wake`, or while the client is slow from a task.
+    """Sends one client its pending data in log order: from `wake`, or from a task if the client is slow.
 
     `rev` is None until the client is told the board. `on_end` is called when the session shall end: the goodbye, if
     there is one, is then to be said by the session.
@@ -207,7 +207,7 @@ class Subscriber:
             self.on_end()
 
     def wake(self) -> None:
-        """Hand over what is due, as far as the socket takes it; a task does the rest when there is room."""
+        """Send as much pending data as the socket accepts; a task sends the rest when there is room."""
         if self._writer is not None or self._is_over:
             return
         send = self.socket.send_nowait

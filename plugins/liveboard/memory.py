@@ -14,7 +14,7 @@ COUNTED_BYTES: Final = 2**20
 
 
 class Memory:
-    """What `bytes_max` leaves for boards. For more, it closes boards that nobody looks at, the longest idle first."""
+    """The boards' memory budget within `bytes_max`. Closes unviewed boards for space, longest idle first."""
 
     def __init__(self, rooms: Mapping[str, Room], bytes_max: int, logger: Any) -> None:
         self._rooms = rooms
@@ -54,7 +54,7 @@ class Memory:
         return True
 
     def _make_space(self, needed: int) -> int:
-        """What is free, after closing idle boards if that makes it enough."""
+        """Return the free space, after closing idle boards if that would free enough."""
         rooms = [room for room in self._rooms.values() if not room.is_closed]
         free = self._bytes_max - sum(self._reserved.values()) - sum(room.memory_bytes for room in rooms)
         idle = sorted((room for room in rooms if room.is_idle), key=lambda room: room.idle_since or 0)

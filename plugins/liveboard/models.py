@@ -19,7 +19,7 @@ class RoomRequest(BaseModel):
 
 
 class RoomAnswer(BaseModel):
-    """A room that was made, and the links into it. They are told once, here."""
+    """A newly created room and its links. Only this response reveals the links."""
 
     room: str
     title: str
@@ -40,7 +40,7 @@ class ProofRequest(BaseModel):
 
 
 class ProofAnswer(BaseModel):
-    """What they came to: `holds` when every replica of every seed converged and nothing acknowledged was lost."""
+    """The result: `holds` if all replicas converged for every seed and nothing acknowledged was lost."""
 
     verdict: Literal["holds", "broke"]
     seed: int

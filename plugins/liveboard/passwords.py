@@ -34,7 +34,7 @@ class Passwords:
         self._right: OrderedDict[bytes, None] = OrderedDict()
 
     async def hash(self, password: str) -> bytes:
-        """What is kept of a password. Raises `HttpProblem` 503 when too many wait for theirs."""
+        """Hash a password for storage. Raises `HttpProblem` 503 if too many requests are waiting."""
         self._check_room()
         return await trio.to_thread.run_sync(access.hash_password, password, limiter=self._hashing)
 

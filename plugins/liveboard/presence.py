@@ -36,7 +36,7 @@ class Present:
 
 @dataclass(slots=True)
 class RemotePresence:
-    """Those in the same room on another host, as it told last."""
+    """The room's participants on another host, as last reported by that host."""
 
     heard_at: float
     people: tuple[Person, ...] = ()
@@ -64,7 +64,7 @@ class PresenceBoard:
         return present
 
     def hear(self, present: Present, now: float) -> None:
-        """Take note of a sign of life; somebody who was thought gone is back."""
+        """Record activity from a participant, restoring one who was presumed gone."""
         present.heard_at = now
         if present.person.number not in self.here:
             self.here[present.person.number] = present
@@ -75,7 +75,7 @@ class PresenceBoard:
             self.people_changed = self.reports_changed = True
 
     def move(self, present: Present, frame: Presence) -> None:
-        """Take up what a client says of itself."""
+        """Apply a client's presence update."""
         if frame.state:
             present.state = frame.state
         if frame.ink:
@@ -91,7 +91,7 @@ class PresenceBoard:
             self.reports_changed = True
 
     def moved_here(self) -> list[tuple[int, bytes]]:
-        """Parts of the next frame from those here who moved, who then count as told."""
+        """Return the next frame's parts for local participants who moved, and mark them as sent."""
         parts = []
         for number, present in self.here.items():
             if present.has_moved:
@@ -132,7 +132,7 @@ class PresenceBoard:
         return encode_frame(People(True, tuple(self.people()), ()))
 
     def people_news(self) -> bytes:
-        """A frame of who has come or changed, and who has left, since the last such frame."""
+        """A frame listing the participants who joined, changed or left since the last such frame."""
         now = {person.number: person for person in self.people()}
         came = tuple(person for number, person in now.items() if self._told.get(number) != person)
         left = tuple(number for number in self._told if number not in now)

@@ -32,12 +32,12 @@ from plugins.liveboard.store import RoomRow, Store
 from plugins.liveboard.time_slices import TimeSlices
 
 PERSON_NUMBERS: Final = 1 << 28
-"""Numbers of people are drawn by lot, so that hosts need not agree: four bytes, and a clash is as good as never."""
+"""Person numbers are random, so hosts need not coordinate. At four bytes, collisions are negligible."""
 CLOSE_BASE: Final = 4000
 LEAVES_HASHED: Final = 512
 """Operations whose hashes are taken into the tree at a time: half a millisecond."""
 REV, MOVES, WHO = b"r", b"p", b"w"
-"""What hosts tell one another of a room."""
+"""The kinds of message that hosts exchange about a room."""
 
 Publish = Callable[[str, bytes, bytes], None]
 
@@ -87,12 +87,12 @@ class Room:
 
     @property
     def memory_bytes(self) -> int:
-        """About what the board takes in memory."""
+        """The board's approximate memory use."""
         return memory_bytes(self.log.rev, self.log.board.bytes)
 
     @property
     def is_idle(self) -> bool:
-        """Whether nobody is there, and nothing waits to be saved."""
+        """Whether the room is empty and has nothing left to save."""
         return self.idle_since is not None and not self.committer.is_busy
 
     async def load(self) -> None:
@@ -104,8 +104,7 @@ class Room:
             raise
 
     async def run(self) -> None:
-        """Serve the room until it is closed. What goes wrong ends this room alone, whose clients are told to come
-        back."""
+        """Serve the room until it closes. An error ends only this room and asks its clients to reconnect."""
         try:
             with self.scope:
                 async with trio.open_nursery() as nursery:
@@ -141,7 +140,7 @@ class Room:
         self.committer.waiting.clear()
 
     async def settle(self) -> None:
-        """Hash what is new on the board, so that its root is there at once."""
+        """Hash the board's new operations so that its root is available immediately."""
         while not self.log.board.tree.settle(LEAVES_HASHED):
             await self._slices.take()
 
@@ -172,7 +171,7 @@ class Room:
         self._moved.set()
 
     def check(self, rev: int, digest: bytes) -> None:
-        """Compare what a client has with the board at that revision."""
+        """Compare a client's digest with the board's at that revision."""
         if rev <= self.log.rev:
             if self.log.digest_at(rev) == digest:
                 self.counts["checks_passed"] += 1
@@ -181,7 +180,7 @@ class Room:
                 self._logger.error("a client's board differs", room=self.id, rev=rev)
 
     def hear(self, sender: bytes, kind: bytes, payload: bytes, now: float) -> None:
-        """Take up what another host tells of this room; raises `CodecError` for what is none."""
+        """Handle another host's message about this room. Raises `CodecError` if it is invalid."""
         if kind == MOVES:
             frame = decode_frame(payload)
             assert isinstance(frame, Moves)
@@ -221,7 +220,7 @@ class Room:
         return len(entries)
 
     def tally(self) -> Counter[str]:
-        """What this room has come to on this host."""
+        """This room's counters on this host."""
         return Counter(asdict(self.committer.counts) | asdict(self.fanout.deliveries) | self.counts)
 
     def _rules(self) -> Rules:
@@ -257,7 +256,7 @@ class Room:
             await trio.sleep(settings.presence_interval * self._interval_factor())
 
     async def _tell_people(self) -> None:
-        """Tell who is there and what each has, when it has changed; other hosts are told now and then in any case."""
+        """Broadcast participants and their reports on change; also send them to other hosts periodically."""
         settings, presence, latest = self.settings, self.presence, self.fanout.latest
         told_at = -1.0
         while True:
@@ -277,7 +276,7 @@ class Room:
             await trio.sleep(settings.people_interval * self._interval_factor())
 
     def _interval_factor(self) -> float:
-        """How much less often things are told than in a small room: what each client gets a second is bounded."""
+        """The broadcast interval relative to a small room's, which bounds each client's traffic per second."""
         return max(1.0, len(self.fanout.subscribers) / self.settings.presence_people)
 
     async def _watch_sessions(self) -> None:

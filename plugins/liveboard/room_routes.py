@@ -267,7 +267,7 @@ class RoomRoutes:
 
 
 def _links(row: RoomRow) -> dict[str, str]:
-    """The links into a room. Keys stand behind the number sign, which browsers keep to themselves."""
+    """A room's links. Keys go in the URL fragment, which browsers do not send."""
     return {
         f"{name}_url": f"/liveboard/{row.id}#key={access.link_key(row, role)}"
         for name, role in (("edit", EDIT), ("view", VIEW))

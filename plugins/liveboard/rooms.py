@@ -29,7 +29,8 @@ HINTS_MAX: Final = 4096
 """Hints that wait to be published; more are dropped, being hints."""
 PUBLISH_TOGETHER: Final = 64
 NEW_ROOMS: Final = RateLimit(per_s=1 / 60, burst=300)
-"""Rooms that one client may make: a school behind one address, and not all that there may be within minutes."""
+"""Per-client room creation limit: enough for a school on one address, but too low to use up all rooms within
+minutes."""
 DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
 
 
@@ -38,7 +39,7 @@ class RoomsFull(Exception):
 
 
 class NoRoom(Exception):
-    """It is no name of a room."""
+    """The name is not a valid room name."""
 
 
 class Rooms:
@@ -76,7 +77,7 @@ class Rooms:
                 self.is_leaving = True
 
     async def get(self, name: str, scope: Scope) -> Room:
-        """The room, opened on this host, and made when there is none. `scope` is the request's of whoever comes.
+        """Open the room on this host, creating it if needed. `scope` is the joining client's request scope.
 
         Raises:
             HttpProblem: 429, the client has made too many.
@@ -117,11 +118,11 @@ class Rooms:
                 subscriber.bye(Goodbye(ByeReason.RESTART, "the server restarts", 200 + at % 50 * 20))
 
     def tally(self) -> Counter[str]:
-        """What all rooms have come to since the start."""
+        """The counters of all rooms since startup."""
         return sum((room.tally() for room in self.open.values()), self._past + self.image_counts)
 
     def admit_new(self, scope: Scope) -> None:
-        """Let a client make one more room, so that nobody takes all `rooms_max`. Raises `HttpProblem` 429."""
+        """Rate-limit room creation so that no client uses up `rooms_max`. Raises `HttpProblem` 429."""
         self._made.check(scope)
         self._made.count(scope)
 

@@ -53,7 +53,7 @@ class Liveboard:
         self.router.websocket("/api/liveboard/rooms/{room}/socket")(self.handler.serve)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Hold the rooms until cancelled; when the plugin drains, everybody is told to come back."""
+        """Serve the rooms until cancelled; ask all clients to reconnect when the plugin drains."""
         async with trio.open_nursery() as nursery:
             await nursery.start(self.rooms.run)
             nursery.start_soon(self._leave_when_draining)
@@ -63,7 +63,7 @@ class Liveboard:
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:
-        """What the boards of this installation have come to, restarts included."""
+        """Totals for this installation's boards, across restarts."""
         totals = self.totals
         at = self._measured_at
         return [
@@ -75,7 +75,7 @@ class Liveboard:
         ]
 
     def figures_document(self) -> dict[str, Any]:
-        """The same for machines, with what this host has come to since its start."""
+        """The totals in machine-readable form, plus this host's counters since startup."""
         return {
             "totals": self.totals,
             "here": dict(self.rooms.tally()),
@@ -107,8 +107,7 @@ class Liveboard:
         self.rooms.leave()
 
     async def _keep_counts(self) -> None:
-        """Export what the hot paths count, once a second, and add it to the totals in the database; once more at the
-        end."""
+        """Export hot-path counters and add them to the database totals, every second and at shutdown."""
         try:
             while True:
                 await self._count()

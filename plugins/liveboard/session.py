@@ -33,7 +33,7 @@ from plugins.liveboard.rooms import DOWN, NoRoom, Rooms, RoomsFull
 
 SUBPROTOCOL: Final = "liveboard.v1"
 SITES_MAX: Final = 64
-"""Sites that one client may write for: its own, and those of earlier pages that left something unsaved."""
+"""The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
 BYE_S: Final = 5.0
 """How long the goodbye may take to be sent."""
 
@@ -82,7 +82,7 @@ class WebSocketHandler:
         raise Goodbye(f.ByeReason.SILENT, "nothing was said")
 
     async def _enter(self, request: Request, hello: f.Hello) -> tuple[Room, int]:
-        """The room, and as what the client comes in."""
+        """Return the room and the client's role in it."""
         if self.rooms.is_leaving:
             raise Goodbye(f.ByeReason.RESTART, "the server restarts", 1000)
         try:
@@ -191,7 +191,7 @@ class Session:
         self._scope.cancel(reason="the session ends")
 
     def _welcome(self) -> None:
-        """Say where the board stands. From here to `stream_from` nothing waits, so nothing can come between."""
+        """Send the board's state. Nothing waits between here and `stream_from`, so no task can interleave."""
         hello, room, log = self.hello, self.room, self.room.log
         is_prefix = hello.rev <= log.rev and (hello.rev == 0 or log.digest_at(hello.rev) == hello.digest)
         room.counts["resynced" if not is_prefix else "resumed" if hello.rev else "joined"] += 1
@@ -217,7 +217,7 @@ class Session:
         return f.encode_frame(f.Synced(rev, self.room.log.digest_at(rev)))
 
     async def _read(self) -> None:
-        """Take what the client says, until it leaves."""
+        """Handle the client's messages until it disconnects."""
         while True:
             try:
                 data = await next_message(self._socket, self.settings.frame_bytes_max)
@@ -329,12 +329,12 @@ class Session:
 
 
 async def claim(rooms: Rooms, room: Room, site: bytes, token: bytes) -> bool:
-    """Whether the site belongs to whoever knows the token, from now on if nobody had it."""
+    """Return whether the token's holder owns the site, claiming the site if it has no owner."""
     return site != STAND_IN_SITE and await rooms.store.claim_site(room.id, site, hashlib.sha256(token).digest())
 
 
 async def next_message(socket: WebSocket, bytes_max: int) -> bytes:
-    """The next binary message. Raises `Goodbye` for text, and for what is too long, `WebSocketClosed` at the end."""
+    """The next binary message. Raises `Goodbye` for text or oversized ones, `WebSocketClosed` on close."""
     data = await socket.receive()
     if isinstance(data, str):
         raise Goodbye(f.ByeReason.PROTOCOL, "frames are binary messages")

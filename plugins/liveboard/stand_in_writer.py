@@ -40,7 +40,7 @@ class StandInWriter:
         self._doubt.set()
 
     def original_of(self, id: OpId) -> OpId:
-        """The mark that one stands in for, or itself."""
+        """The original mark of a stand-in, or `id` itself for any other mark."""
         if self._stand_ins is None:
             return id
         while self._rev < self._committer.log.rev:

@@ -136,8 +136,7 @@ class Store:
         return bool(saved)
 
     async def claim_site(self, room: str, site: bytes, token: bytes) -> bool:
-        """Make the site belong to whoever knows the token (its SHA-256 is given); False when it is another's or
-        retired."""
+        """Claim the site for a token, given as its SHA-256. Return False if it has another owner or is retired."""
         owner = await self._postgres.fetch_one(
             """INSERT INTO liveboard.sites AS s (room, site, token) VALUES (%s, %s, %s)
                ON CONFLICT (room, site) DO UPDATE SET seen_at = now() RETURNING token, retired""",

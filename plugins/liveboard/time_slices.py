@@ -10,7 +10,7 @@ from typing import Final
 import trio
 
 SLICE_S: Final = 0.002
-"""A hundred times what a round of the loop costs by itself."""
+"""A hundred times the overhead of one event loop iteration."""
 
 
 class TimeSlices:

@@ -1,4 +1,4 @@
-"""Raft: consensus that one can break, and replay bit for bit.
+"""Raft consensus with fault injection and bit-for-bit replay.
 
 `core` is the whole algorithm without I/O, `sim` drives it through simulated networks, disks and clocks. `runner`
 surrounds a node with a task, a timer, a disk (`storage`) and clients; `lab` is a live cluster of such nodes that
@@ -25,7 +25,7 @@ BODY_BYTES_MAX: Final = 16 * 1024
 
 @hookimpl
 def quartet_info() -> PluginInfo:
-    """What the plugin is."""
+    """The plugin's description."""
     return PluginInfo(
         summary="Consensus under failure: Raft that one can break and replay bit for bit.", config=Settings
     )

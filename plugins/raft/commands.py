@@ -109,7 +109,7 @@ def _run_steps(world: World, steps_max: int | None, *, trace: bool) -> Outcome:
 
 
 async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
-    """Run one plan and print what came of it. Exit code 0 when every promise was kept, else 1."""
+    """Run one plan and print the result. Exit code 0 if no guarantee was violated, else 1."""
     plan = arguments.link or plan_of(arguments.seed, arguments.rule)
     # The specification objects to what a node without a rule does, before anything comes of it: `--trace` shows that.
     world = World(plan, spec=arguments.trace or not plan.rule)

@@ -27,7 +27,7 @@ class Session(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """What became of an operation. `value` is None when the key is not there, or the answer has none."""
+    """The result of an operation. `value` is None if the key is missing or the reply has no value."""
 
     index: int  # type: ignore[assignment]
     output: bytes
@@ -89,7 +89,7 @@ async def read(runner: NodeRunner, key: bytes, timeout_s: float, *, lease: bool 
 
 
 def stale_read(runner: NodeRunner, key: bytes) -> Answer:
-    """What this node happens to have applied; may be old."""
+    """Read this node's applied state, which may be stale."""
     machine = runner.machine
     return _answer(runner, machine.applied_index, machine.read(key), trio.current_time())
 

@@ -18,7 +18,7 @@ KEY_BYTES_MAX: Final = 256
 
 
 class Store(Protocol):
-    """Where operations go. All raise HttpProblem for what the client must know."""
+    """The backend for operations. All methods raise HttpProblem for client-facing errors."""
 
     async def register(self, node: int | None) -> int: ...
 
@@ -28,7 +28,7 @@ class Store(Protocol):
 
 
 class PutRequest(BaseModel):
-    """A value; with `expected`, only if the key holds that now ("" also stands for "is not there")."""
+    """A value to write. If given, `expected` must match the current value ("" also matches a missing key)."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -37,7 +37,7 @@ class PutRequest(BaseModel):
 
 
 class KeyAnswer(BaseModel):
-    """What became of it: `index` and `term` say where it stands in the committed order."""
+    """The result of an operation; `index` and `term` give its position in the committed order."""
 
     key: str
     value: str | None

@@ -43,7 +43,7 @@ def _node(text: str) -> int | str:
 
 
 def _group(text: str) -> list[int]:
-    """Nodes that hear each other: "1,2"."""
+    """Parse a group of nodes that can communicate, such as "1,2"."""
     try:
         return [int(part) for part in text.split(",")]
     except ValueError:

@@ -22,7 +22,7 @@ MOVED: Final = {
 
 
 class _Finder(MetaPathFinder, Loader):
-    """Answers for the earlier names, and for what is below them."""
+    """Resolves imports of the old module names and their submodules."""
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None

@@ -21,7 +21,7 @@ from plugins.raft.settings import Settings
 
 KEEP_INTERVAL_S: Final = 1.0
 WATCHED_PATIENCE: Final = 10
-"""So many times longer a broken lab stays as it is while a page watches it."""
+"""A broken lab stays unhealed this many times longer while a page is watching it."""
 
 
 class RaftLab:
@@ -76,7 +76,7 @@ class RaftLab:
             raise RuntimeError("; ".join(f"{name} is broken: {detail}" for name, detail in found.items()))
 
     async def _keep(self) -> None:
-        """Once a second: heal a lab that nobody touches, and export the metrics."""
+        """Once per second, heal the lab if it is idle and export the metrics."""
         exported: dict[str, int] = {}
         while True:
             await self._heal_if_idle()

@@ -36,7 +36,7 @@ class Settings(BaseModel):
     )
 
     def core_settings(self) -> CoreSettings:
-        """What the nodes need of it."""
+        """The settings that the nodes need."""
         return CoreSettings(
             election_timeout_us=round(self.election_timeout * 1_000_000),
             heartbeat_us=round(self.heartbeat * 1_000_000),

@@ -27,7 +27,7 @@ LEADER = Role.LEADER
 
 @dataclass(frozen=True, slots=True)
 class Durable:
-    """What a node finds on its disk: all that `Persist`s made durable. Entries up to the snapshot are ignored."""
+    """A node's on-disk state from all completed `Persist`s. Entries up to the snapshot are ignored."""
 
     term: int = 0
     vote: int = 0
@@ -41,7 +41,7 @@ class Durable:
 
     @classmethod
     def empty(cls) -> "Durable":
-        """The start of a node that knows nobody yet: it waits until a leader sends it the log."""
+        """The initial state of a node with no known peers, which waits for a leader to send it the log."""
         return cls(snapshot=Snapshot(0, 0, encode_configuration(Configuration(())), b""))
 
 
@@ -137,7 +137,7 @@ class Base(ABC):
         self._transferred: tuple[int, int] | None = None
         self._uncommitted_bytes = 0
         self.progress: dict[int, Progress] = {}
-        """What a leader knows of the others; empty on all other nodes."""
+        """The leader's replication progress for each peer; empty on all other nodes."""
         self._leader_deadline_us = NEVER_US
         self._status = Status(self.term, FOLLOWER, 0, self.configuration_index)
         self._draw_timeout()
@@ -309,14 +309,14 @@ class Base(ABC):
 
     @property
     def _is_promised(self) -> bool:
-        """Whether this node heard from its leader so lately that it gives nobody else a vote (thesis §4.2.3)."""
+        """Whether this node heard from its leader recently enough to deny others its vote (thesis §4.2.3)."""
         if self.role is LEADER:
             return True
         return self.now_us < self.heard_us + self.settings.election_timeout_us
 
     @property
     def is_promotable(self) -> bool:
-        """Whether this node may stand: it votes in the newest configuration, or in one that may still be in force.
+        """Whether this node may campaign: it votes in the latest configuration or one possibly still in force.
 
         "A server that is not part of its own latest configuration should still start new elections, as it might still
         be needed until the Cnew entry is committed" (thesis §4.2.2; openraft #2091 is what happens without).

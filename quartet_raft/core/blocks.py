@@ -25,7 +25,7 @@ class Blocks:
         """The lower limit of each block."""
         self._epoch = 0
         self._epochs = [0]
-        """When each block was made or copied: an earlier epoch than the present one means that somebody looks at it."""
+        """The epoch in which each block was created or copied. An older epoch means a reader shares the block."""
         self._size = 0
 
     def __len__(self) -> int:
@@ -47,7 +47,7 @@ class Blocks:
                 self._split(place)
 
     def pop(self, key: bytes) -> bytes | None:
-        """Remove a key; what it held."""
+        """Remove a key and return its value."""
         place = bisect_right(self._firsts, key) - 1
         if key not in self._blocks[place]:
             return None

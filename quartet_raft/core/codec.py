@@ -195,7 +195,7 @@ def decode(data: bytes) -> Input:
 
 
 def decode_message(data: bytes) -> Message:
-    """As `decode`, for what comes from a peer: only messages."""
+    """Like `decode`, but accepts only messages. For data from a peer."""
     if data and data[0] >= 32:
         raise Malformed("a peer sends messages, not inputs")
     message: Any = decode(data)

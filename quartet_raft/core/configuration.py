@@ -1,4 +1,4 @@
-"""Who the members are: a configuration, its encoding in an entry, and the steps that lead from one to another.
+"""Membership: a configuration, its encoding in an entry, and transitions between configurations.
 
 Source: paper §6 (joint consensus), thesis §4.1 (single steps), §4.2.1 (learners, there "non-voting members").
 """
@@ -40,7 +40,7 @@ class Configuration(NamedTuple):
 
     @property
     def members(self) -> tuple[int, ...]:
-        """Everybody who is sent the log, in order."""
+        """All nodes that receive the log, in order."""
         return tuple(sorted({*self.voters, *self.outgoing, *self.learners}))
 
     @property

@@ -7,7 +7,7 @@ from quartet_raft.core.messages import Entry, Message, Snapshot
 
 
 class Role(IntEnum):
-    """What a node is in its term."""
+    """A node's role in its term."""
 
     FOLLOWER = 0
     PRECANDIDATE = 1
@@ -48,7 +48,7 @@ class Persist(NamedTuple):
 
 
 class Accepted(NamedTuple):
-    """The commands stand in the leader's log in `term`, the first at `index`, each next one at the next index."""
+    """The leader appended the commands to its log in `term`, at consecutive indexes from `index`."""
 
     index: int  # type: ignore[assignment]
     term: int
@@ -56,7 +56,7 @@ class Accepted(NamedTuple):
 
 
 class Refused(NamedTuple):
-    """The requests were not taken. `leader` is a hint where to go, 0 when nobody is known."""
+    """The requests were rejected. `leader` is a redirect hint, or 0 if the leader is unknown."""
 
     leader: int
     reason: Reason
@@ -80,7 +80,7 @@ Answer = Accepted | Refused | ReadReady | Changed
 
 
 class Status(NamedTuple):
-    """Where a node stands. `configuration` is the index of the entry that set the members."""
+    """A node's status. `configuration` is the index of the entry that set the members."""
 
     term: int
     role: Role
@@ -89,7 +89,7 @@ class Status(NamedTuple):
 
 
 class Effects(NamedTuple):
-    """What one input brought about."""
+    """The effects of one input."""
 
     persist: Persist | None
     send: tuple[Message, ...]

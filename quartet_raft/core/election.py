@@ -1,4 +1,4 @@
-"""Elections: pre-vote, vote, and the promise to a leader that is still heard (paper §5.2, §5.4.1; thesis §9.6, §4.2.3).
+"""Elections: pre-vote, vote and leader stickiness (paper §5.2, §5.4.1; thesis §9.6, §4.2.3).
 
 An election time-out first asks for pre-votes, which change nobody's term. Only a majority of them leads to a real
 election, whose requests leave once the new term and the vote for oneself are durable; one's own vote counts only then.
@@ -117,7 +117,7 @@ class Elections(Base):
             self._count_vote(message.sender, granted=message.granted)
 
     def _on_timeout_now(self, message: TimeoutNow) -> None:
-        """The leader hands over: stand at once, without pre-vote, and past the promise made to that leader."""
+        """Handle a leadership transfer: campaign immediately, bypassing pre-vote and leader stickiness."""
         if message.term < self.term:
             return
         if message.term > self.term:
@@ -132,7 +132,7 @@ class Elections(Base):
         self._election_timed_out()
 
     def _on_forget_leader(self, event: ForgetLeader) -> None:
-        """`ForgetLeader`: the time-out goes on as it was."""
+        """Handle `ForgetLeader` without resetting the timeout."""
         if self.role is FOLLOWER and self.leader and not self.settings.lease_reads:
             self._leader_changed(0)
             self.heard_us = self.now_us - self.settings.election_timeout_us

@@ -1,4 +1,4 @@
-"""A follower's side of replication: the consistency check, and what it says when it fails (paper §5.3)."""
+"""A follower's side of replication: the consistency check and its rejection reply (paper §5.3)."""
 
 from quartet_raft.core.base import FOLLOWER, LEADER, Base
 from quartet_raft.core.configuration import decode_configuration
@@ -11,7 +11,7 @@ class Follower(Base):
     __slots__ = ()
 
     def _hear(self, term: int, leader: int) -> bool:
-        """A leader of `term` speaks. False when it is one of the past, or nobody whom this node could follow.
+        """Handle contact from a leader of `term`. Return False if it is stale or this node cannot follow it.
 
         Its term decides, not its log: a candidate gives in and the timer starts anew even if the check then fails
         (redpanda #30817, d-engine #340).

@@ -1,4 +1,4 @@
-"""What a shell feeds into a node besides the messages of its peers.
+"""The inputs a shell feeds into a node, other than peer messages.
 
 Request ids are the shell's own: any integers in the signed 64-bit range that are not in use at the moment.
 """
@@ -64,7 +64,7 @@ class LeaveJoint(NamedTuple):
 
 
 class TransferLeadership(NamedTuple):
-    """Make `target` the leader: it is brought up to date, then told to stand. Given up after an election time-out."""
+    """Make `target` the leader: catch it up, then ask it to campaign. Aborts after an election timeout."""
 
     request_id: int
     target: int

@@ -20,7 +20,7 @@ a command at all."""
 
 
 class Operation(NamedTuple):
-    """What to do with `key`. `swap` puts `value` if the key holds `expected` (b"" also stands for "is not there")."""
+    """An operation on `key`. `swap` writes `value` if the key holds `expected` (b"" also matches no key)."""
 
     kind: Kind
     key: bytes
@@ -55,7 +55,7 @@ class KeyValue:
         self.values: dict[bytes, bytes] = {}
 
     def apply(self, command: bytes) -> bytes:
-        """Do what the command says; the result."""
+        """Execute the command and return its result."""
         operation = decode_operation(command)
         if operation is None:
             return BAD
@@ -77,12 +77,12 @@ class KeyValue:
         return OK
 
     def get(self, key: bytes) -> bytes:
-        """What a read answers: OK and the value, or MISSING."""
+        """Read a key: return OK and the value, or MISSING."""
         value = self.values.get(key)
         return MISSING if value is None else OK + value
 
     def read(self, query: bytes) -> bytes:
-        """As `get`: what a linearizable read of a key returns."""
+        """Like `get`: return the result of a linearizable read of a key."""
         return self.get(query)
 
     def snapshot(self) -> bytes:

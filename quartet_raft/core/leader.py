@@ -193,7 +193,7 @@ class Leader(Reads, Membership):
             self._send_chunk(peer)
 
     def _on_unreachable(self, event: Unreachable) -> None:
-        """Messages to `peer` are lost: what was sent ahead must be sent anew."""
+        """Handle lost messages to `peer`: pipelined entries must be resent."""
         if self.role is LEADER and (peer := self.progress.get(event.peer)) is not None and peer.state == REPLICATE:
             peer.probe()
 
@@ -210,7 +210,7 @@ class Leader(Reads, Membership):
         return self.log.term_at(index) == self.term
 
     def _advance_commit(self) -> bool:
-        """Commit what a quorum has. Says whether that was more than before."""
+        """Commit the entries stored on a quorum. Return whether the commit index advanced."""
         configuration = self.configuration
         index = joint_index(configuration.voters, configuration.outgoing, self._match_of)
         if index <= self.commit_index or not self._may_commit(index):
@@ -266,7 +266,7 @@ class Leader(Reads, Membership):
 
     @property
     def _transfer_match(self) -> int:
-        """What the target must have before it may stand; -1 while nobody is the target."""
+        """The index the transfer target must reach before it may campaign; -1 if there is no target."""
         return self.log.last_index if self.transfer.target else -1
 
     def _on_transfer(self, event: TransferLeadership) -> None:
@@ -289,7 +289,7 @@ class Leader(Reads, Membership):
                 self._send_append(peer, is_heartbeat=False)
 
     def _hand_over(self, peer: Progress) -> None:
-        """The target is up to date: let it stand."""
+        """Ask the target, now up to date, to start an election."""
         if peer.id == self.transfer.target:
             self.transfer.is_handed_over = True
             self._sends.append(TimeoutNow(self.term, self.id, peer.id))

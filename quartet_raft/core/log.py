@@ -33,7 +33,7 @@ class Log:
         self.last_index = start_index + len(entries)
         self.last_term = entries[-1].term if entries else start_term
         self.durable = self.last_index
-        """The last index that is on disk as it stands here."""
+        """The last index at which the disk matches this log."""
         self._writes: deque[list[int]] = deque()
         self.unwritten_from = 0
         """The first index that no `Persist` has carried yet; 0 is none."""
@@ -69,7 +69,7 @@ class Log:
         return tuple(chosen)
 
     def append(self, entry: Entry) -> None:
-        """Put one entry at the end: what a leader does, which never replaces any (paper §5.3, Leader Append-Only)."""
+        """Append one entry as the leader, which never replaces entries (paper §5.3, Leader Append-Only)."""
         self._entries.append(entry)
         if not self.unwritten_from:
             self.unwritten_from = entry.index
@@ -96,7 +96,7 @@ class Log:
         return 0
 
     def truncate(self, first: int) -> None:
-        """Remove the entries from `first` on; whoever calls appends others in their place at once."""
+        """Remove the entries from `first` on; the caller must append replacements immediately."""
         del self._entries[first - self.start_index - 1 :]
         self.last_index = first - 1
         self.last_term = self.term_at(first - 1)
@@ -108,11 +108,11 @@ class Log:
             self.unwritten_from = first
 
     def handed_out(self, token: int) -> None:
-        """The log as it stands is covered by the `Persist` with this token."""
+        """Record that the `Persist` with this token covers the current log."""
         self._writes.append([token, self.last_index])
 
     def persisted(self, token: int) -> None:
-        """The disk has the log as it was handed out with `token`; what was replaced since then does not count.
+        """Mark the log covered by `token` as durable, except for entries replaced since.
 
         An index that was written, replaced and written again is durable only with the last write (the "ABA" of
         etcd-io/raft's async_storage_writes_append_aba_race), which is why `truncate` cuts the writes under way.
@@ -122,7 +122,7 @@ class Log:
             self.durable = writes.popleft()[1]
 
     def find_conflict(self, index: int, term: int) -> tuple[int, int]:
-        """The last place at or below `index` whose term is at most `term`, with its term: what a peer may have too.
+        """The last index at or below `index` with a term at most `term`, and that term: a possible peer match.
 
         Skips whole terms, so that a probe needs a round for each term that differs, not for each entry (paper §5.3).
         """
@@ -142,7 +142,7 @@ class Log:
         self.start_index, self.start_term = index, term
 
     def reset(self, index: int, term: int) -> None:
-        """Begin anew after a snapshot of another node; nothing is durable until the snapshot is."""
+        """Reset the log after another node's snapshot; nothing is durable until the snapshot is."""
         self._entries.clear()
         self.start_index = self.last_index = index
         self.start_term = self.last_term = term

@@ -75,7 +75,7 @@ class Membership(Replication):
         return self._has_committed_in_term()
 
     def _configuration_committed(self) -> None:
-        """The newest configuration is committed: answer, go on from joint, or leave if one is no longer a member."""
+        """Once the latest configuration commits: reply, exit joint consensus, or leave if no longer a member."""
         configuration = self.configuration
         if configuration.is_joint:
             if configuration.auto_leave:

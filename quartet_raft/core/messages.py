@@ -99,7 +99,7 @@ class VoteResponse(NamedTuple):
 
 
 class InstallSnapshot(NamedTuple):
-    """One chunk of a snapshot: `data` stands at byte `offset`; `done` marks the last (paper §7)."""
+    """One snapshot chunk: `data` starts at byte `offset`; `done` marks the last chunk (paper §7)."""
 
     term: int
     sender: int
@@ -123,7 +123,7 @@ class SnapshotResponse(NamedTuple):
 
 
 class TimeoutNow(NamedTuple):
-    """The leader asks `to` to stand for election at once (thesis §3.10)."""
+    """The leader asks `to` to start an election immediately (thesis §3.10)."""
 
     term: int
     sender: int

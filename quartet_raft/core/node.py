@@ -24,7 +24,7 @@ class Node(Leader, Snapshots, Elections):
         cls._handlers = {kind: getattr(cls, handler.__name__) for kind, handler in Node._handlers.items()}
 
     def handle(self, now_us: int, event: Input) -> Effects:
-        """Take one input at `now_us` and say what is to be done.
+        """Process one input at `now_us` and return the effects to execute.
 
         Raises TypeError for what is no input, AssertionError when the clock went back or the shell broke the protocol.
         """

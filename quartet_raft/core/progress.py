@@ -39,7 +39,7 @@ class Progress:
         self.is_paused = False
         """In PROBE: a message is on its way; only a heartbeat may follow before the answer."""
         self.is_active = False
-        """It answered since the leader last checked its quorum."""
+        """Whether the peer has responded since the leader's last quorum check."""
         self.heard_us = 0
         """When it last answered, by the leader's clock."""
         self.acked_round = 0
@@ -47,7 +47,7 @@ class Progress:
         """In REPLICATE: the last index of each unanswered message with entries."""
         self.snapshot: Snapshot | None = None
         self.offset = 0
-        """In SNAPSHOT: what is being sent, and how many bytes of it have arrived."""
+        """In SNAPSHOT: the snapshot being sent, and how many of its bytes have arrived."""
 
     def probe(self) -> None:
         """Go back to a guess: right after `match`, which is the one place known to be equal."""

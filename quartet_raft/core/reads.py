@@ -28,14 +28,14 @@ class Reads(Replication):
             self._gather_read((0, event.request_id))
 
     def _on_read_index(self, message: ReadIndex) -> None:
-        """A follower's read. One that believes in another term's leader is told so at once."""
+        """Handle a follower's read. Reject it immediately unless this node leads the follower's term."""
         if self.role is LEADER and message.term == self.term:
             self._gather_read((message.sender, message.nonce))
         else:
             self._sends.append(ReadIndexResponse(self.term, self.id, message.sender, message.nonce, -1))
 
     def _may_read_by_lease(self) -> bool:
-        """Whether nobody else can have been elected: a quorum still keeps its promise, and no hand-over breaks it."""
+        """Whether no other leader can exist: a quorum still withholds votes, and no transfer overrides that."""
         return (
             self.settings.lease_reads
             and self._has_committed_in_term()
@@ -61,7 +61,7 @@ class Reads(Replication):
             self._heartbeat()
 
     def _heartbeat(self) -> None:
-        """Begin a round and let everybody hear of it."""
+        """Start a heartbeat round and broadcast it."""
         self._begin_round()
         self._heartbeat_deadline_us = self.now_us + self.settings.heartbeat_us
         for peer in self.progress.values():
@@ -79,7 +79,7 @@ class Reads(Replication):
         return peer.acked_round if peer is not None else 0
 
     def _round_answered(self) -> None:
-        """Somebody answered a round: see what a quorum has answered."""
+        """After a response to a round, check which rounds a quorum has acknowledged."""
         reads = self.reads
         if not reads.group and not self.settings.lease_reads:
             reads.forget_times()

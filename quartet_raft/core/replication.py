@@ -1,4 +1,4 @@
-"""What a leader keeps for the term that it leads, and what it sends to its peers: entries, snapshots, heartbeats."""
+"""A leader's per-term state, and the sending of entries, snapshots and heartbeats to its peers."""
 
 from quartet_raft.core.base import Base, Durable
 from quartet_raft.core.messages import AppendEntries, Entry, InstallSnapshot, TimeoutNow
@@ -10,7 +10,7 @@ from quartet_raft.core.transfer import Transfer
 
 
 class Replication(Base):
-    """Sending. All fields below belong to the term that is led, and are made anew with the next."""
+    """The sending side of replication. All fields below are reset for each term this node leads."""
 
     __slots__ = (
         "_change_request",
@@ -45,7 +45,7 @@ class Replication(Base):
         """The index of the first entry of the term."""
 
     def _has_committed_in_term(self) -> bool:
-        """A new leader does not know what is committed before its first own entry is (etcd #7331, #12762)."""
+        """A new leader learns the commit index only when its own first entry commits (etcd #7331, #12762)."""
         return self.commit_index >= self._term_start
 
     def _set_deadline(self) -> None:
@@ -56,7 +56,7 @@ class Replication(Base):
             self._send_append(peer, is_heartbeat=False)
 
     def _send_append(self, peer: Progress, *, is_heartbeat: bool) -> None:
-        """Send `peer` what it may get now; a heartbeat is sent even when that is nothing new."""
+        """Send `peer` the entries it may receive now; a heartbeat is sent even without new entries."""
         log = self.log
         settings = self.settings
         state = peer.state
@@ -107,7 +107,7 @@ class Replication(Base):
         self._send_chunk(peer)
 
     def _send_chunk(self, peer: Progress) -> None:
-        """Send the chunk that the peer wants next; sent anew at each heartbeat until it is answered."""
+        """Send the peer's next chunk. Each heartbeat resends it until the peer responds."""
         snapshot = peer.snapshot
         assert snapshot is not None
         start = peer.offset
@@ -127,7 +127,7 @@ class Replication(Base):
         )
 
     def _resign(self) -> None:
-        """Step down, and let the voter that has most of the log stand at once."""
+        """Step down, and ask the most up-to-date voter to start an election immediately."""
         voters = [self.progress[node] for node in self.configuration.voters if node in self.progress]
         if voters:
             successor = max(voters, key=lambda peer: peer.match)

@@ -21,7 +21,7 @@ class ReadRounds:
         self.group: list[Waiting] = []
         self.group_round = 0
         self.group_index = 0
-        """What was committed when the round of `group` began."""
+        """The commit index when the round for `group` began."""
         self._began: deque[tuple[int, int]] = deque()
 
     def begin(self, now_us: int, commit_index: int, *, may_read: bool) -> None:

@@ -41,7 +41,7 @@ class Machine(Protocol):
         ...
 
     def restore(self, data: bytes) -> None:
-        """Become what a snapshot was made of; b"" is the first state."""
+        """Restore the state from a snapshot; b"" is the initial state."""
         ...
 
 
@@ -51,7 +51,7 @@ def register_command() -> bytes:
 
 
 def session_command(client: int, sequence: int, command: bytes) -> bytes:
-    """A command of a session. Client -1 is nobody: such a command is applied as often as it arrives."""
+    """Encode a session's command. Client -1 means no session: the command is applied each time it arrives."""
     return _COMMAND.pack(client, sequence) + command
 
 
@@ -102,7 +102,7 @@ class Sessions:
         return result
 
     def read(self, query: bytes) -> bytes:
-        """What the machine answers to a query."""
+        """The state machine's result for a query."""
         return self.machine.read(query)
 
     def snapshot(self) -> bytes:
@@ -128,7 +128,7 @@ class Sessions:
         return b"".join(parts)
 
     def restore(self, data: bytes) -> None:
-        """Become what a snapshot was made of; b"" is the empty machine of a new group. Raises ValueError on damage."""
+        """Restore from a snapshot; b"" is a new group's empty state. Raises ValueError if it is corrupt."""
         clients: dict[int, tuple[int, bytes]] = {}
         if not data:
             self.applied_index, self.clients = 0, clients

@@ -7,7 +7,7 @@ NEVER_US: Final = 1 << 62
 
 
 class Settings(NamedTuple):
-    """What a cluster agrees on. `problems()` says what does not fit together.
+    """Cluster-wide settings. `problems()` reports inconsistencies.
 
     Times in microseconds. The paper recommends 150–300 ms time-outs for elections (§5.6, §9.3), drawn anew in each
     term from [election_timeout_us, 2 * election_timeout_us).
@@ -17,15 +17,15 @@ class Settings(NamedTuple):
     heartbeat_us: int = 50_000
     pre_vote: bool = True
     check_quorum: bool = True
-    """A leader that a quorum has not answered for an election time-out steps down, and a node that hears from its
-    leader gives nobody else a vote. Pre-vote alone, or this alone, leaves partial networks without a leader."""
+    """A leader steps down after an election timeout without responses from a quorum, and a node in contact with its
+    leader denies others its vote. With only this or only pre-vote, partially connected networks end up leaderless."""
     lease_reads: bool = False
     """Let leaders answer `Read(lease=True)` from their lease. Right only while clocks drift less than stated below."""
     clock_drift_permille: int = 100
     """How much faster one clock may run than another; the lease is shorter by so much."""
     batch_entries_max: int = 256
     batch_bytes_max: int = 256 * 1024
-    """Of one `AppendEntries`: small enough that heartbeats behind it are not late."""
+    """The size limit of one `AppendEntries`: small enough not to delay heartbeats queued behind it."""
     inflight_max: int = 64
     """Messages with entries that a peer has not answered yet; then the leader waits."""
     entry_bytes_max: int = 1024 * 1024
@@ -43,7 +43,7 @@ class Settings(NamedTuple):
         return self.election_timeout_us * (1000 - self.clock_drift_permille) // 1000
 
     def problems(self) -> list[str]:
-        """What is wrong with these settings, in words; empty when nothing is."""
+        """Describe the errors in these settings; empty if they are valid."""
         found = [
             f"{name} must be at least 1, not {value}"
             for name, value in zip(self._fields, self, strict=True)

@@ -39,14 +39,14 @@ class Snapshots(Follower):
         self._compact()
 
     def _compact(self) -> None:
-        """Forget some of the log that a snapshot covers; the rest follows as the disk goes on.
+        """Discard part of the log covered by a snapshot; the rest follows with later disk writes.
 
         To free a hundred thousand entries at once takes as long as a heartbeat may be late.
         """
         self.log.compact(min(self._compact_to, self.log.start_index + COMPACTED_MAX))
 
     def _wanted_by_peers(self) -> int:
-        """Up to where no peer needs the log that is being sent a snapshot and answers: it goes on from there.
+        """The compaction limit: responsive peers that are receiving a snapshot need the log after this index.
 
         Without this, a peer that takes longer to refill than the leader to its next snapshot is never up to date
         (hashicorp/raft #212).

@@ -19,7 +19,7 @@ PUT: Final = KINDS.index("put")
 CHUNK_BYTES: Final = 256 * 1024
 CHUNK_KEYS: Final = 512
 EXPIRED_MAX: Final = 2000
-"""Keys that one command removes because their lifetime is over."""
+"""The most expired keys that one command removes."""
 LIFETIMES: Final = b"\0lifetime\0"
 """Before a key, the name under which a snapshot holds when it ends. Clients cannot use keys that begin with a zero."""
 
@@ -96,7 +96,7 @@ class Listener(Protocol):
         ...
 
     def replaced(self) -> None:
-        """All of the store is another."""
+        """Signal that the store's entire contents were replaced."""
         ...
 
 
@@ -122,7 +122,7 @@ class Store:
         return len(self._values)
 
     def apply(self, command: bytes) -> bytes:
-        """Do what the command says; the result, as in `kv`."""
+        """Execute the command and return its result, as in `kv`."""
         kind_of = command[0] if len(command) >= _HEAD.size else -1
         if kind_of == PUT:  # most commands: without the detour of a record
             _, key_size, value_size = _HEAD.unpack_from(command)
@@ -197,7 +197,7 @@ class Store:
     # --- Reading
 
     def read(self, query: bytes) -> bytes:
-        """What a read of a key answers: OK and the value, or MISSING."""
+        """Read a key: return OK and the value, or MISSING."""
         value = self._values.get(query)
         return MISSING if value is None else OK + value
 
@@ -215,7 +215,7 @@ class Store:
         return b"".join(self.freeze())
 
     def freeze(self) -> Iterator[bytes]:
-        """The snapshot of this moment, in parts that are made when they are asked for while the store goes on."""
+        """A point-in-time snapshot, generated lazily in parts while the store keeps running."""
         ends = [(LIFETIMES + key, _TIME.pack(ends_ms)) for key, ends_ms in sorted(self._ends.items())]
         return _encode_blocks(ends, self._values.freeze())
 

@@ -13,7 +13,7 @@ class Transfer:
         self.request_id = 0
         self.deadline_us = NEVER_US
         self.is_handed_over = False
-        """A peer was told to stand. Another leader may be elected past any promise, for the rest of this term."""
+        """A peer was asked to campaign. For the rest of this term, an election may bypass leader stickiness."""
 
     def begin(self, target: int, request_id: int, deadline_us: int) -> None:
         """Hand over to `target`, or give up at the deadline."""

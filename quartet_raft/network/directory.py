@@ -1,4 +1,4 @@
-"""Who a node is, which group it belongs to and where the others are: `node.json` in the node's folder.
+"""A node's identity, group and peer addresses, stored in `node.json` in the node's folder.
 
 Operators number nodes. The algorithm must tell a node from its predecessor, whose disk was lost and who may have voted:
 a *member* is therefore the number, with a generation above its lowest 32 bits. The first members of a group have
@@ -63,7 +63,7 @@ class Peer:
 
 @dataclass(slots=True)
 class Directory:
-    """What is in the file. Change it by its methods, then `save`."""
+    """The file's contents. Modify them through the methods, then call `save`."""
 
     member: int
     group: str
@@ -77,7 +77,7 @@ class Directory:
         return number_of(self.member)
 
     def learn(self, number: int, address: str, url: str = "", member: int = 0) -> bool:
-        """Take what is known of a node; what is empty leaves what was there. Says whether anything is new."""
+        """Update a node's details, ignoring empty values. Return whether anything changed."""
         known = self.peers.get(number)
         if known is None:
             self.peers[number] = Peer(address, url, member)

@@ -33,14 +33,14 @@ class _Record(BaseModel):
 
 
 class Known(_Record):
-    """Where a node is, as another one has heard."""
+    """A node's address, as known to another node."""
 
     address: str = Field(max_length=300)
     url: str = Field(default="", max_length=300)
 
 
 class Greeting(_Record):
-    """Who calls."""
+    """Identifies the connecting side."""
 
     kind: Kind
     to: int
@@ -68,7 +68,7 @@ class Proof(_Record):
 
 
 class Welcome(_Record):
-    """Who answers; `refused` is why nothing else follows, "" when the connection goes on."""
+    """Identifies the accepting side; `refused` is the reason for a rejection, or "" if accepted."""
 
     member: int = 0
     group: str = Field(default="", max_length=64)
@@ -82,7 +82,7 @@ class Welcome(_Record):
     known: dict[int, Known] = {}
     refused: str = Field(default="", max_length=1000)
     is_starting: bool = False
-    """It is refused only for now: the answerer does not run yet."""
+    """The rejection is temporary: the accepting node is not running yet."""
     is_removed: bool = False
     """The refused node was a member, and is none any more."""
 
@@ -123,7 +123,7 @@ def decode_record(payload: bytes, kind: type[Record]) -> Record:
 
 
 def proof_of(secret: bytes, side: Literal["caller", "answerer"], caller_nonce: str, answerer_nonce: str) -> str:
-    """What only those who know the secret can say."""
+    """Compute a proof that the sender knows the secret."""
     return hmac.new(secret, f"{side}:{caller_nonce}:{answerer_nonce}".encode(), "sha256").hexdigest()
 
 

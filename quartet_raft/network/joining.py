@@ -25,7 +25,7 @@ OLD: Final = Welcome(refused="it runs the first release")
 
 
 async def probe(options: NodeOptions, number: int) -> Welcome | None:
-    """Ask a node where it stands; None when it does not answer. Raises WireError when it has another secret."""
+    """Query a node's status; None if it does not respond. Raises WireError if its secret differs."""
     try:
         with trio.fail_after(PATIENCE_S):
             stream = await connect(str(options.peers[number]), options.tls_client)
@@ -70,7 +70,7 @@ async def probe_all(options: NodeOptions, numbers: tuple[int, ...]) -> dict[int,
 
 
 def decide(options: NodeOptions, answers: Mapping[int, Welcome], waited_s: float) -> Directory | None:
-    """Who this node is, by what the others say; None while that is not known yet."""
+    """Determine this node's identity from its peers' replies; None if it is not known yet."""
     number, numbers = options.id, tuple(sorted(options.peers))
     peers = {other: Peer(str(address)) for other, address in options.peers.items() if other != number}
     group = group_of(numbers, options.group)
@@ -120,7 +120,7 @@ def _list(numbers: tuple[int, ...]) -> str:
 
 
 async def find_group_conflict(options: NodeOptions, directory: Directory, members: tuple[int, ...]) -> str:
-    """Why a node with a log must not go on: it was started as a group of its own, apart from others that it now names.
+    """Why a node with a log must stop: it was started as a separate group from the peers it now lists.
 
     Returns "" when nothing speaks against it.
     """

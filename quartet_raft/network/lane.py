@@ -14,7 +14,8 @@ READ_BYTES = 256 * 1024
 
 
 class Lane:
-    """One connection to one node. A broken one raises trio.BrokenResourceError: what was unanswered is unknown then."""
+    """A connection to one node. If it breaks, it raises trio.BrokenResourceError, and the outcome of unanswered
+    requests is unknown."""
 
     def __init__(self, stream: trio.abc.Stream) -> None:
         self._stream = stream

@@ -1,4 +1,4 @@
-"""Changing the members of a running group: what an operator asks for, and what the leader does by itself.
+"""Membership changes in a running group: operator requests and the leader's automatic steps.
 
 A new node is a learner first: it is sent the log and has no vote, so that it cannot hold the group up. Once it has
 caught up, the leader makes it a voter, in place of the earlier member with its number if there is one. All of that can
@@ -55,7 +55,7 @@ class Members:
         self._invited: set[int] = set()
 
     async def run(self) -> None:
-        """Keep the right connections and, while this node leads, complete what is begun."""
+        """Maintain the required connections and, while this node leads, complete pending changes."""
         while True:
             if self._is_removed():
                 self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
@@ -196,7 +196,7 @@ class Members:
 
 
 def _role(now: Configuration, member: int) -> str:
-    """What a member is. While a change through joint consensus is under way, who comes and who goes is neither."""
+    """A member's role: learner or voter or, during joint consensus, possibly joining or leaving."""
     if member in now.learners:
         return "learner"
     if not now.is_joint:

@@ -145,7 +145,7 @@ class Server:
             payloads = await next_payload(stream, frames)
 
     def _complain(self, text: str) -> None:
-        """Log, but the same words only once in a while: whoever is refused tries again at once."""
+        """Log a message, rate-limiting duplicates because rejected callers retry immediately."""
         now = trio.current_time()
         if now >= self._complaints.get(text, 0.0):
             if len(self._complaints) > COMPLAINTS_MAX:

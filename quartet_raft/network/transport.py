@@ -21,7 +21,7 @@ from quartet_raft.network.wire import PEER, Hello, WireError, encode_hello, fram
 BUFFER_BYTES_MAX: Final = 16 * 1024 * 1024
 CONNECT_TIMEOUT_S: Final = 2.0
 SEND_TIMEOUT_S: Final = 5.0
-"""A peer that takes no bytes for so long is connected to anew."""
+"""Reconnect to a peer that accepts no bytes for this long."""
 PAUSE_S: Final = (0.02, 0.5)
 """The first and the longest pause between two attempts; each is drawn from half to all of it."""
 BROKEN: Final = (OSError, trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError)
@@ -37,15 +37,15 @@ class _Peer:
         self.wake = trio.Event()
         self.is_connected = False
         self.member = 0
-        """Who answered there last; 0 when nobody did."""
+        """The member that last responded at this address; 0 if none."""
         self.is_old = False
-        """It may speak the first release's protocol: the next connection begins with that."""
+        """The peer may use the first release's protocol, so the next connection starts with that protocol."""
         self.complaint = ""
         self.scope = trio.CancelScope()
 
 
 async def connect(address: str, tls: ssl.SSLContext | None) -> trio.abc.Stream:
-    """Connect to a node, with TLS when there is a context. Raises what is in `BROKEN`."""
+    """Connect to a node, using TLS if a context is given. Raises one of the errors in `BROKEN`."""
     where = parse_address(address)
     with trio.fail_after(CONNECT_TIMEOUT_S):
         stream: trio.abc.Stream = await trio.open_tcp_stream(*where)
@@ -74,7 +74,7 @@ class TcpTransport:
         welcomed: Callable[[int, Welcome], None] = lambda number, welcome: None,
         removed: Callable[[str], None] = lambda reason: None,
     ) -> None:
-        """`greeting` makes the first words for a number; `removed` hears when others no longer count this node."""
+        """`greeting` builds the greeting for a node number; `removed` is called when peers drop this node."""
         self._greeting = greeting
         self._unreachable = unreachable
         self._log = log
@@ -88,7 +88,7 @@ class TcpTransport:
         """Messages that did not leave."""
 
     def send(self, message: Message) -> None:
-        """Put a message to those that wait. Never waits; lost when too much waits, or nobody knows the peer."""
+        """Queue a message without blocking. Drop it if the queue is full or the peer is unknown."""
         peer = self._peers.get(number_of(message.to))
         if peer is None or not peer.is_connected or peer.member != message.to:
             self.lost += 1
@@ -112,7 +112,7 @@ class TcpTransport:
         return {number: peer.is_connected for number, peer in self._peers.items()}
 
     def member_at(self, number: int) -> int:
-        """The member that answers under a number right now; 0 when nobody does."""
+        """The member currently responding under this node number; 0 if none."""
         peer = self._peers.get(number)
         return peer.member if peer is not None and peer.is_connected else 0
 

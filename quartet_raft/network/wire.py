@@ -32,7 +32,7 @@ class WireError(HostError):
 
 
 class Hello(NamedTuple):
-    """Who speaks to whom. Clients are 0; `url` is where the sender serves HTTP, "" when nowhere."""
+    """Identifies sender and recipient. Clients are 0; `url` is the sender's HTTP address, or "" if none."""
 
     kind: bytes
     sender: int
@@ -86,7 +86,7 @@ def encode_hello(hello: Hello) -> bytes:
 
 
 def decode_hello(payload: bytes) -> Hello:
-    """Raises WireError for what is no hello."""
+    """Decode a hello. Raises WireError if the payload is invalid."""
     if len(payload) < _HELLO.size or len(payload) > 512:
         raise WireError("a connection begins with a hello")
     magic, kind, sender, to = _HELLO.unpack_from(payload)

@@ -12,7 +12,7 @@ class StorageInUse(StorageError):
 
 
 class StorageDamaged(StorageError):
-    """Something that was durable cannot be read back. The node must not start: what it promised may be gone."""
+    """Durable data is unreadable. The node must not start, because it may have lost state it promised."""
 
 
 class StorageFailed(StorageError):

@@ -15,7 +15,7 @@ class Files:
             offset += done
 
     def sync(self, descriptor: int) -> None:
-        """Make what was written durable. Raises OSError."""
+        """Make written data durable. Raises OSError."""
         os.fdatasync(descriptor)
 
     def allocate(self, descriptor: int, size: int) -> None:

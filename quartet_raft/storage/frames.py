@@ -35,7 +35,7 @@ _SNAPSHOT: Final = 2
 
 
 class SegmentHead(NamedTuple):
-    """What a segment says of itself."""
+    """A segment's header."""
 
     node: int
     salt: int
@@ -43,7 +43,7 @@ class SegmentHead(NamedTuple):
 
 
 class Record(NamedTuple):
-    """One `Persist` as it stands on disk: of a snapshot only where to find it."""
+    """One `Persist` as stored on disk. For a snapshot, it holds only a reference."""
 
     term: int
     vote: int

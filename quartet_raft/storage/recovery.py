@@ -37,7 +37,7 @@ class Segment:
 
 @dataclass(slots=True)
 class Recovered:
-    """What the frames say, applied in order."""
+    """The state rebuilt by applying the frames in order."""
 
     term: int = 0
     vote: int = 0
@@ -46,7 +46,7 @@ class Recovered:
     entries: list[Entry] = field(default_factory=list)
     segments: list[Segment] = field(default_factory=list)
     sequence: int = 0
-    """Of the last good frame."""
+    """The sequence number of the last valid frame."""
     torn: list[Path] = field(default_factory=list)
     """Segments whose very head was torn: they hold nothing."""
 

@@ -22,7 +22,7 @@ from quartet_raft.storage.files import Files
 MAGIC: Final = b"QRAFTSN2"
 OLD_MAGIC: Final = b"QRAFTSNP"
 PART_BYTES: Final = 4 * 1024 * 1024
-"""So much is written between two fsyncs: the log, on the same disk, waits for no more than that."""
+"""Bytes written between fsyncs. This bounds the wait for the log, which shares the disk."""
 IN_MEMORY_BYTES: Final = 1024 * 1024
 """Data of at most this size is kept in memory."""
 
@@ -64,7 +64,7 @@ def _close_aside(descriptor: int) -> None:
 
 
 def path_of(folder: Path, index: int, term: int) -> Path:
-    """Where the snapshot at (`index`, `term`) stands."""
+    """The path of the snapshot at (`index`, `term`)."""
     return folder / f"{index:016x}-{term:016x}.snapshot"
 
 
@@ -130,17 +130,17 @@ def write_snapshot(folder: Path, snapshot: Snapshot, files: Files) -> None:
 
 
 def encode_head(index: int, term: int, configuration: bytes) -> bytes:
-    """What stands before the data."""
+    """Encode the header that precedes the data."""
     return _HEAD.pack(MAGIC, index, term, len(configuration)) + configuration
 
 
 def encode_crc(crc: int) -> bytes:
-    """What stands after the data: the CRC-32 of all before."""
+    """Encode the trailer: the CRC-32 of all preceding bytes."""
     return _CRC.pack(crc)
 
 
 def read_snapshot(folder: Path, index: int, term: int) -> Snapshot:
-    """The snapshot at (`index`, `term`). Raises StorageDamaged when it is missing or not what was written."""
+    """Read the snapshot at (`index`, `term`). Raises StorageDamaged if it is missing or corrupt."""
     path = path_of(folder, index, term)
     try:
         snapshot, _ = _read(path)
@@ -196,6 +196,6 @@ def remove_others(folder: Path, kept: tuple[int, int] | None) -> None:
 
 
 def remove_unfinished(folder: Path) -> None:
-    """Delete what a crash left half written."""
+    """Delete partially written files left by a crash."""
     for path in (*folder.glob("*.part"), *folder.glob("*.new")):
         path.unlink(missing_ok=True)

@@ -41,7 +41,7 @@ class Batch(NamedTuple):
     body: bytes
     snapshots: tuple[Snapshot, ...]
     head: Persist
-    """The last `Persist`, without its entries: what a new segment begins with."""
+    """The last `Persist`, without its entries. Each new segment starts with it."""
     compact_to: int
     reset: bool
     last_index: int
@@ -122,7 +122,7 @@ class Storage:
         return Durable(found.term, found.vote, snapshot, entries)
 
     def _begin(self, first: Durable, found: Recovered) -> Durable:
-        """Write the first frame of a new log; what a crash left of an earlier beginning goes."""
+        """Write the first frame of a new log, removing leftovers from an earlier attempt that crashed."""
         for segment in found.segments:
             segment.path.unlink()
         persist = Persist(0, first.term, first.vote, 0, False, first.snapshot, first.entries)
@@ -130,7 +130,7 @@ class Storage:
         return first
 
     def _cut_tail(self) -> None:
-        """Open the last segment behind its last frame, and let zeros stand there."""
+        """Open the last segment after its last frame, and zero the remainder."""
         last = self._segments[-1]
         self._descriptor = os.open(last.path, os.O_RDWR)
         os.ftruncate(self._descriptor, last.end)

@@ -57,7 +57,7 @@ _MARKS: Final[dict[str, tuple[str, Style]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """What one look found, and, when it is not well, how to mend it."""
+    """The result of one check and, if it found a problem, how to fix it."""
 
     subject: str
     state: Literal["ok", "warning", "failure"]
@@ -88,7 +88,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
 
 
 def examine(arguments: Namespace) -> Iterator[Finding]:
-    """Look at everything, one after the other; what is started and written is removed again."""
+    """Run all checks in order, cleaning up anything they start or write."""
     yield check_python(sys.version_info[:3])
     yield check_quart_pair()
     yield check_packages(list(packages.differences()))
@@ -213,7 +213,7 @@ def check_certificate(tls: TLS) -> Finding:
 
 
 def check_admin(settings: Settings) -> Finding:
-    """Whether the site can be administered, and by nobody else."""
+    """Check that the administrator, and no one else, can administer the site."""
     mend = 'set token = { env = "QUARTET_ADMIN_TOKEN" } under [admin]'
     token = settings.admin.token
     if token is not None and len(token.reveal()) < UNGUESSABLE_CHARS:
@@ -357,7 +357,7 @@ def judge_clock(skew_s: float) -> Finding:
 
 
 def check_redis_memory(url: ServiceUrl) -> Finding:
-    """Whether a Redis that answers keeps what it was given: it holds locks and seats, which must not be evicted."""
+    """Check that a reachable Redis does not evict keys, because it stores locks and seats."""
     timeouts = {"socket_timeout": CONNECT_TIMEOUT_S, "socket_connect_timeout": CONNECT_TIMEOUT_S}
     try:
         with redis.Redis.from_url(url.reveal(), **timeouts) as client:
@@ -368,7 +368,7 @@ def check_redis_memory(url: ServiceUrl) -> Finding:
 
 
 def judge_redis_memory(policy: str, bytes_max: int) -> Finding:
-    """Whether a Redis under this `maxmemory-policy` may drop what it holds."""
+    """Check whether Redis may evict keys under this `maxmemory-policy`."""
     if policy == "noeviction":
         return Finding("Redis memory", "ok", "nothing is evicted")
     found = f"maxmemory-policy is {policy}: what it holds may be dropped" + (

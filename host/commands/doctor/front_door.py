@@ -22,12 +22,12 @@ class Answers(NamedTuple):
 
 
 def ask(settings: Settings, url: str = "") -> Answers | None:
-    """Ask the host that runs with these settings, at `url` or, without one, where it listens. None: nobody answers."""
+    """Probe the running host at `url`, or else at its listen address. Return None if unreachable."""
     return trio.run(_ask, settings, url)
 
 
 def fault_in(answers: Answers, *, has_token: bool, is_public: bool) -> str:
-    """What is wrong with these answers, if anything. `is_public`: whoever asked there is no administrator by that."""
+    """Describe any fault in the responses. `is_public`: the address alone must not grant admin access."""
     if 404 in answers:
         return "it is not this host that answers"
     if 200 in answers[:2] and (is_public or has_token):

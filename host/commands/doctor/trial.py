@@ -48,7 +48,7 @@ async def _start(application: Application) -> dict[str, str]:
 
 
 def _apart(settings: Settings, folder: Path) -> Settings:
-    """The same plugins and limits; ports, data and servers that nobody else uses."""
+    """Settings with the same plugins and limits, but separate ports, data and servers."""
     server = settings.server.model_copy(update={"host": f"unix:{folder / 'socket'}", "certfile": None, "keyfile": None})
     embedded = {"url": ServiceUrl("embedded")}
     return settings.model_copy(

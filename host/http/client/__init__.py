@@ -1,1 +1,1 @@
-"""The HTTP client that plugins are lent: httpx over our own HTTP/1.1 on Trio."""
+"""The HTTP client provided to plugins: httpx over our own HTTP/1.1 on Trio."""

@@ -58,7 +58,7 @@ class Clocks:
 
 
 class ClockTable:
-    """Resolves a request's `timeout` extension against the transport's clocks; remembers what it has resolved."""
+    """Resolves a request's `timeout` extension against the transport's clocks and caches the result."""
 
     __slots__ = ("_base", "_resolved")
 

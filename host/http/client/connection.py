@@ -200,7 +200,7 @@ class Connection:
             self._opening.cancel()
 
     def is_dead(self) -> bool:
-        """Whether an idle connection is of no more use: the peer has closed it, or says what nobody asked."""
+        """Whether an idle connection is unusable: the peer closed it or sent unsolicited data."""
         return self._wire is None or self._wire.is_readable()
 
     async def has_surplus(self) -> bool:
@@ -217,7 +217,7 @@ class Connection:
             self._wire = None
 
     async def _upload(self, first: memoryview, rest: memoryview | None, request: EncodedRequest, timer: Timer) -> None:
-        """Send what the socket did not take at once, listening meanwhile.
+        """Send the data the socket did not accept immediately, while watching for a response.
 
         A response with an error or a redirect ends the upload: the connection is not used again and the response is
         delivered (RFC 9110 section 10.1.1 lets a client stop there). After an early 2xx the rest is still sent.
@@ -248,7 +248,7 @@ class Connection:
             raise timer.expired(httpx.WriteTimeout, "total", None, "sending the request")
 
     async def _send_head(self, data: memoryview, timer: Timer) -> None:
-        """Send a little over TLS, which the socket below has room for: nobody listens meanwhile."""
+        """Send data over TLS that fits in the socket buffer, without watching for a response."""
         with contextlib.suppress(_SendFailed):
             await self._send(data, timer)
             self._is_sent = True
@@ -337,7 +337,7 @@ class Connection:
             raise timer.expired(httpx.ReadTimeout, "between_chunks", seconds, waiting) from None
 
     async def _take_turn(self, timer: Timer) -> None:
-        """What waiting would have done: let others run now and then, notice a cancellation and the total's end."""
+        """In place of a wait: yield occasionally, and check for cancellation and the total timeout."""
         self._reads += 1
         if self._reads % _READS_PER_TURN:
             await trio.lowlevel.checkpoint_if_cancelled()

@@ -42,7 +42,7 @@ class PoolLimits:
 
 
 class Pooled(Protocol):
-    """What the pool knows of a connection."""
+    """The pool's view of a connection."""
 
     origin: Origin
     expires_at: float
@@ -100,7 +100,7 @@ class Pool(Generic[C]):
 
     @property
     def open(self) -> int:
-        """Slots in use, by connections lent (those being opened included) and idle."""
+        """The number of slots used by checked-out connections (including those opening) and idle ones."""
         return len(self._lent) + len(self._idle)
 
     @property
@@ -187,7 +187,7 @@ class Pool(Generic[C]):
             self._drop_idle(oldest)
 
     def close(self) -> None:
-        """Close every connection, lent ones too, and send every waiter away with `httpx.ConnectError`."""
+        """Close all connections, even those in use, and fail all waiters with `httpx.ConnectError`."""
         self.is_closed = True
         for connection in list(self._idle):
             self._drop_idle(connection)

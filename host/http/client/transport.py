@@ -38,7 +38,7 @@ DEFAULT_CLOCKS = Clocks(connect_s=5.0, write_s=10.0, first_byte_s=30.0, between_
 
 @dataclass(frozen=True, slots=True)
 class ClientStatistics:
-    """What a transport holds now and has done so far.
+    """A transport's current state and cumulative counters.
 
     `open` = `active` + `idle` connections; those being opened are active. `waiting` requests queue for a connection.
     `retried_total`: requests repeated because their connection had died idle; `dead_total`: idle connections found

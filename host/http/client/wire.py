@@ -1,4 +1,4 @@
-"""What carries the bytes of a connection: a bare socket, or Trio's TLS over one.
+"""A connection's byte transport: a plain socket, or Trio's TLS over a socket.
 
 A bare socket is a `WatchedSocket` rather than a `trio.SocketStream`, whose every call is a checkpoint, even when the
 data is there. Closing is synchronous for both kinds, so that a cancelled exchange can always let go of its socket.
@@ -66,7 +66,7 @@ class Wire(Protocol):
         """Whether decrypted bytes, or the end, wait inside the wire where `is_readable` cannot see them."""
 
     def close(self) -> None:
-        """Close at once; whoever waits on the wire gets one of `LOST`. May be called again."""
+        """Close immediately; tasks waiting on the wire get one of `LOST`. Idempotent."""
 
     def extra_info(self, name: str) -> Any:
         """httpx's `network_stream.get_extra_info`: client_addr, server_addr, socket, ssl_object; else None."""
@@ -167,7 +167,7 @@ class TlsWire:
         return bool(self._poll.poll(0))
 
     async def has_surplus(self) -> bool:
-        """Reads with the socket held shut: what comes was inside already. Surplus bytes are lost; close the wire."""
+        """Check for buffered bytes without reading the socket. Any found are lost, so close the wire."""
         self._transport.is_shut = True
         try:
             await self._stream.receive_some(1)

@@ -30,7 +30,7 @@ SEND_PART_BYTES = 64 * KIB
 
 
 class AppsConnection(Protocol):
-    """What apps need of the connection that they run on."""
+    """The interface that apps need from their connection."""
 
     limits: Limits
     is_broken: bool
@@ -106,7 +106,7 @@ class Apps:
                 await self._finish(send)
 
     async def _finish(self, send: AppSend) -> None:
-        """Tell hypercorn that the app has ended; it ends what the app left open."""
+        """Notify hypercorn that the app has finished, so it closes anything the app left open."""
         try:
             await send(None)
         except Exception as error:
@@ -115,7 +115,7 @@ class Apps:
             self._connection.end()
 
     def _guarded(self, send: AppSend, *, is_http2: bool) -> AppSend:
-        """What an app is given as `send`.
+        """Build the `send` callable passed to an app.
 
         Shielded: hypercorn's protocols do several steps for one message, and a cancellation between two of them (an app
         with a deadline of its own) would leave a connection that neither ends nor goes on. It is bounded all the same:
@@ -144,7 +144,7 @@ class Apps:
 
 
 class _Inbox:
-    """What an app receives, bounded: parts wait for the app to take them, the disconnect waits for nobody."""
+    """An app's bounded receive queue. Adding a part waits for the app; a disconnect never blocks."""
 
     def __init__(self, messages_max: int, kind: str) -> None:
         self._put, self._receive = trio.open_memory_channel[Message](messages_max)
@@ -152,7 +152,7 @@ class _Inbox:
         self._is_disconnected = False
 
     async def put(self, message: Message) -> None:
-        """Hand a message on. After the app's end, or a disconnect, nobody wants it any more."""
+        """Queue a message for the app; drop it if the app has finished or the client has disconnected."""
         if message["type"] == self._disconnect["type"]:
             # It may be the app's own task that ends its answer: were it to wait for room, it would wait for itself.
             if not self._is_disconnected:
@@ -163,14 +163,14 @@ class _Inbox:
             await self._put.send(message)
 
     async def receive(self) -> Message:
-        """The app's `receive`. Once disconnected, it says so as often as it is asked."""
+        """The app's `receive`. After a disconnect, every call returns the disconnect message."""
         try:
             return await self._receive.receive()
         except trio.EndOfChannel:
             return self._disconnect
 
     def close(self) -> None:
-        """The app has ended; whoever waits to put something is let go."""
+        """Mark the app as finished and wake any task blocked in `put`."""
         self._receive.close()
 
 

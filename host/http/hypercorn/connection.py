@@ -60,7 +60,7 @@ AnyStream = trio.SocketStream | trio.SSLStream[trio.SocketStream]
 
 @dataclass(slots=True)
 class Counts:
-    """What connections report of their ends."""
+    """Counters for how connections ended."""
 
     accepted: int = 0
     stalled: int = 0
@@ -72,7 +72,7 @@ class Counts:
 
 @dataclass(slots=True)
 class ServerState:
-    """What all connections of one `serve` have in common."""
+    """State shared by all connections of one `serve` call."""
 
     app: ASGIApp
     config: Config
@@ -234,7 +234,7 @@ class Connection:
         self._apps.cancel("the client has left")
 
     async def _linger(self) -> None:
-        """Say that nothing more comes, and read what the peer still sends, for a bounded moment."""
+        """Shut down sending, then drain the peer's remaining data for a limited time."""
         with trio.move_on_after(LINGER_S):
             try:
                 if isinstance(self._stream, trio.SSLStream):
@@ -266,7 +266,7 @@ class Connection:
                 await self._idle.stop()
 
     async def _send(self, data: bytes) -> None:
-        """Send all of it, or cut the connection: never a part, whoever is cancelled meanwhile."""
+        """Send all the data or abort the connection, so cancellation never leaves a partial write."""
         async with self._send_lock:
             if self.is_broken:
                 return
@@ -287,7 +287,7 @@ class Connection:
         self._reading.cancel(reason="the connection ends")
 
     def _break(self) -> None:
-        """Stop talking at once; the kernel throws away what the peer never took."""
+        """Abort the connection; the kernel discards undelivered data."""
         if not self.is_broken:
             self.is_broken = True
             _reset_on_close(self._stream)

@@ -148,7 +148,7 @@ class _ServerConfig(Config):
         self.websocket_ping_interval = limits.websocket_ping_s
 
     def response_headers(self, protocol: str) -> list[tuple[bytes, bytes]]:
-        """What every answer carries: the date, and during the drain HTTP/1.1's notice that it is the last."""
+        """Headers for every response: the date and, while draining, HTTP/1.1's connection-close header."""
         now_s = int(time.time())
         if now_s != self._date_s:
             self._date_s, self._date = now_s, format_date_time(now_s).encode("ascii")
@@ -173,7 +173,7 @@ def _peer(stream: AnyStream) -> str:
 
 
 async def _refuse(stream: AnyStream) -> None:
-    """Answer 503 if the kernel takes it at once, and close: whoever is one too many gets no task that waits."""
+    """Send 503 if possible without blocking, then close. Excess connections get no waiting task."""
     with trio.move_on_after(0.1):
         try:
             if isinstance(stream, trio.SocketStream):

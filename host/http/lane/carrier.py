@@ -1,4 +1,4 @@
-"""What carries a WebSocket: a connection of HTTP/1.1 (RFC 6455), or one stream of an HTTP/2 connection (RFC 8441)."""
+"""WebSocket transports: an HTTP/1.1 connection (RFC 6455) or an HTTP/2 stream (RFC 8441)."""
 
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -53,4 +53,4 @@ class Carrier(Protocol):
         """Have `WebSocket.expire` called after so long."""
 
     async def linger(self) -> None:
-        """Let the peer read what was sent last, for a bounded moment."""
+        """Give the peer a limited time to read the last data sent."""

@@ -26,7 +26,7 @@ _EXTENSIONS: dict[str, dict[str, Any]] = {"http.response.pathsend": {}}
 
 
 class Connection:
-    """`deadline` is the time by which it must have got on with what it waits for; the engine's clock looks at it."""
+    """A connection. Its current wait must make progress by `deadline`, which the engine's clock checks."""
 
     def __init__(self, server_state: ServerState, sock: socket.socket, client: Address, server: Address) -> None:
         self.server_state = server_state
@@ -73,7 +73,7 @@ class Connection:
         await self.linger()
 
     async def linger(self) -> None:
-        """Say that nothing more comes, and read what the peer still sends, for a bounded moment.
+        """Shut down sending, then drain the peer's remaining data for a limited time.
 
         A close with unread bytes makes the kernel send a reset, which can destroy an answer on its way.
         """
@@ -84,7 +84,7 @@ class Connection:
                 pass
 
     def asgi_scope(self, request: Request, kind: str) -> Scope:
-        """What an app is told of the request. `kind` is "http" or "websocket"."""
+        """Build the request's ASGI scope. `kind` is "http" or "websocket"."""
         raw_path, _, query = request.target.partition(b"?")
         path = raw_path.decode()
         scope = self._scope_template.copy()

@@ -70,7 +70,7 @@ class RequestResponseCycle(ABC):
             raise RuntimeError(f"{kind} is not known to this server, or not in its place")
 
     def client_left(self) -> None:
-        """The client has closed its side: whoever waits for that is told."""
+        """Notify waiting tasks that the client has closed its side."""
         self.is_client_gone = True
         self._tell()
 

@@ -174,7 +174,7 @@ async def _abort_after_grace(server_state: ServerState, connections: OpenConnect
 
 
 def _refuse(sock: socket.socket, *, is_plain: bool) -> None:
-    """Answer 503 if the kernel takes it at once, and close: whoever is one too many gets no task that waits."""
+    """Send 503 if possible without blocking, then close. Excess connections get no waiting task."""
     with sock, suppress(OSError):
         if is_plain:
             sock.send(FULL_ANSWER)

@@ -21,7 +21,7 @@ class FrameLine:
         return bool(self._frames) and self._bytes + more_bytes > self._high_water_bytes
 
     def _make_room(self, more_bytes: int) -> bool:
-        """The line is full: do what the policy says; whether there is room now.
+        """Apply the policy for a full queue; return whether there is room now.
 
         Raises:
             trio.WouldBlock: the policy is to wait.

@@ -65,7 +65,7 @@ def decode_close(payload: bytes) -> tuple[int, str]:
 
 
 class MessageReader:
-    """Takes what a client sent and gives whole messages and control frames, as `(opcode, payload)`; text as `str`.
+    """Parses client data into whole messages and control frames as `(opcode, payload)`; text is `str`.
 
     Holds no more than one message of `message_bytes_max` and what came with one read: a frame that announces more is
     refused before it is stored.
@@ -87,7 +87,7 @@ class MessageReader:
         self._seen = 0
 
     def feed(self, data: bytes) -> None:
-        """Take what was read."""
+        """Feed received bytes to the reader."""
         buffer = self._buffer
         if self._at == len(buffer):
             self._buffer, self._at = data, 0

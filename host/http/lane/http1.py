@@ -63,7 +63,7 @@ class HttpConnection(Connection):
             self._successor.tick(now_s)
 
     def peer_left(self) -> None:
-        """The peer has closed its side. Where nothing runs for it, whoever reads will read the end."""
+        """Handle the peer closing its side. If no exchange is active, the next read returns EOF."""
         if self._successor is not None:
             self._successor.peer_left()
         elif self.cycle is not None:
@@ -163,7 +163,7 @@ class HttpConnection(Connection):
         return parser.ready.popleft()
 
     async def _finish(self, cycle: Http1Cycle) -> bool:
-        """End the exchange as its app left it; whether the connection can go on with the next."""
+        """Finish the exchange after its app ends; return whether the connection can be reused."""
         wire, request = self.wire, cycle.request
         if wire.unsent:
             await wire.flush()
@@ -181,7 +181,7 @@ class HttpConnection(Connection):
         return False
 
     async def _discard(self, request: Request) -> bool:
-        """Read the rest of a body that nobody wants; False when it is too much of it."""
+        """Read and discard the rest of a body; return False if it is too large."""
         self.set_deadline(LINGER_S)
         discarded_bytes = 0
         while not request.is_complete:

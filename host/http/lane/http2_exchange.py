@@ -52,7 +52,7 @@ class Http2Exchange:
                 await self.wire.flush()
 
     def peer_left(self) -> None:
-        """The client has closed the connection; what it sent a WebSocket before may still be on its way to the app."""
+        """Handle the client closing the connection. Earlier WebSocket data may still reach the app."""
         if self.websocket is not None:
             self.wire.take_end()
             self.websocket.peer_left()
@@ -120,7 +120,7 @@ class Http2Exchange:
 
 
 class Http2Cycle(RequestResponseCycle):
-    """An exchange of HTTP/2: headers, then frames of data, the last of which says so."""
+    """An HTTP/2 exchange: headers, then data frames, with the last one marked as final."""
 
     _has_continued = _has_no_body = False
     # What the headers have promised and is still to come.

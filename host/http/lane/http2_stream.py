@@ -22,7 +22,7 @@ _FRAMES_PER_WRITE = 8
 
 @dataclass(slots=True)
 class FrameWriter:
-    """What all streams of a connection send with."""
+    """The frame writer shared by all streams of a connection."""
 
     h2: H2Connection
     wire: Wire
@@ -138,7 +138,7 @@ class StreamWire:
             self._has_said_end = is_end
 
     def send_now(self, data: bytes) -> None:
-        """Send what the windows and the kernel take without waiting; the rest is put in line."""
+        """Send as much as flow control and the kernel allow without blocking; queue the rest."""
         if data and not (self.is_lost or self._has_said_end):
             self.unsent.append(data)
         self._hand_over()
@@ -176,7 +176,7 @@ class StreamWire:
             self.lose()
 
     def close(self) -> None:
-        """The app has ended. A client that still sends is told to stop (RFC 9113 §8.1)."""
+        """Close after the app ends, asking a client that is still sending to stop (RFC 9113 §8.1)."""
         if not self._has_said_end:
             self.abort()
         elif not self._has_peer_ended:

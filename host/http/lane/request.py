@@ -92,7 +92,7 @@ class RequestParser:
         return not self._has_begun and not self.pending
 
     def advance(self, data: bytes = b"") -> None:
-        """Parse a slice of what is `pending`, or of what was read from the socket when nothing is."""
+        """Parse a slice of the `pending` data, or of newly read data if none is pending."""
         piece, size = self.pending or data, self._slice_bytes
         if len(piece) <= size:
             self.pending = b""
@@ -230,7 +230,7 @@ class RequestParser:
             self._refuse(400, "a request has exactly one Host")
 
     def _check_version(self, request: Request) -> None:
-        """Only 1.1 keeps the connection without having to say so; whatever does not, or says so, is asked."""
+        """Check the HTTP version. Needed unless keep-alive is implicit, which only HTTP/1.1 allows."""
         version = request.http_version = self._parser.get_http_version()
         if version not in ("1.1", "1.0"):
             self._refuse(505, f"HTTP/{version} is not spoken here")

@@ -149,7 +149,7 @@ class Http1Cycle(RequestResponseCycle):
         return lines, length
 
     def _will_leave_body_unread(self) -> bool:
-        """Whether the rest of the request will not be read, so that the connection cannot go on."""
+        """Whether part of the request will stay unread, which prevents reusing the connection."""
         if self.request.expects_continue and not self._has_continued:
             # The client may send its body all the same, or not: nobody could tell it from the next request.
             return True

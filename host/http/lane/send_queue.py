@@ -21,7 +21,7 @@ _SENDS_PER_TURN = 32
 
 
 class SendQueue(FrameLine):
-    """The line of one WebSocket, with its mount's policy. `overflow` closes the socket when the policy says so."""
+    """A WebSocket's send queue. `overflow` closes the socket when the mount's policy requires it."""
 
     def __init__(self, server_state: ServerState, wire: ByteStream, overflow: Callable[[], None]) -> None:
         super().__init__(WebSocketPolicy(), server_state.limits.websocket_queue_bytes_max)
@@ -44,7 +44,7 @@ class SendQueue(FrameLine):
         self._high_water_bytes = policy.high_water_bytes or self._high_water_bytes
 
     def close(self) -> None:
-        """Let nothing but `send_control` put anything in line; who waits for room is let go."""
+        """Close the queue to all but `send_control`, and wake tasks waiting for room."""
         self.is_open = False
         self._has_room.set()
 
@@ -91,7 +91,7 @@ class SendQueue(FrameLine):
             await trio.lowlevel.checkpoint()
 
     def write_out(self) -> None:
-        """Hand over what the kernel takes."""
+        """Write as much as the kernel accepts."""
         self._is_scheduled = False
         wire, line = self._wire, self._frames
         while line and not wire.unsent:

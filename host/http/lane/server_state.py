@@ -1,4 +1,4 @@
-"""What all connections of one `serve` have in common: the app, the limits, the counts, the date, the flusher."""
+"""State shared by all connections of one `serve` call: app, limits, counters, date and flusher."""
 
 import ssl
 import time

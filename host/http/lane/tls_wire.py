@@ -24,7 +24,7 @@ HTTPS_ONLY = (
 
 
 class TlsWire(Wire):
-    """Nothing else may be sent or received before `shake_hands` has returned True."""
+    """A TLS wire. Do not send or receive until `shake_hands` has returned True."""
 
     scheme = "https"
 
@@ -102,7 +102,7 @@ class TlsWire(Wire):
         return len(part)
 
     def _decrypted(self) -> bytes:
-        """All that can be read of what has come; b"" when that is no whole record, or the peer has ended."""
+        """Decrypt all available data; return b"" if no record is complete or the peer has closed."""
         parts = []
         try:
             while part := self._tls.read(RECEIVE_BYTES_MAX):

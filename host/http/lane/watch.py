@@ -42,7 +42,7 @@ async def run_clocks(server_state: ServerState, connections: OpenConnections) ->
 
 
 async def run_leaver_search(connections: OpenConnections) -> NoReturn:
-    """Tell exchanges whose client has left, for ever: what a `SocketWatch` does where there is an epoll."""
+    """Notify exchanges of client disconnects, forever. Replaces `SocketWatch` where epoll is missing."""
     while True:
         await trio.sleep(TICK_S_MIN)
         for connection in list(connections.values()):

@@ -106,7 +106,7 @@ class WebSocket:
             self._lost()
 
     def peer_left(self) -> None:
-        """The peer has closed its side; what it sent before may still be on its way to the app."""
+        """Handle the peer closing its side. Data it sent earlier may still reach the app."""
         if self._state == "handshake":
             self._lost()
         elif self._state != "closed":
@@ -235,7 +235,7 @@ class WebSocket:
             self._end(error.code, str(error))
 
     async def _wait_for_app(self) -> None:
-        """Wait until the app has taken everything. Its peer waits, too: nobody would read its pongs."""
+        """Wait until the app has consumed all messages. The peer waits too, as its pongs would go unread."""
         if self._inbox and self._state == "open":
             self._room = trio.Event()
             await self._room.wait()
@@ -292,7 +292,7 @@ class WebSocket:
         self._news.set()
 
     async def _finish(self, code: int) -> None:
-        """The app has ended: end what it left open."""
+        """Close anything the finished app left open."""
         if self._denial is not None:
             await self._carrier.wire.flush()
         elif self._state == "handshake":

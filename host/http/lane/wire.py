@@ -43,11 +43,11 @@ class Wire(WatchedSocket):
 
     @property
     def protocol(self) -> str:
-        """What both sides have agreed upon, by its name in ALPN (RFC 7301)."""
+        """The ALPN name of the negotiated protocol (RFC 7301)."""
         return "http/1.1"
 
     async def shake_hands(self) -> bool:
-        """Whether there is a peer to talk to, which TLS has to find out first. When not, it was told why."""
+        """Do the TLS handshake, if any, and return whether it succeeded. On failure the peer gets the reason."""
         return True
 
     async def receive(self) -> bytes:
@@ -73,7 +73,7 @@ class Wire(WatchedSocket):
                 return data
 
     def stop_receiving(self) -> None:
-        """Have `receive` tell the end once it has nothing to give; whoever waits in it reads that at once."""
+        """Make `receive` return EOF once it has no data left; a blocked call returns EOF immediately."""
         self._is_stopped = True
         if self.is_watched:
             self.wake()
@@ -104,7 +104,7 @@ class Wire(WatchedSocket):
                     self._hand_over(self.unsent.popleft())
 
     async def send_file(self, file: int, size: int) -> bool:
-        """Send so many bytes from the file's beginning, by the kernel alone if it can; False when it has fewer."""
+        """Send the file's first `size` bytes, in the kernel if possible; return False if it is shorter."""
         await self.flush()
         offset = 0
         while offset < size and not self.is_lost:
@@ -122,7 +122,7 @@ class Wire(WatchedSocket):
         self.on_lost()
 
     def abort(self) -> None:
-        """Give the peer up: closing becomes a reset, and the kernel throws away what it never took."""
+        """Abort the connection: closing sends a reset, and the kernel discards undelivered data."""
         with suppress(OSError):
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.lose()
@@ -170,7 +170,7 @@ class Wire(WatchedSocket):
         return sent
 
     def _hand_over(self, data: bytes | memoryview) -> bool:
-        """Give the kernel what it takes, and put the rest first in line. Returns whether the kernel took everything."""
+        """Write as much as the kernel accepts and queue the rest at the front. Return whether all was written."""
         try:
             sent = self.sock.send(data)
         except BlockingIOError:

@@ -47,7 +47,8 @@ def main() -> int:
 
 @contextlib.contextmanager
 def _temporary_directory() -> Iterator[Path]:
-    """One that the servers' user can reach too: under root that is another user, and TMPDIR may be root's own."""
+    """A temporary directory the servers' user can access. Under root that is a different user, and TMPDIR may be
+    private to root."""
     parent = Path("/tmp") if os.geteuid() == 0 else None
     with tempfile.TemporaryDirectory(prefix="quartet-", dir=parent, ignore_cleanup_errors=True) as name:
         Path(name).chmod(0o755)

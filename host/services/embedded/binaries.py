@@ -156,7 +156,7 @@ def _version_of(program: Path) -> str | None:
 
 
 def _run(program: Path, argument: str) -> str:
-    """What `program argument` prints; empty when it fails."""
+    """Return the output of `program argument`; empty if it fails."""
     try:
         done = subprocess.run(
             [program, argument],

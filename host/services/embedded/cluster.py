@@ -28,7 +28,7 @@ _REPLACED = f"{DATA}.replaced"
 
 
 def recover(home: Path) -> None:
-    """Take back what an upgrade that was cut short had moved away, and delete what is unfinished."""
+    """Restore the files an interrupted upgrade moved away, and delete unfinished ones."""
     if not (home / DATA).exists() and (home / _REPLACED).exists():
         log.warning("an upgrade of the embedded database was cut short: going back to the data from before it")
         (home / _REPLACED).rename(home / DATA)
@@ -61,7 +61,7 @@ def unfinished_folder(home: Path) -> Path:
 
 
 async def initdb(directories: ServerDirectories, binaries: PostgresBinaries) -> Path:
-    """Make an empty cluster in the unfinished folder, which is returned, for whoever calls to rename.
+    """Create an empty cluster in the unfinished folder; return that folder for the caller to rename.
 
     Raises:
         HostError: initdb fails, or takes longer than INITDB_TIMEOUT_S, or the user has no name.

@@ -48,7 +48,7 @@ class TakenByAnotherHost(HostError):
 
 @dataclass(frozen=True)
 class ServerDirectories:
-    """The directories and files of one embedded server. `token` stands in its command lines, and in no other's."""
+    """The directories and files of one embedded server. `token` appears only in its command lines."""
 
     service: str
     data_dir: Path

@@ -37,7 +37,7 @@ async def download(program: str, major: int, folder: Path) -> None:
 async def solve(
     gateway: rattler.Gateway, builds: list[str], published_before: datetime | None = None
 ) -> list[rattler.RepoDataRecord]:
-    """What to install for these match specifications of conda, on this machine."""
+    """Resolve conda match specifications to the packages to install on this machine."""
     machine = rattler.VirtualPackage.detect()
     return await rattler.solve([CHANNEL], builds, gateway, virtual_packages=machine, exclude_newer=published_before)
 

@@ -1,4 +1,4 @@
-"""What to type on this machine to install a certain major version of PostgreSQL."""
+"""The commands that install a given major version of PostgreSQL on this machine."""
 
 import platform
 import sys

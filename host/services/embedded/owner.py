@@ -49,7 +49,7 @@ class Owner:
 
 
 def server_user() -> Owner:
-    """Who a new server runs as: the host's own user, or under root the first unprivileged one that exists.
+    """The user for a new server: the host's user or, under root, the first existing unprivileged user.
 
     Raises:
         HostError: the host is root and there is nobody else.

@@ -52,7 +52,7 @@ class Restart:
 
 
 class Server(Protocol):
-    """What differs between the servers."""
+    """The server-specific behaviour."""
 
     directories: ServerDirectories
 
@@ -60,7 +60,7 @@ class Server(Protocol):
         """Clear what an earlier run left, start, and return once it answers. Cancelled or failed: nothing runs."""
 
     async def stop(self, child: Child | None) -> None:
-        """End it cleanly, and what it left when it ended by itself (None). Shielded, and bounded."""
+        """Stop the server cleanly, or clean up if it already exited (None). Shielded and time-limited."""
 
 
 class Supervisor:

@@ -40,7 +40,7 @@ class Adaptation:
 
     @property
     def connection(self) -> Any:
-        """What psycopg's adapters ask for the session's settings; they need nothing but its `pgconn`."""
+        """The object from which psycopg's adapters read session settings; they need only its `pgconn`."""
         return self
 
     def adjustable(self) -> AdaptersMap:
@@ -49,7 +49,7 @@ class Adaptation:
         return self._map
 
     def transformer(self) -> Transformer:
-        """What converts for the session as it is now. Good until the next await."""
+        """The transformer for the session's current state. Valid until the next await."""
         status = self.pgconn.parameter_status
         settings = (status(b"TimeZone"), status(b"DateStyle"), status(b"IntervalStyle"))
         if self._transformer is None or settings != self._settings or self.is_adjusted:

@@ -55,7 +55,7 @@ class Postgres:
         idle_check_s: float = IDLE_CHECK_S,
         prepare_threshold: int | None = 5,
     ) -> None:
-        """Nothing is opened yet.
+        """Initialize without opening any connection.
 
         Args:
             conninfo: a libpq URL or key/value string.
@@ -176,12 +176,12 @@ class Postgres:
         self._pool.release(connection)
 
     async def aclose(self) -> None:
-        """Close the idle connections now and the lent ones when they come back; waiting callers are refused."""
+        """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._pool.close()
         await trio.lowlevel.cancel_shielded_checkpoint()
 
     def statistics(self) -> PostgresStatistics:
-        """How the pool stands at this moment."""
+        """The pool's current statistics."""
         return self._pool.statistics()
 
     async def _run(self, query: Query, params: Params | None, read: Callable[[PooledConnection, PGresult], T]) -> T:

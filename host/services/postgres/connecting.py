@@ -29,7 +29,7 @@ Parameters = Mapping[str, str | int | None]
 
 
 class _Link(Protocol):
-    """What PQconnectPoll and PQcancelPoll work on."""
+    """The object that PQconnectPoll and PQcancelPoll operate on."""
 
     @property
     def socket(self) -> int: ...

@@ -99,7 +99,7 @@ class TrioConnection(Session, Generic[Row]):
         self.shut()
 
     def shut(self) -> None:
-        """What `close` does, where one cannot await. Must be called in the Trio run that waits on it."""
+        """Synchronous version of `close`. Must be called in the Trio run that waits on the connection."""
         self._own_cursor = None
         self.adaptation.reset()
         super().shut()
@@ -126,7 +126,7 @@ class TrioConnection(Session, Generic[Row]):
 
     @property
     def isolation_level(self) -> IsolationLevel | None:
-        """Of the next transactions; None is the session's default."""
+        """The isolation level for subsequent transactions; None means the session default."""
         return self.mode.isolation_level
 
     @property
@@ -240,7 +240,7 @@ class TrioConnection(Session, Generic[Row]):
                 await self.finish(lambda: self.command(b"ROLLBACK"))
 
     def transaction(self, savepoint_name: str | None = None, force_rollback: bool = False) -> Transaction:
-        """A transaction block, or a savepoint inside one. See `Transaction` for what a cancellation leaves."""
+        """A transaction block, or a savepoint inside one. See `Transaction` for cancellation behaviour."""
         return Transaction(self, savepoint_name, force_rollback)
 
     def pipeline(self) -> Pipeline:
@@ -250,7 +250,7 @@ class TrioConnection(Session, Generic[Row]):
     async def notifies(
         self, *, timeout: float | None = None, stop_after: int | None = None
     ) -> AsyncGenerator[Notify, None]:
-        """Notifications as they arrive, for `timeout` seconds (0 takes what is there) or until `stop_after` came."""
+        """Yield notifications for `timeout` seconds (0: only pending ones) or until `stop_after` arrive."""
         deadline = inf if timeout is None else trio.current_time() + timeout
         received = 0
         async with self.lock:
@@ -281,13 +281,13 @@ class TrioConnection(Session, Generic[Row]):
         self._notify_handlers.remove(callback)
 
     def hand_out_notifications(self) -> None:
-        """Call the handlers with what has arrived; without any it waits for `notifies`."""
+        """Pass received notifications to the handlers. With no handlers, they stay queued for `notifies`."""
         while self._notify_handlers and (found := self.pgconn.notifies()) is not None:
             for callback in self._notify_handlers:
                 callback(_to_notify(found))
 
     def forget_listeners(self) -> None:
-        """Drop the handlers, and what has arrived and nobody has asked for."""
+        """Drop the handlers and any unread notifications."""
         self._notice_handlers.clear()
         self._notify_handlers.clear()
         while not self.closed and self.pgconn.notifies() is not None:
@@ -299,7 +299,7 @@ class TrioConnection(Session, Generic[Row]):
             callback(diagnostic)
 
     async def _wait_for_news(self, deadline: float) -> bool:
-        """Wait for what the server sends by itself: nothing was asked, so a cancellation has nothing to settle."""
+        """Wait for unsolicited server messages. No query is pending, so cancellation needs no cleanup."""
         with trio.CancelScope(deadline=deadline):
             try:
                 if not self._socket.is_readable():

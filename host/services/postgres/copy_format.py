@@ -44,7 +44,7 @@ class TextFormat:
         return b"\t".join([rb"\N" if value is None else _escape(value) for value in values]) + b"\n"
 
     def end(self) -> bytes:
-        """What comes after the last row."""
+        """The trailer that follows the last row."""
         return b""
 
     def read_row(self, data: Buffer) -> tuple[Any, ...] | None:
@@ -74,11 +74,11 @@ class BinaryFormat:
         return b"".join(parts)
 
     def end(self) -> bytes:
-        """What comes after the last row."""
+        """The trailer that follows the last row."""
         return _TRAILER if self._is_begun else _HEADER + _TRAILER
 
     def read_row(self, data: Buffer) -> tuple[Any, ...] | None:
-        """One row of the server's, None for what comes after the last."""
+        """Parse one row from the server; return None for the trailer."""
         message = bytes(data)
         if not self._is_begun:
             if not message.startswith(_HEADER[:11]):

@@ -25,7 +25,7 @@ MESSAGE_BYTES_MAX: Final = 128 * 1024
 """Longer data is sent in parts: libpq copies a message whole, and again when its buffer grows."""
 
 UNSENT_BYTES_MAX: Final = 1024 * 1024
-"""What libpq may keep for a server that is slower than we are."""
+"""The most bytes libpq may buffer for a slow server."""
 
 _ACTIVE = pq.TransactionStatus.ACTIVE
 _COPY_IN, _COPY_OUT = pq.ExecStatus.COPY_IN, pq.ExecStatus.COPY_OUT

@@ -77,7 +77,7 @@ class Cursor(Generic[Row]):
 
     @property
     def row_factory(self) -> RowFactory[Row]:
-        """What makes the rows; may be changed between fetches."""
+        """The factory that builds rows; may be changed between fetches."""
         return self._row_factory
 
     @row_factory.setter
@@ -129,7 +129,7 @@ class Cursor(Generic[Row]):
     async def run(
         self, query: Query, params: Params | None = None, *, prepare: bool | None = None, binary: bool | None = None
     ) -> None:
-        """What `execute` does, for whoever holds the connection's lock."""
+        """Like `execute`, for callers that already hold the connection's lock."""
         statement = self._begin(query, params)
         connection = self.connection
         is_binary = (self.format if binary is None else binary) == _BINARY
@@ -331,7 +331,7 @@ class Cursor(Generic[Row]):
         return rows
 
     def _loading(self, result: PGresult) -> Transformer:
-        """What converts this result's values. Cursors share it, so it is told each time whose turn it is."""
+        """The transformer for this result's values. Cursors share it, so each call sets the current result."""
         transformer = self._transformer
         if transformer is None or (self._adaptation.is_adjusted and self._position == 0):
             transformer = self._transformer = self._adaptation.transformer()

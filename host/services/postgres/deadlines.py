@@ -1,4 +1,4 @@
-"""Time limits for answers, at a fraction of what a `trio.CancelScope` around each costs.
+"""Response timeouts, at a fraction of the cost of one `trio.CancelScope` per response.
 
 That is a quarter of the time that a short statement takes in this process. Nearly all answers come in time, so one task
 looks after all who wait. It wakes when the earliest limit passes, finds as a rule that this answer came long ago, and
@@ -11,7 +11,7 @@ from typing import Final, Protocol
 import trio
 
 RETRY_S: Final = 0.05
-"""After how long one is woken again who has not ended the wait."""
+"""Delay before waking an overdue waiter again if it is still waiting."""
 
 
 class Waiter(Protocol):

@@ -165,7 +165,7 @@ class Exchange:
             self._socket.wake()
 
     async def next_results(self, found: list[PGresult]) -> None:
-        """Send what is still to be sent, and add the results of one statement. A step for `receive`."""
+        """Flush pending output and append the results of one statement. A step for `receive`."""
         pgconn = self.pgconn
         if pgconn.flush():
             await self.flush()
@@ -211,7 +211,7 @@ class Exchange:
                 found.append(result)
 
     async def send_copy_data(self, data: Buffer) -> None:
-        """Hand a message of COPY to libpq, which keeps what the socket does not take yet."""
+        """Pass a COPY message to libpq, which buffers any data the socket cannot accept yet."""
         await self._socket.take_turns()
         while not self.pgconn.put_copy_data(data):
             await self._socket.writable()
@@ -245,7 +245,7 @@ class Exchange:
                 self.pgconn.consume_input()
 
     async def clean_up(self, step: Callable[[list[Any]], Awaitable[None]]) -> None:
-        """Cancel what the server is doing and run `step` to its end, under a shield; else the connection is closed."""
+        """Cancel the server's current work and finish `step`, shielded. On failure, close the connection."""
         with trio.CancelScope(shield=True, deadline=trio.current_time() + self.settle_timeout_s):
             with contextlib.suppress(psycopg.Error, trio.ClosedResourceError, OSError):
                 await self._cancel_and_run(step, [])

@@ -68,7 +68,7 @@ class Pipeline:
         self._level += 1
 
     async def leave(self, exc: BaseException | None) -> None:
-        """Wait for what is due, and end pipeline mode with the outermost level."""
+        """Wait for pending results, and exit pipeline mode at the outermost level."""
         connection = self.connection
         self._level -= 1
         try:
@@ -89,7 +89,7 @@ class Pipeline:
                         connection.shut()
 
     async def drop(self) -> None:
-        """Cancel what is due and forget its results, under a shield; without an answer the connection is closed."""
+        """Cancel pending statements and discard their results, shielded. Close the connection if no reply."""
         if (self._due or not self._is_synced) and not self.connection.closed:
             self._send_sync()
             await self.connection.clean_up(self._skip_all)
@@ -171,7 +171,7 @@ class Pipeline:
         self._due.append(None)
 
     async def _skip_all(self, found: list[PGresult]) -> None:
-        """Read what is due, whatever it is. A step for `clean_up`."""
+        """Read and skip all pending results. A step for `clean_up`."""
         while self._due:
             await self.connection.next_results(found)
             self._due.popleft()

@@ -141,7 +141,7 @@ class ConnectionPool:
         self.cancelled_total = 0
 
     def acquire_nowait(self) -> PooledConnection | None:
-        """The connection used last, when it can be lent without waiting: most calls need no more than this."""
+        """Return the most recently used connection if available without waiting. Enough for most calls."""
         if not self._idle:
             return None
         connection = self._idle[-1]
@@ -279,7 +279,7 @@ class ConnectionPool:
             self._size -= 1
 
     def restore(self, connection: PooledConnection) -> None:
-        """Undo what a borrower may have set on the object."""
+        """Reset any attributes a borrower may have set on the connection object."""
         connection.response_timeout_s = self._response_timeout_s
         connection.settle_timeout_s = SETTLE_TIMEOUT_S
         connection.row_factory = tuple_row
@@ -307,7 +307,7 @@ class ConnectionPool:
         return is_read_only
 
     async def reset_session(self, connection: PooledConnection) -> None:
-        """Undo what a borrower may have set on the server; a connection that does not answer is closed."""
+        """Reset server-side state a borrower may have set; close the connection if it does not respond."""
         self.restore(connection)
         connection.forget_listeners()
         if connection.is_clean():
@@ -320,7 +320,7 @@ class ConnectionPool:
             connection.response_timeout_s = self._response_timeout_s
 
     def close(self) -> None:
-        """Close the idle connections now and the lent ones when they come back; waiting callers are refused."""
+        """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._is_closed = True
         while self._idle:
             self._discard(self._idle.pop())
@@ -329,7 +329,7 @@ class ConnectionPool:
             trio.lowlevel.reschedule(task, outcome.Error(self._closed_error()))
 
     def statistics(self) -> PostgresStatistics:
-        """How the pool stands at this moment."""
+        """The pool's current statistics."""
         return PostgresStatistics(
             name=self.name,
             connections_max=self._connections_max,

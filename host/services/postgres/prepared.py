@@ -68,14 +68,14 @@ class PreparedStatements:
         self._runs.pop(key, None)
 
     def clear(self) -> None:
-        """Prepare all anew."""
+        """Force all statements to be prepared again."""
         self._runs.clear()
         if self._names:
             self._names.clear()
             self.unwanted = [None]
 
     def take_unwanted(self) -> list[bytes | None]:
-        """What to deallocate now. After None, which stands for all, no statement is prepared."""
+        """The statements to deallocate now. None means all of them, leaving no statement prepared."""
         unwanted, self.unwanted = self.unwanted, []
         if None not in unwanted:
             return unwanted

@@ -24,7 +24,7 @@ _FORMATS: Final = {b"s": PyFormat.AUTO, b"t": PyFormat.TEXT, b"b": PyFormat.BINA
 
 
 class Statement(NamedTuple):
-    """What is sent. `values` is None when the query had no parameters: then it may hold several statements."""
+    """A query to send. Without parameters, `values` is None and it may contain several statements."""
 
     text: bytes
     values: Sequence[Buffer | None] | None = None

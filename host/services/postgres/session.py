@@ -1,4 +1,4 @@
-"""Statements on one connection, for whoever holds it: prepared when they recur, within transactions and pipelines."""
+"""Runs statements for a connection's holder, in transactions and pipelines; prepares repeated ones."""
 
 from typing import TYPE_CHECKING
 
@@ -25,7 +25,7 @@ _COMMAND_OK, _TUPLES_OK = pq.ExecStatus.COMMAND_OK, pq.ExecStatus.TUPLES_OK
 
 
 class Session(Exchange):
-    """What the methods of a connection and its cursors are made of. They hold the connection's lock meanwhile.
+    """Building blocks for connection and cursor methods, which call them with the connection's lock held.
 
     Attributes:
         mode: how transactions begin.
@@ -47,7 +47,7 @@ class Session(Exchange):
             raise psycopg.OperationalError("the connection is closed")
 
     async def prepare_to_send(self) -> None:
-        """Do what comes before a statement: BEGIN outside autocommit mode. Cancelled, nothing is sent.
+        """Send BEGIN ahead of a statement if needed outside autocommit mode. Sends nothing if cancelled.
 
         Raises:
             psycopg.OperationalError: the connection is closed.
@@ -166,7 +166,7 @@ class Session(Exchange):
             await self.pipeline_block.settle_all()
 
     async def accept(self, results: list[PGresult]) -> None:
-        """Check results and learn from them; a COPY that nobody is going to serve is ended.
+        """Check results and update the session's state; end any COPY that no caller will handle.
 
         Raises:
             psycopg.Error: the server refused the statement.

@@ -23,8 +23,8 @@ is the connection's own URL.
 """
 
 ENDED_WITHOUT_EFFECT: Final = frozenset({"57P01", "57P04", "57P05", "25P03", "25P04"})
-"""The server ended the session without carrying out the statement: it was told to shut down, the database was dropped,
-or a time-out for idle sessions or long transactions fired. After a crash (57P02) one cannot know."""
+"""The server ended the session without executing the statement: a shutdown, a dropped database, or an idle-session
+or transaction timeout. After a crash (57P02) the outcome is unknown."""
 
 OUTCOME_UNKNOWN: Final = frozenset({"08007", "40003"})
 """The server itself does not know what became of the transaction."""

@@ -1,4 +1,4 @@
-"""Who waits for which reply on one Redis connection: a queue without I/O, clock or tasks of its own.
+"""The queue of calls awaiting replies on one Redis connection. It has no I/O, clock or tasks.
 
 Redis answers a connection's commands in the order in which they were written, and replies carry no name: only their
 place says whose they are. So the queue keeps one place per reply until that reply has come, whatever became of its
@@ -34,7 +34,7 @@ class ConnectionLost(Exception):
 
 
 class Call:
-    """One command, or several written as one, and the task that waits for what comes back.
+    """One command, or a batch written together, and the task waiting for the reply.
 
     `task` is None once the caller is gone. `due` counts the replies still to come; `replies` gathers them where there
     are more than one, None means that the single reply is handed over as it is.
@@ -188,7 +188,7 @@ class CallQueue:
     def expire(
         self, now_s: float, unknown: Callable[[], Exception], unsent: Callable[[], Exception]
     ) -> tuple[int, int]:
-        """Fail the calls whose time is up, as `lose` does, and return how many of each; the connection goes on.
+        """Fail timed-out calls as `lose` does, and return the count of each kind. The connection stays open.
 
         Those awaiting leave their places behind for the replies that may yet come.
         """
@@ -254,7 +254,7 @@ class CallQueue:
             self._counters.in_flight_peak = len(self.awaiting)
 
     def _wrote_part(self, batch: list[Call], sent: int) -> None:
-        """Of `batch`, `sent` bytes are out: the call cut in two is awaiting, and its other part goes first now."""
+        """Record that `sent` bytes of `batch` were written. The split call is awaiting; its rest goes next."""
         for place, call in enumerate(batch):
             if sent <= 0:
                 self._put_back(batch[place:])

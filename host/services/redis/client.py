@@ -41,7 +41,7 @@ STABLE_S = 5.0
 
 @dataclass(frozen=True, slots=True)
 class RedisStatistics:
-    """What a `Redis` has done and is doing. Counts are since it was made, over all its connections.
+    """Current and cumulative statistics of a `Redis`, across all its connections since its creation.
 
     `window_full_total` counts the writes that had to leave calls queued because `in_flight_max` were awaiting their
     replies. `replies_discarded_total` came for callers that had been cancelled. `refusals_total` are answers "not now".

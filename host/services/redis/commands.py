@@ -58,11 +58,11 @@ class Commands(AsyncCoreCommands, AsyncClientProtocol):  # type: ignore[misc]
     is_staging: ClassVar[bool] = False
 
     def get_encoder(self) -> Any:
-        """What redis-py's own helpers encode with."""
+        """The encoder used by redis-py's helpers."""
         return _ENCODER
 
     def get_connection_kwargs(self) -> dict[str, Any]:
-        """What redis-py's own helpers look for in vain here: replies are not decoded."""
+        """Provided for redis-py's helpers, which find no options here: replies are not decoded."""
         return {}
 
     def register_script(self, script: str | bytes) -> Script:  # type: ignore[override]

@@ -40,7 +40,7 @@ class Transport(Protocol):
     sends_now: bool
 
     def send_now(self, data: bytes | memoryview) -> int:
-        """Give the kernel what it takes without waiting; returns the number of bytes, 0 for none. Raises OSError."""
+        """Send without blocking; return the number of bytes written, possibly 0. Raises OSError."""
 
     async def wait_writable(self) -> None:
         """Wait until `send_now` may take something."""

@@ -1,4 +1,4 @@
-"""What a `Redis` counts since it was made, over all its connections."""
+"""Counters of a `Redis`, across all its connections since its creation."""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,4 @@
-"""A Redis connection lent to one task: for commands that block, and for WATCH … MULTI … EXEC."""
+"""A Redis connection reserved for one task: for blocking commands and WATCH … MULTI … EXEC."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Several commands written as one unit, nobody else's between them; within MULTI and EXEC, atomic too."""
+"""Commands written as one batch, never interleaved with others; also atomic within MULTI and EXEC."""
 
 from collections.abc import Awaitable, Callable, Generator
 from types import TracebackType
@@ -69,7 +69,7 @@ class Pipeline(Commands):
         self._staged.clear()
 
     async def execute(self, raise_on_error: bool = True) -> list[Any]:
-        """Send what is staged and return the replies, in order; the pipeline is empty then, however it ends.
+        """Send the staged commands and return the replies in order. Always leaves the pipeline empty.
 
         Cancelled, the unit may be carried out or not, but never in part when it is a transaction.
 

@@ -44,7 +44,7 @@ class PubSubMessage:
 
 @dataclass(frozen=True, slots=True)
 class Missed:
-    """Here messages may be missing. `dropped` is their number where it is known, None where nobody can know it.
+    """Marks a possible gap in the messages. `dropped` is the number lost, or None if unknown.
 
     "reconnected": the connection was lost, or the subscription took effect only now. "overflow": the reader was too
     slow, and the oldest in its queue made room.
@@ -249,7 +249,7 @@ class PubSub:
             scope.cancel(reason=describe(error))
 
     async def _send(self, connection: Connection) -> None:
-        """Bring what the server knows in line with what is wished for; ask for a sign of life when there is none."""
+        """Sync the server's subscriptions with the desired ones; ping if the connection is silent."""
         asked: set[_Name] = set()
         while True:
             self._wake_sender = trio.Event()

@@ -18,7 +18,7 @@ _QUERY_KEYS = frozenset({"db", "username", "password", "ssl_ca_certs", "ssl_cert
 
 @dataclass(frozen=True, slots=True)
 class RedisAddress:
-    """A parsed URL. Its `str` and `repr` leave the password out, so it may stand in logs and messages.
+    """A parsed URL. Its `str` and `repr` omit the password, so it is safe in logs and messages.
 
     `path` is a Unix socket; where it is None, `host` and `port` are used.
     """

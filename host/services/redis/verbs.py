@@ -37,7 +37,7 @@ _STREAM_READS: Final = frozenset({"XREAD", "XREADGROUP"})
 
 @dataclass(frozen=True, slots=True)
 class Verb:
-    """What is known of a command. `words` is its name when that has several; `is_risky` asks for a closer look."""
+    """Command metadata. `words` holds a multi-word name; `is_risky` means it needs further checks."""
 
     name: str
     words: tuple[bytes, ...]

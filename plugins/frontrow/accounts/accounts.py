@@ -1,4 +1,4 @@
-"""Accounts of the office and the door, and who is signed in.
+"""Accounts and sessions for office and door staff.
 
 A session is a random cookie, of which the database keeps the digest: signing out, a new password or a removed account
 end it on every host at once.
@@ -121,7 +121,7 @@ class Accounts:
         return cookie
 
     async def signed_in(self, scope: "Scope") -> Account | None:
-        """Whose request it is, by its cookie; None when nobody is signed in."""
+        """The account identified by the request's cookie, or None if not signed in."""
         cookie = cookie_of(scope)
         row = await self._postgres.fetch_one(_SIGNED_IN, [_digest(cookie)]) if cookie else None
         if row is None:

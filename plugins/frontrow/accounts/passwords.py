@@ -26,11 +26,11 @@ class PasswordHasher:
         self._nobodys = secrets.token_bytes(_SALT_BYTES + 64)
 
     async def hash(self, password: str) -> bytes:
-        """What is kept of a password. Raises `HttpProblem` 503 when too many wait for theirs."""
+        """Hash a password for storage. Raises `HttpProblem` 503 if too many requests are waiting."""
         return await self._run(secrets.token_bytes(_SALT_BYTES), password)
 
     async def matches(self, password: str, kept: bytes | None) -> bool:
-        """Whether it is the password that was hashed. With None, for a name that nobody has, it takes as long."""
+        """Whether the password matches the hash. Takes equally long if `kept` is None (unknown user)."""
         known = kept or self._nobodys
         return hmac.compare_digest(await self._run(known[:_SALT_BYTES], password), known)
 

@@ -1,4 +1,4 @@
-"""Who arrives when, and which seat each buyer wants first: pure functions of a run's seed."""
+"""Each buyer's arrival time and first choice of seat, as pure functions of a run's seed."""
 
 from typing import Final
 

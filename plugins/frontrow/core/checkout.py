@@ -25,7 +25,7 @@ Action = Literal["claim", "capture", "confirm", "void", "refund", "look"]
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What an event does to an order in one of the states `of`. `frees` gives the seats back in the same statement.
+    """An event's effect on an order in one of the states `of`. `frees` releases the seats in the same statement.
 
     `via` is a state that the order passes through on its way, and that its history tells of.
     """
@@ -69,7 +69,7 @@ STATES: Final = frozenset(
     {"held", "declined"} | {state for step in STEPS.values() for state in (step.to, step.via) if state}
 )
 FINAL: Final = frozenset({"confirmed", "voided", "refunded", "expired", "declined", "cancelled"})
-"""Nothing is left to do; only new events take an order out of them."""
+"""States with no pending work. Only a new event moves an order out of them."""
 
 OWNS_SEATS: Final = frozenset({"claimed", "unpaid", "captured", "confirmed"})
 """The states in which an order has its seats."""
@@ -89,7 +89,7 @@ _NEXT: Final[dict[str, Action]] = {
 
 
 def next_action(state: str) -> Action | None:
-    """What is to be done for an order in this state; None when nothing is. "look": ask whether money has come."""
+    """The next action for an order in this state, or None. "look" checks whether payment has arrived."""
     assert state in STATES, f"there is no state {state!r}"
     return _NEXT.get(state)
 
@@ -111,7 +111,7 @@ def event_of_loss(captured: int) -> str:
 
 
 def owed(state: str, price: int) -> int | None:
-    """What captured less refunded must be in this state; None while money is on its way."""
+    """The required balance (captured minus refunded) in this state, or None while money is in transit."""
     if state == "confirmed":
         return price
     return 0 if state in FINAL or state in ("held", "unpaid") else None

@@ -16,7 +16,7 @@ class CrowdMap:
         self.free_count = seats
 
     def take(self, seat: int) -> None:
-        """Somebody was told that this seat is held or sold."""
+        """Record that a buyer found this seat held or sold."""
         if not self.is_taken[seat]:
             self.is_taken[seat] = 1
             self.free_count -= 1

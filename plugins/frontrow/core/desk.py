@@ -13,7 +13,7 @@ _PAYMENT: Final = "desk_"
 
 
 def desk_payment(order_id: str, amount: int, refunded: int = 0) -> Payment:
-    """What was paid at the desk for an order."""
+    """The payment made at the desk for an order."""
     return Payment(f"{_PAYMENT}{order_id}", order_id, amount, "captured", amount, amount, refunded)
 
 

@@ -15,12 +15,12 @@ def run_url(run_id: str) -> str:
 
 
 def expectation(history: History, seats: int) -> Expectation:
-    """What the counts of a run are held against, by what its buyers heard."""
+    """The expected counts of a run, derived from the responses its buyers received."""
     return Expectation(history.buyers, seats, excused=history.count(outcome.UNAVAILABLE, outcome.UNKNOWN))
 
 
 def head(run_id: str, seed: int, buyers: int, seats: int, started_at: float) -> dict[str, Any]:
-    """What is known of a run before its gun."""
+    """The fields of a run that are known before it starts."""
     return {
         "run_id": run_id,
         "url": run_url(run_id),
@@ -33,7 +33,7 @@ def head(run_id: str, seed: int, buyers: int, seats: int, started_at: float) -> 
 
 
 def figures(history: History) -> dict[str, Any]:
-    """What the buyers heard, and when."""
+    """Statistics on the buyers' outcomes and their timing."""
     return {
         "booked": history.count(outcome.BOOKED),
         "rejected": history.count(*outcome.REJECTED),
@@ -54,7 +54,7 @@ def shortfall(expected: Expectation, seats_sold: int) -> int:
 
 
 def without_history(buyers: int) -> dict[str, Any]:
-    """The figures of a run whose host died: what its buyers heard died with it."""
+    """The statistics of a run whose history was lost when its host died."""
     nothing = {"p50_ms": None, "p90_ms": None, "p99_ms": None, "max_ms": None}
     return {
         "booked": None,
@@ -70,7 +70,7 @@ def without_history(buyers: int) -> dict[str, Any]:
 
 
 def progress(history: History, now_ns: int) -> dict[str, Any]:
-    """How a running stampede stands."""
+    """The progress of a running stampede."""
     waiting, holding = history.count(outcome.WAITING), history.count(outcome.HOLDING)
     return {
         "t_ms": round((now_ns - history.gun_ns) / 1e6, 1) if history.gun_ns else 0.0,
@@ -85,7 +85,7 @@ def progress(history: History, now_ns: int) -> dict[str, Any]:
 def with_invariants(
     document: Mapping[str, Any], state: str, verdict: str, findings: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
-    """The document with what the invariants say of it."""
+    """The document with the results of the invariant checks added."""
     return {**document, "state": state, "verdict": verdict, "invariants": list(findings)}
 
 

@@ -40,11 +40,11 @@ class History:
         self.settled: set[int] = set()
 
     def count(self, *outcomes: int) -> int:
-        """How many buyers stand at one of these outcomes."""
+        """The number of buyers with one of these outcomes."""
         return sum(self.outcomes.count(value) for value in outcomes)
 
     def buyers_at(self, *outcomes: int) -> list[int]:
-        """The buyers who stand at one of these outcomes, in order."""
+        """The buyers with one of these outcomes, in order."""
         wanted = bytes(outcomes)
         return [buyer for buyer, value in enumerate(self.outcomes) if value in wanted]
 
@@ -57,7 +57,7 @@ class History:
         return self.buyers - self.invoked_ns.count(NOT_YET) + sum(self.retries)
 
     def elapsed_ms(self) -> float:
-        """From the start to the last verdict, in milliseconds; 0 when nobody has heard anything."""
+        """Milliseconds from the start to the last verdict, or 0 if there is no verdict yet."""
         last_ns = max(self.decided_ns, default=NOT_YET)
         return (last_ns - self.gun_ns) / 1e6 if last_ns else 0.0
 
@@ -120,7 +120,7 @@ def timeline(history: History) -> list[dict[str, float]]:
 
 
 def sample(history: History) -> list[dict[str, Any]]:
-    """A few buyers, spread evenly over all, and what they have heard: what a picture of the crowd shows."""
+    """An evenly spaced sample of buyers and their outcomes, for drawing the crowd."""
     step = -(-history.buyers // SAMPLE_BUYERS)
     return [
         {"buyer": buyer, "seat": history.seat[buyer], "outcome": _NAMES[history.outcomes[buyer]]}

@@ -17,7 +17,7 @@ Decision = Literal["answer", "mismatch", "in_flight", "take_over"]
 
 @dataclass(frozen=True, slots=True)
 class Remembered:
-    """What the table has of a key. `age_ms` counts from its latest attempt, by the database's clock."""
+    """The stored row of a key. `age_ms` is the time since its latest attempt, by the database's clock."""
 
     request_sha256: bytes
     has_answer: bool
@@ -25,13 +25,13 @@ class Remembered:
 
 
 def fingerprint(route: str, fields: Mapping[str, Any]) -> bytes:
-    """A hash of what a request asks for; the order of its fields does not matter."""
+    """A hash of a request's route and fields, independent of field order."""
     text = "\x00".join([route, *(f"{name}={fields[name]!r}" for name in sorted(fields))])
     return hashlib.sha256(text.encode()).digest()
 
 
 def decide(remembered: Remembered, request_sha256: bytes, *, attempt_ms_max: int) -> Decision:
-    """What to do with a request whose key is known. An attempt older than `attempt_ms_max` was left behind."""
+    """Decide how to handle a known key. An attempt older than `attempt_ms_max` counts as abandoned."""
     if remembered.request_sha256 != request_sha256:
         return "mismatch"
     if remembered.has_answer:

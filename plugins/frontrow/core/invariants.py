@@ -57,7 +57,7 @@ class Expectation:
 
 
 def judge(counts: Mapping[str, int | None], expectation: Expectation, checked_at: float) -> list[dict[str, Any]]:
-    """Each invariant with what was found. `holds` is None where there is no count. `checked_at` is Unix seconds."""
+    """Each invariant with its result. `holds` is None if it has no count. `checked_at` is Unix seconds."""
     findings: list[dict[str, Any]] = []
     for invariant in INVARIANTS:
         found = counts.get(invariant.name)

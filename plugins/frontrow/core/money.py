@@ -23,7 +23,7 @@ def plain_amount(amount: int, currency: str) -> str:
 
 
 def read_amount(text: str, currency: str) -> int:
-    """What somebody typed, with a point or a comma, in the smallest unit.
+    """Parse an amount with a decimal point or comma into the currency's smallest unit.
 
     Raises:
         ValueError: it is no sum, or has more decimals than the currency.

@@ -142,11 +142,11 @@ SALE_INVARIANTS: Final = (
 )
 
 COUNT_ALL: Final = "SELECT " + ",\n".join(f"({statement.sql})" for statement in SALE_INVARIANTS)
-"""All of them in one statement, and so of one moment."""
+"""All counts in one statement, so that they come from one snapshot."""
 
 
 def judge_sale(counts: Mapping[str, int], checked_at: float) -> tuple[list[dict[str, Any]], Verdict]:
-    """Each statement with what was found, and the verdict. `checked_at` is Unix seconds."""
+    """Each statement with its result, and the verdict. `checked_at` is Unix seconds."""
     findings = [
         {
             "name": statement.name,

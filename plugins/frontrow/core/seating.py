@@ -20,11 +20,11 @@ HELD: Final = 1
 SOLD: Final = 2
 BLOCKED: Final = 3
 STATE_LETTERS: Final = "fhsb"
-"""How a seat stands, as one letter: free, held, sold, blocked."""
+"""One letter per seat state: free, held, sold, blocked."""
 
 _AISLE: Final = -1
 _GAP: Final = 1.8
-"""Neighbours that stand this many times as far apart as is usual in their row have an aisle between them."""
+"""A gap of this many times the row's usual seat spacing counts as an aisle."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,8 @@ class Row:
     tier: str
     positions: tuple[int, ...]
     reach: tuple[float, ...]
-    """Of bit `i`: the sum of the distances to the stage of all bits before it, so that a block's is a difference."""
+    """Prefix sums of distances to the stage: entry `i` covers all bits before `i`, so a block's total is one
+    subtraction."""
     nearest: float
     standard: int
     accessible: int
@@ -60,7 +61,7 @@ class Row:
 
 
 class Seating:
-    """The seats of an event, by position from 0. Never changes; how they stand is an `Availability`."""
+    """An event's seats, by position from 0. Immutable: `Availability` holds their states."""
 
     def __init__(self, places: Sequence[Place], stage: tuple[float, float]) -> None:
         self.seats = len(places)
@@ -95,7 +96,7 @@ class Availability:
                     self.set(position, state)
 
     def set(self, position: int, state: int) -> bool:
-        """Say how a seat stands now. Whether that is news."""
+        """Set a seat's state. Returns whether it changed."""
         if self.states[position] == state:
             return False
         self.states[position] = state
@@ -137,7 +138,8 @@ def _side_by_side(places: Sequence[Place]) -> list[list[int]]:
 
 
 def _in_line(places: Sequence[Place], row: list[int]) -> list[int]:
-    """A row's seats as they stand. Plans list seats by number: 1, 3, 5 may be left of an aisle, and 2, 4, 6 right."""
+    """A row's seats in physical order. Plans list them by number, but 1, 3, 5 may be left of an aisle and 2, 4, 6
+    right."""
     steps = [(places[b].x - places[a].x, places[b].y - places[a].y) for a, b in pairwise(row)]
     if all(ax * bx + ay * by >= 0 for (ax, ay), (bx, by) in pairwise(steps)):
         return row
@@ -148,7 +150,7 @@ def _in_line(places: Sequence[Place], row: list[int]) -> list[int]:
 
 
 def _is_apart(places: Sequence[Place], a: int, b: int, gap: float) -> bool:
-    """Whether there is an aisle between neighbours: the plan says so, or they stand further apart than the others."""
+    """Whether an aisle separates two neighbours, according to the plan or an unusually wide gap."""
     first, second = min(a, b), max(a, b)
     return (places[first].aisle_after and second == first + 1) or _distance(places[a], places[b]) > gap > 0
 

@@ -9,7 +9,7 @@ from typing import Final
 
 HEADER: Final = "frontrow-signature"
 AGE_MAX_S: Final = 300
-"""How old a message may be, or how far ahead its clock: clocks differ, and retries are signed anew."""
+"""Maximum age of a message, past or future. Allows for clock skew; retries get a new signature."""
 
 
 def sign(body: bytes, secret: bytes, now_s: int) -> str:

@@ -30,14 +30,14 @@ def trace_of(seed: int, buyers: int, seats: int, party: int, spread_ms: float) -
 
 
 def trace_sha256(trace: Sequence[SeatRequest]) -> str:
-    """What makes two comparisons of one trace recognisable."""
+    """A hash of the trace, which shows whether two comparisons used the same one."""
     return hashlib.sha256(json.dumps([[w.buyer, w.at_ms, w.seats] for w in trace]).encode()).hexdigest()
 
 
 def still_possible(
     trace: Sequence[SeatRequest], turned_away: Collection[int], sold: Collection[int]
 ) -> list[SeatRequest]:
-    """The rejected requests whose seats are all free: at the end, what was undersold."""
+    """The rejected requests whose seats are all free. At the end, these are the lost sales."""
     taken = set(sold)
     return [request for request in trace if request.buyer in turned_away and taken.isdisjoint(request.seats)]
 

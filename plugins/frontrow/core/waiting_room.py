@@ -21,12 +21,12 @@ SEED_BYTES: Final = 32
 
 
 def seed_hash(seed: bytes) -> str:
-    """What is published of the seed before the opening."""
+    """The hash of the seed, published before the opening."""
     return hashlib.sha256(seed).hexdigest()
 
 
 def entrants_hash(tickets: Iterable[str]) -> str:
-    """What is published of the entrants at the opening: over their tickets in ascending order, a line each."""
+    """The hash of the entrants' tickets (ascending, one per line), published at the opening."""
     return hashlib.sha256("".join(f"{ticket}\n" for ticket in sorted(tickets)).encode()).hexdigest()
 
 

@@ -18,7 +18,7 @@ def pause_s(tries: int, jitter: float) -> float:
 
 
 def verdict(status: int | None, tries: int) -> str:
-    """What to do after an answer (None: there was none): "delivered", "disable", "again" or "give_up"."""
+    """The verdict for a status (None for no response): "delivered", "disable", "again" or "give_up"."""
     if status is not None and 200 <= status < 300:
         return "delivered"
     if status == GONE:

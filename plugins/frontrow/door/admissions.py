@@ -23,7 +23,7 @@ KEEPER_ANSWERS_S: Final = 4.0
 CHANGES_WAIT_S: Final = 10.0
 """How long a phone's request stays open when there is no news."""
 SILENT_S: Final = 2 * CHANGES_WAIT_S
-"""A keeper that was not heard of for so long has no network."""
+"""A keeper that has been silent for this long counts as offline."""
 _LOOK_S: Final = 0.15
 """How often the tables are looked at for what other hosts have written."""
 _CHANGES_MAX: Final = 1000
@@ -89,7 +89,7 @@ SELECT booking_id, place_id, nth, position, state, door, extract(epoch FROM admi
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """What a door is told. `door` and `at` are those of the admission, or `door` is the keeper's."""
+    """The decision sent to a door. `door` and `at` describe the admission, or `door` is the keeper's."""
 
     verdict: Verdict
     door: str = ""
@@ -109,7 +109,7 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class SyncResult:
-    """What a phone has to know. `keeper_door` keeps the list; `is_silent` when it has no network.
+    """The update for a phone. `keeper_door` keeps the list; `is_silent` means that door is offline.
 
     A phone that is the keeper may decide by itself once it has all changes.
     """
@@ -193,7 +193,7 @@ class Admissions:
         return await self._postgres.fetch_all(_CHANGES, [event_id, after, _CHANGES_MAX])
 
     async def _lock(self, connection: Any, event_id: int, device: str, door: str) -> tuple[bool, str]:
-        """Let nobody else admit to the event until the transaction ends; whether this phone keeps the list."""
+        """Lock the event's admissions until the transaction ends. Reports whether this phone keeps the list."""
         await connection.execute(_BE_KEEPER, [event_id, device, door])
         keeper, keeper_door, _ = await (await connection.execute(f"{_KEEPER} FOR UPDATE", [event_id])).fetchone()
         return keeper == device, keeper_door

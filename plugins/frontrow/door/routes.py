@@ -49,14 +49,14 @@ class AdmissionRequest(StrictBody):
 
 
 class Admitted(StrictBody):
-    """Whom a phone let in by itself, and when (Unix seconds)."""
+    """An admission that a phone decided locally, with its time (Unix seconds)."""
 
     code: str = Field(min_length=CHARS, max_length=CHARS)
     at: float = Field(ge=0, le=2**33)
 
 
 class SyncRequest(StrictBody):
-    """What a phone has done and knows: all changes up to `after`."""
+    """A phone's local actions and sync position: it has all changes up to `after`."""
 
     device: uuid.UUID = Field(strict=False)
     door: str = Field(min_length=1, max_length=40)

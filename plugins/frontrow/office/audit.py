@@ -60,7 +60,7 @@ class Auditor:
             await trio.sleep(max(self._interval_s - age_s, 0.05))
 
     async def check(self, cause: str) -> dict[str, Any]:
-        """Count everything now, and keep what was found."""
+        """Run all counts now and store the results."""
         began = time.perf_counter()
         row = await self._postgres.fetch_one(COUNT_ALL)
         assert row is not None

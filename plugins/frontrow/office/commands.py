@@ -224,5 +224,5 @@ _COMMANDS: Final = (
 
 
 def commands(open_office: Open) -> Iterator[Command]:
-    """All of them."""
+    """All office commands."""
     return (command.opened_by(open_office) for command in _COMMANDS)

@@ -28,7 +28,7 @@ _LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail)
 
 @dataclass(frozen=True, slots=True)
 class DeskSale:
-    """What is sold, to whom, and how it is paid. `seats` are ids in ascending order, or there is an area."""
+    """A desk sale: places, buyer and payment method. Has either `seats` (ascending ids) or an area."""
 
     event_id: int
     method: DeskMethod

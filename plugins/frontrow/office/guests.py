@@ -52,7 +52,7 @@ class Guest:
 
 
 async def guests(postgres: "Postgres", event_id: int, *, by_place: bool = False) -> list[Guest]:
-    """All of them, by name or in the order of the plan."""
+    """All guests of an event, sorted by name or in seating plan order."""
     found = [Guest(*row) for row in await postgres.fetch_all(_GUESTS, [event_id])]
     if by_place:
         return sorted(found, key=lambda guest: (guest.position, guest.area, guest.name.casefold()))

@@ -1,4 +1,4 @@
-"""Invoices as PDF: who sold what to whom, and the taxes in it. Printed from the order as it stands."""
+"""PDF invoices with seller, buyer, items and included taxes, rendered from the order's current state."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import astuple, dataclass
@@ -26,7 +26,7 @@ WORDS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Invoice:
-    """What is printed. `issued_at` is when the order was confirmed."""
+    """The contents of an invoice. `issued_at` is when the order was confirmed."""
 
     number: str
     issued_at: datetime

@@ -37,7 +37,7 @@ class Entry:
 
     @property
     def tax(self) -> int:
-        """The tax in it, rounded for each entry: totals are sums of what is listed."""
+        """The included tax, rounded per entry so that totals equal the sum of the listed entries."""
         share = self.gross * self.tax_rate / (100 + self.tax_rate)
         return int(share.quantize(Decimal(1), ROUND_HALF_UP))
 

@@ -93,7 +93,7 @@ class Summary:
 
 @dataclass(frozen=True, slots=True)
 class Category:
-    """What is sold now of a category at one price."""
+    """The current sales of one category at one price."""
 
     name: str
     price: int
@@ -165,7 +165,7 @@ def in_words(lines: Sequence[Line]) -> str:
 
 
 async def categories(postgres: "Postgres", event_id: int) -> list[Category]:
-    """What is sold now of an event, free tickets included, the highest price first."""
+    """An event's current sales, including free tickets, highest price first."""
     sold: dict[tuple[str, int], int] = defaultdict(int)
     after = _BEFORE_ALL
     while rows := await _page(postgres, event_id, None, None, after):

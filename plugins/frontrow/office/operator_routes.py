@@ -59,7 +59,7 @@ class TrailQuery(BaseModel):
 
 
 class ExportQuery(BaseModel):
-    """Of which event; all without."""
+    """The event to export. Defaults to all events."""
 
     model_config = ConfigDict(extra="forbid")
 

@@ -148,7 +148,7 @@ def _cells(order: Order) -> tuple[Any, ...]:
 
 
 def _safe(value: Any) -> Any:
-    """A cell that a spreadsheet does not take for a formula: a buyer chooses the name that stands in it."""
+    """Escape a cell so that spreadsheets do not read it as a formula. Names are buyer input."""
     return f"'{value}" if isinstance(value, str) and value[:1] in ("=", "+", "-", "@", "\t", "\r") else value
 
 

@@ -247,7 +247,7 @@ class OrderChanges:
 
 
 async def _lock(connection: Any, order_id: str, lines: Collection[Line]) -> tuple[int, str, list[int], int, int, int]:
-    """The order as nobody can change it until the end of the transaction. `lines` are as they were read before."""
+    """Lock the order until the transaction ends and return it. `lines` are the lines read earlier."""
     row = await (await connection.execute(_LOCK, [order_id])).fetchone()
     if row is None:
         raise InvalidChange("only a confirmed order can be changed")

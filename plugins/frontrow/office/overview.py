@@ -1,4 +1,4 @@
-"""The performances as the office lists them: by date, with what is sold of each."""
+"""The office's list of performances, by date, with the sales of each."""
 
 from dataclasses import dataclass
 from datetime import datetime

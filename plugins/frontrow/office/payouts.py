@@ -1,4 +1,4 @@
-"""Payouts: what the payment provider sent to the bank, beside what it took for the orders."""
+"""Payouts: the payment provider's bank transfers, compared with the amounts it collected for orders."""
 
 from dataclasses import dataclass
 from datetime import date
@@ -29,7 +29,7 @@ _LOG: Final = "INSERT INTO frontrow.operations (actor, action, detail) VALUES (%
 
 @dataclass(frozen=True, slots=True)
 class Payout:
-    """Money at the bank. `fee` is what the provider kept; both in the currency's smallest unit."""
+    """A transfer to the bank and the provider's `fee`, both in the currency's smallest unit."""
 
     id: int
     paid_on: date
@@ -50,7 +50,7 @@ class Payouts:
         return [Payout(*row) for row in await self._postgres.fetch_all(_LATEST, [SHOWN_MAX])]
 
     async def outstanding(self) -> dict[str, int]:
-        """What the provider has taken, and neither refunded, kept nor paid out yet, by currency."""
+        """The provider's balance by currency: payments minus refunds, fees and payouts."""
         return dict(await self._postgres.fetch_all(_OUTSTANDING, [list(DESK_METHODS)]))
 
     async def add(self, payout: Payout, actor: str) -> None:

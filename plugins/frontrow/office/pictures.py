@@ -19,7 +19,7 @@ class InvalidPicture(HostError):
 
 
 def to_webp(content: bytes) -> bytes:
-    """A picture as WebP, upright, no side longer than `SIDE_PX`, and without what the camera wrote into it.
+    """Convert a picture to WebP: upright, at most `SIDE_PX` per side, without camera metadata.
 
     Takes up to a second: call it in a thread.
 

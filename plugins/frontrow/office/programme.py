@@ -157,7 +157,7 @@ class Programme:
         return made
 
     async def correct(self, details: Performance, actor: str, *, action: str = "correct") -> int:
-        """Save what a performance is now; how many bookings are told that it was moved."""
+        """Update a performance. Returns the number of bookings notified that it has moved."""
         before = await self._performances.find(details.event_id)
         if before is None:
             raise InvalidProgramme("there is no such performance")
@@ -180,7 +180,8 @@ class Programme:
         return told
 
     async def cancel(self, event_id: int, reason: str, actor: str) -> int:
-        """Cancel a performance: its sale ends, and `Cancellations` refunds every order; how many bookings are told.
+        """Cancel a performance and end its sale. `Cancellations` refunds every order. Returns the number of bookings
+        notified.
 
         Doing it again changes nothing.
         """
@@ -212,12 +213,12 @@ class Programme:
         await self._postgres.execute(_PRUNE_PICTURES)
 
     async def bookings(self, event_id: int) -> int:
-        """How many bookings would be told of a change."""
+        """The number of bookings that would be notified of a change."""
         return int(await self._postgres.fetch_value(_HOLDERS, [event_id]))
 
 
 def _moved(before: Performance, now: Performance) -> dict[str, Any]:
-    """What ticket holders have to know: another time or another place. Nothing when both stay."""
+    """The changes of time or place to send to ticket holders. Empty if neither changed."""
     old, new = ([each.starts_at, each.place, each.address] for each in (before, now))
     if old == new or before.starts_at is None:
         return {}

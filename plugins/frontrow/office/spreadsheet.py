@@ -28,7 +28,7 @@ HEADINGS: Final = (
 PLAIN: Final = {"strings_to_formulas": False, "strings_to_urls": False, "strings_to_numbers": False, "in_memory": True}
 """A name that begins with "=" is no formula, and one like a web address no link."""
 WORDS: Final = ("Journal", "Sums", "Paid", "Refunded", "Balance", "Total", *(heading for heading, _ in HEADINGS))
-"""What a translation has to have, besides the methods of payment."""
+"""The words that a translation must cover, besides the payment methods."""
 
 
 async def workbook(pages: AsyncIterable[list[JournalRow]], words: dict[str, str]) -> bytes:

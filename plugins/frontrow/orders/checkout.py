@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from host.api import Postgres
 
 LOOK_INTERVAL_S: Final = 0.5
-"""How often orders that somebody has to look at are looked for."""
+"""The polling interval for orders that need processing."""
 LEASE_MAX: Final = 50
 MADE_MAX: Final = 10_000
 """Orders made here and not paid yet that are remembered; of more, the oldest are looked up."""
@@ -52,7 +52,7 @@ _NOT_DECIDED: Final = (box_office.UNKNOWN, box_office.UNAVAILABLE)
 
 @dataclass(slots=True, eq=False)
 class _InProgress:
-    """An order that is being driven. `has_news`: its driver looks at it once more before it leaves."""
+    """An order being processed. `has_news` makes its task check it once more before exiting."""
 
     done: trio.Event = field(default_factory=trio.Event)
     has_news: bool = False
@@ -86,7 +86,7 @@ class Checkout:
         self._nursery: trio.Nursery | None = None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Look after orders until cancelled; what is left undone then is found by the next start, here or elsewhere."""
+        """Process orders until cancelled. The next start, on any host, resumes unfinished work."""
         async with trio.open_nursery() as nursery:
             await nursery.start(self.store.run)
             self._nursery = nursery
@@ -131,7 +131,7 @@ class Checkout:
         return order
 
     async def pay(self, order_id: str, card: str) -> Order:
-        """Pay an order and see it through; the order as it stands then. Repeated, nothing is paid twice.
+        """Pay and process an order, then return it. Repeating the call never charges twice.
 
         Raises:
             NoOrder: there is none.
@@ -174,7 +174,7 @@ class Checkout:
         return await self.advance(order), has_moved
 
     async def accept_reports(self, reports: Sequence[Report]) -> list[bool | Exception]:
-        """Take note of what the provider reports, each once; for each whether it was news. Returns after the commit.
+        """Record each provider report once. Returns, after the commit, whether each was new.
 
         In place of an answer there may be `NoOrder`, when the order is not ours, or `ServiceUnavailable` or
         `OutcomeUnknown`, when it is not noted: the provider will report it again.
@@ -203,7 +203,7 @@ class Checkout:
         return is_news
 
     async def advance(self, order: Order, money: Payment | None = None) -> Order:
-        """Do what is left to do for an order, as far as it goes now; the order then.
+        """Run an order's remaining steps as far as currently possible. Returns the updated order.
 
         `money` that the order does not know of yet is noted first: by the statement that claims the seats, as a rule.
         """
@@ -293,7 +293,7 @@ class Checkout:
         return order
 
     async def _refuse_capture(self, order: Order, payment_id: str, reason: str) -> Order:
-        """Give up what the card has reserved, and let the buyer try another one."""
+        """Void the card's authorization and let the buyer try another card."""
         try:
             await self.provider.void(payment_id)
         except Refused:
@@ -317,7 +317,7 @@ class Checkout:
         return order if has_moved else await self._place_money(order, money.captured)
 
     async def _place_money(self, order: Order, captured: int) -> Order:
-        """The order moved on between the look and the step: what the money means to it now."""
+        """Apply a payment to an order whose state changed between the read and the transition."""
         while (name := event_of_money(order.state, captured)) != "money":
             order, has_moved = await self.store.apply(Transition(order.id, name, try_s=RETRY_S))
             if has_moved:
@@ -344,7 +344,7 @@ class Checkout:
         return order
 
     async def resume_pending(self) -> None:
-        """Drive the orders that somebody has to look at, in tasks of their own."""
+        """Process the pending orders, each in its own task."""
         try:
             order_ids = await self.store.lease(LEASE_MAX)
         except _AWAY as error:

@@ -7,7 +7,7 @@ from plugins.frontrow.orders.store import Order
 
 
 def order_document(order: Order) -> dict[str, Any]:
-    """What the API says of an order."""
+    """The API representation of an order."""
     document: dict[str, Any] = {
         "id": order.id,
         "url": f"/api/frontrow/orders/{order.id}",

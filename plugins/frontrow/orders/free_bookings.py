@@ -78,7 +78,7 @@ class FreeBookings:
         return as_order(row)
 
     async def pages(self, event_id: int | None) -> AsyncIterator[list[Order]]:
-        """All of them, or those of one event, by id: some hundreds at a time."""
+        """Yield all free bookings, or those of one event, by id in pages of a few hundred."""
         after = _BEFORE_ALL
         while rows := await self._postgres.fetch_all(_PAGE, {"event": event_id, "after": after, "limit": PAGE_MAX}):
             yield [as_order(row) for row in rows]

@@ -22,7 +22,7 @@ VoucherCode = Annotated[
 
 
 class BuyerDetails(StrictBody):
-    """Who buys, for tickets, e-mails and invoices. All of it may be left out.
+    """The buyer's details for tickets, e-mails and invoices. All fields are optional.
 
     `holders` has a name for each seat in the order of the hold, or for each place of an area; where one is empty, the
     ticket is the buyer's.

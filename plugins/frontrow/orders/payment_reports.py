@@ -8,7 +8,7 @@ from plugins.frontrow.orders.store import Transition
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What the provider says of a payment, by a webhook."""
+    """The provider's webhook report on a payment."""
 
     id: str
     kind: str

@@ -31,7 +31,7 @@ class Refused(HostError):
 
 
 class PaymentProvider(Protocol):
-    """What a payment provider must be able to do. All of it raises `Refused` and `OutcomeUnknown`."""
+    """The payment provider interface. Every method can raise `Refused` or `OutcomeUnknown`."""
 
     async def authorise(self, order_id: str, amount: int, currency: str, method: str, card: str) -> Payment:
         """Reserve the money, or take it at once where the method cannot wait. Answers the payment there is.
@@ -45,11 +45,11 @@ class PaymentProvider(Protocol):
         ...
 
     async def capture(self, payment_id: str, amount: int) -> Payment:
-        """Take what was reserved."""
+        """Capture an authorized payment."""
         ...
 
     async def void(self, payment_id: str) -> Payment:
-        """Give up what was reserved."""
+        """Release an authorization."""
         ...
 
     async def refund(self, payment_id: str, amount: int) -> Payment:
@@ -113,7 +113,7 @@ class HttpPaymentProvider:
 
 
 async def _content_of(reply: "Reply") -> bytes:
-    """All of an answer. Raises `OutcomeUnknown` for one that is larger than any can be."""
+    """Read the whole response body. Raises `OutcomeUnknown` if it is too large to be valid."""
     content = b""
     async with aclosing(reply):
         async for part in reply:

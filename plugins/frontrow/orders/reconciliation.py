@@ -21,7 +21,7 @@ AT_ONCE_MAX: Final = 8
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """What the sale and the provider say of one order. Sums in the currency's smallest unit."""
+    """One order as recorded by the sale and by the provider. Amounts are in the currency's smallest unit."""
 
     order_id: str
     state: str

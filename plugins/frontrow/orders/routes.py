@@ -271,7 +271,7 @@ class OrderRoutes:
     async def _once(
         self, key: Key, asked: dict[str, Any], order_id: str, work: Callable[[str], Awaitable[Response]]
     ) -> Response:
-        """Do the work, or repeat what came of it under this Idempotency-Key.
+        """Run `work`, or replay the response stored under this Idempotency-Key.
 
         The work is safe to repeat under one order id, which the key remembers: an attempt that was cut short is
         taken over by the next. Answers that are not final are not kept.
@@ -345,7 +345,7 @@ def _made(order: Order) -> Response:
 
 
 def _paid(order: Order) -> Response:
-    """What a buyer hears who paid."""
+    """The response to a buyer's payment."""
     document = order_document(order)
     was_confirmed = any(step["state"] == "confirmed" for step in document["steps"])
     if was_confirmed:

@@ -25,7 +25,8 @@ Known = TypeVar("Known")
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """An order as it stands. Sums in the currency's smallest unit; `left_ms` until it must be paid, by the database.
+    """An order's current state. Amounts are in the currency's smallest unit. `left_ms` is the time left to pay, by
+    the database's clock.
 
     `pay_url` is where its buyer has to go to pay, when that was just asked for.
     """
@@ -78,7 +79,8 @@ class NewOrder:
 
 @dataclass(frozen=True, slots=True)
 class Transition:
-    """A step of an order. Sums are totals, and only ever grow. `try_s`: when to look at it next, `NEVER_S` not at all.
+    """An order's state change. Amounts are totals and never decrease. `try_s` is the delay until the next check, or
+    `NEVER_S` for none.
 
     With an `event` (the provider's id of it) it is made once, whoever reports it how often.
     """
@@ -112,7 +114,7 @@ class OrderStore:
         self._transitions = Batcher(self._apply, lambda transition: [transition.id], alone_after=alone)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Carry out what is asked for, until cancelled."""
+        """Process queued requests until cancelled."""
         async with trio.open_nursery() as nursery:
             for batcher in (self._makes, self._finds, self._transitions):
                 await nursery.start(batcher.run)
@@ -143,11 +145,11 @@ class OrderStore:
         return [answer if isinstance(answer, Exception) else answer or _no_order() for answer in answers]
 
     async def lease(self, limit: int) -> list[str]:
-        """Orders that somebody has to look at now. Nobody else gets them for a while, which doubles with each time."""
+        """Take an exclusive lease on orders that are due. An order's lease time doubles with each lease."""
         return [row[0] for row in await self._postgres.fetch_all(LEASE, [limit])]
 
     async def stop_polling(self, order: Order) -> None:
-        """Nobody has to look at an order any more, if it still stands as it is here."""
+        """Stop polling an order, unless it has changed since it was read."""
         await self._postgres.execute(REST, [order.id, order.state])
 
     async def pages(self, event_id: int | None) -> AsyncIterator[list[Order]]:

@@ -1,11 +1,11 @@
-"""What happened at the checkout, for metrics."""
+"""Checkout counters for metrics."""
 
 from dataclasses import dataclass
 
 
 @dataclass(slots=True)
 class CheckoutTally:
-    """What happened at the checkout; counts only ever grow."""
+    """Checkout counters. They never decrease."""
 
     orders: int = 0
     orders_confirmed: int = 0

@@ -87,7 +87,7 @@ class OutboxEvent:
     at: float
 
     def document(self) -> dict[str, Any]:
-        """What subscribers read."""
+        """The payload for subscribers."""
         return {
             "id": self.id,
             "kind": self.kind,
@@ -147,10 +147,10 @@ class Relay:
         self.failures_total = 0
         self.backlog = 0
         self._owed_to = 0
-        """The last position that subscribers were told they get while the sinks take nothing."""
+        """The last position queued for subscribers while the sinks are failing."""
 
     async def run(self) -> None:
-        """Relay until cancelled. What is under way then is sent again by whoever comes next."""
+        """Relay until cancelled. The next relay resends any messages that were in flight."""
         while True:
             try:
                 while await self.relay_some() == BATCH_MAX:
@@ -167,14 +167,14 @@ class Relay:
             await trio.sleep(INTERVAL_S)
 
     async def _owe_meanwhile(self) -> None:
-        """Let subscribers have what the sinks do not take."""
+        """Queue messages for subscribers even though the sinks have not accepted them."""
         while reached := await self._postgres.fetch_value(_OWED_MEANWHILE, [self._owed_to, BATCH_MAX]):
             if self._has_mail:
                 await self._postgres.execute(_MAILS.format("> %s AND told.position <= %s"), [self._owed_to, reached])
             self._owed_to = reached
 
     async def relay_some(self) -> int:
-        """Send the next of what is unsent; how many. 0 also when another relay is at work.
+        """Send the next unsent batch and return its size. Also returns 0 if another relay is active.
 
         Raises:
             ServiceUnavailable, OutcomeUnknown: a service is away; some may have been sent, and will be again.

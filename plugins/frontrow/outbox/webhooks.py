@@ -83,14 +83,14 @@ class Webhooks:
         self.failed_total = 0
 
     async def subscribe(self, url: str, kinds: list[str]) -> tuple[int, str]:
-        """A new subscription: its id, and the secret that signs what it gets."""
+        """Create a subscription. Returns its id and the secret that signs its deliveries."""
         secret = secrets.token_urlsafe(24)
         row = await self._postgres.fetch_one(_NEW, [url, secret, kinds])
         assert row is not None
         return int(row[0]), secret
 
     async def unsubscribe(self, subscription_id: int) -> bool:
-        """End a subscription, with what it is owed; whether there was one."""
+        """End a subscription and drop its pending deliveries. Returns whether it existed."""
         return await self._postgres.execute(_DROP, [subscription_id]) > 0
 
     async def all(self) -> list[dict[str, Any]]:
@@ -109,7 +109,7 @@ class Webhooks:
             await trio.sleep(INTERVAL_S)
 
     async def deliver_some(self) -> int:
-        """Deliver what is due, some of it at once; how many were tried."""
+        """Deliver due webhooks, several at a time. Returns the number attempted."""
         rows = await self._postgres.fetch_all(_LEASE, [AT_ONCE_MAX, LEASE_S])
         async with trio.open_nursery() as nursery:
             for subscription_id, tries, url, secret, *event in rows:

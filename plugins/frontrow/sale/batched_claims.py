@@ -195,7 +195,7 @@ class BatchedClaims(SeatClaims):
 
 
 def _keys(claim: Claim) -> list[Hashable]:
-    """What no two claims of one statement may both want."""
+    """A claim's conflict keys. No two claims in one statement may share a key."""
     keys: list[Hashable] = [claim.booking_id, (claim.event_id, claim.buyer), *claim.seats]
     if claim.area:
         keys.append(("area", claim.area))

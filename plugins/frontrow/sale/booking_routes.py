@@ -41,7 +41,7 @@ BOOKINGS: Final = "/api/frontrow/bookings"
 EVENTS: Final = "/api/frontrow/events"
 
 KEEP_ANSWER_S: Final = 2.0
-"""How long keeping an answer may take once the booking is decided, whoever has left meanwhile."""
+"""Timeout for storing the response to a decided booking, even if the client has disconnected."""
 
 ID_DIGITS_MAX: Final = 18
 """Longer numbers are beyond a bigint."""
@@ -288,7 +288,7 @@ def key_of(request: Request) -> str:
 
 
 def held_response(event: SeatMap, held: GrantedHold, secret: bytes, *, how: str | None = None) -> Response:
-    """The answer to whoever got a hold."""
+    """The response to a successful hold request."""
     hold = held.hold
     document: dict[str, Any] = {
         "token": encode(hold, secret),

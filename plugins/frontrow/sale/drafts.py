@@ -62,5 +62,5 @@ class Drafts:
         return is_draft
 
     def forget(self, event_id: int) -> None:
-        """The event's state has changed: look at it again."""
+        """Invalidate the event's cached state after a change."""
         self._known.pop(event_id, None)

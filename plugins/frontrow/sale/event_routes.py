@@ -41,7 +41,7 @@ MAPS_MAX: Final = 8
 PLAN_BYTES_MAX: Final = 16 * 1024 * 1024
 """An arena of 20,000 seats is 1.3 MB."""
 TRIES_MAX: Final = 12
-"""How many blocks of seats are tried before a search is told that others are faster."""
+"""Maximum seat blocks to try before a search reports that other buyers were faster."""
 _ID_DIGITS_MAX: Final = 18
 
 _AWAY: Final = "The database is away; nothing was done"
@@ -338,7 +338,7 @@ class EventRoutes:
     async def _try(
         self, event: SeatMap, live: LiveSeats, found: Found, wanted: BestRequest, key: str
     ) -> Response | None:
-        """Hold what was found; None when somebody else was faster, who is on the map then."""
+        """Hold the seats found. If another buyer was faster, update the map and return None."""
         seats = tuple(sorted(event.seat_ids[position] for position in found.positions))
         search = repr((wanted.tier, wanted.count, wanted.accessible, wanted.apart))
         selection = SeatSelection(event.event_id, wanted.buyer, seats, key=key, search=search, ticket=wanted.ticket)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 HOLDS: Final = "/api/frontrow/holds"
 TRIES_MAX: Final = 3
-"""Tries at seats that layer 1 refuses although nobody has them; after that, layer 2 alone decides."""
+"""Maximum attempts when layer 1 refuses seats that are free. After that, layer 2 alone decides."""
 
 _SALE_STATUS: Final = """
 SELECT wanted.place,
@@ -50,7 +50,7 @@ SELECT wanted.place,
 
 @dataclass(frozen=True, slots=True)
 class SeatSelection:
-    """What a buyer asks for. `seats` are ids in ascending order, or there is an `area` and a `quantity`."""
+    """A buyer's selection: either `seats` (ascending ids), or an `area` and a `quantity`."""
 
     event_id: int
     buyer: str
@@ -59,9 +59,9 @@ class SeatSelection:
     quantity: int = 0
     key: str = ""
     ticket: str = ""
-    """Of the waiting room, when the event has one."""
+    """The waiting room ticket, if the event has a waiting room."""
     search: str = ""
-    """What was asked for under the key, when that is not these seats but a search that found them."""
+    """The search that found these seats, if any. The key then refers to the search instead of the seats."""
 
     @property
     def places(self) -> int:
@@ -70,7 +70,7 @@ class SeatSelection:
 
 @dataclass(frozen=True, slots=True)
 class SaleStatus:
-    """What Postgres says about a selection. `places_left` is None when the event has no such area.
+    """A selection's status in Postgres. `places_left` is None if the event has no such area.
 
     `limit` is how many places of the event one buyer may own, `owned` how many this buyer owns.
     """
@@ -173,7 +173,7 @@ class HoldService:
         return held
 
     async def extend(self, hold: Hold, ttl_ms: int) -> int:
-        """Lengthen a hold and what is counted of it; as `SeatHolds.extend`."""
+        """Extend a hold and its place counts. See `SeatHolds.extend`."""
         holds = self.office.holds
         result = await holds.extend(hold, ttl_ms)
         if result == TAKEN and await self._sold_of_marked(hold, await holds.look(hold) or []) == []:
@@ -217,7 +217,7 @@ class HoldService:
             await holds.drop_places(holds.buyer_key(hold), hold.nonce)
 
     async def status(self, selection: SeatSelection) -> SaleStatus:
-        """What Postgres says about a selection now."""
+        """Read a selection's current status from Postgres."""
         status = await self._statuses.ask(selection)
         if status is None:
             raise problems.no_event(selection.event_id)
@@ -248,7 +248,7 @@ class HoldService:
         return [found.get(place) for place in range(len(selections))]
 
     async def _nonce(self, selection: SeatSelection) -> str:
-        """The hold's mark: by lot, or the same for the same Idempotency-Key; refuses a key of another wanted.
+        """The hold's nonce: random, or fixed per Idempotency-Key. Rejects a key used for another selection.
 
         The key is remembered in layer 1, where the hold is, and is lost with it too.
         """
@@ -313,7 +313,7 @@ class HoldService:
         return GrantedHold(hold, holds.ttl_ms, is_protected=False)
 
     async def _sold_of_marked(self, hold: Hold, states: Sequence[HoldState]) -> list[int] | None:
-        """What is sold of a hold's seats, if layer 1 has any marked as sold; None when it has none.
+        """The hold's seats that are sold, or None if layer 1 has marked none of them as sold.
 
         Marks of seats that came back while it could not be told are taken away.
         """
@@ -360,7 +360,7 @@ class HoldService:
 
 
 def price_of(event: SeatMap, hold: Hold) -> int:
-    """What a hold costs, in the currency's smallest unit."""
+    """The price of a hold, in the currency's smallest unit."""
     area = event.area(hold.area)
     if area is not None:
         return event.prices[area.tier] * hold.quantity

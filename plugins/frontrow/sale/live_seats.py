@@ -47,11 +47,11 @@ class LiveSeats:
         return area.capacity - self.areas_sold.get(area.id, 0)
 
     def free(self) -> dict[int, int]:
-        """The same of all areas, by their ids."""
+        """The number of free places in each area, by area id."""
         return {area.id: self.free_of(area) for area in self.event.areas}
 
     def update(self, seats: tuple[int, ...], state: int) -> None:
-        """Say how seats (by id) stand now."""
+        """Set the state of seats, given by id."""
         for seat in seats:
             position = self.event.position_of.get(seat)
             if position is not None:
@@ -59,7 +59,7 @@ class LiveSeats:
 
 
 class LiveSeatsCache:
-    """The copies of the events that somebody looks at. What this host does goes to `feed`, for the others' copies."""
+    """Cached seat maps of the events being viewed. This host's changes reach other hosts through `feed`."""
 
     def __init__(self, postgres: "Postgres", venues: Venues, holds: SeatHolds, feed: MapFeed) -> None:
         self._feed = feed
@@ -69,7 +69,7 @@ class LiveSeatsCache:
         self._live: OrderedDict[int, LiveSeats] = OrderedDict()
 
     async def get(self, event_id: int, *, age_max_s: float = MAP_AGE_MAX_S) -> LiveSeats | None:
-        """The copy of an event, read anew if it is older than that; None when there is no such event."""
+        """An event's cached seat map, reloaded if older than `age_max_s`. None if there is no such event."""
         event = await self._venues.seat_map(event_id)
         if event is None:
             return None
@@ -89,7 +89,7 @@ class LiveSeatsCache:
         return live
 
     def update(self, event_id: int, seats: Sequence[int], state: int, *, ttl_ms: int = 0) -> None:
-        """Say how seats (by id) stand now: here, and to the other hosts. `ttl_ms`: how long they are held."""
+        """Set the state of seats (by id) and publish it to other hosts. `ttl_ms` is the hold's duration."""
         live = self._live.get(event_id)
         if live is not None:
             live.update(tuple(seats), state)
@@ -103,7 +103,7 @@ class LiveSeatsCache:
             self._feed.publish(event_id, tuple(position for position, _ in places), state)
 
     def update_areas(self, event_id: int) -> None:
-        """Say that places of areas were sold, or came back: whoever watches reads how many are left."""
+        """Announce that area places were sold or released, so that watchers reload the remaining counts."""
         self._feed.publish_areas(event_id)
 
     async def read_areas(self, live: LiveSeats) -> None:
@@ -112,7 +112,7 @@ class LiveSeatsCache:
         live.areas_sold = dict(areas)
 
     async def read(self, live: LiveSeats) -> None:
-        """Read truth and holds again. Without Redis nobody is known to hold anything."""
+        """Reload the database state and the holds. Without Redis, no seats are shown as held."""
         event = live.event
         held = await self._holds.held_among(event.event_id, event.seat_ids)
         letters: str = await self._postgres.fetch_value(_STATES, [event.event_id]) or ""

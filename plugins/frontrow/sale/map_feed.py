@@ -22,16 +22,16 @@ INTERVAL_S: Final = 0.05
 ENTRIES_MAX: Final = 5000
 """About how many entries a stream keeps: who comes back later gets the whole map."""
 LAPSES_MAX: Final = 200_000
-"""Holds whose end is waited for; of more, the map learns when it is read anew."""
+"""Maximum holds tracked for expiry. The map picks up further expiries when it reloads."""
 MARGIN_S: Final = 0.2
 _OF_AREAS: Final = ("a", "1")
-"""The field of an entry that says so of areas; a host that does not know it passes over it."""
+"""The entry field that flags a change to areas. Hosts that do not know the field ignore it."""
 
 AWAY: Final = (ServiceUnavailable, OutcomeUnknown, RedisError)
 
 
 class Entry(NamedTuple):
-    """How seats (by position) stand, and whether the places of areas have changed: how many are left is to be read."""
+    """Seat states by position, and whether areas have changed and their counts must be reloaded."""
 
     id: str
     states: dict[int, int]
@@ -50,7 +50,7 @@ class MapFeed:
         self._lapses: list[tuple[float, int, tuple[tuple[int, int], ...]]] = []
 
     def publish(self, event_id: int, positions: tuple[int, ...], state: int) -> None:
-        """Let everybody know how seats stand, in a moment. Never blocks; places of an area have no seats to tell of."""
+        """Queue seat states for broadcast. Never blocks. Area places have no seats to publish."""
         if not positions:
             return
         pending = self._pending.setdefault(event_id, {})
@@ -68,7 +68,7 @@ class MapFeed:
             heapq.heappush(self._lapses, (trio.current_time() + ttl_ms / 1000 + MARGIN_S, event_id, seats))
 
     async def run(self) -> None:
-        """Write what was said, until cancelled."""
+        """Write the published changes until cancelled."""
         while True:
             await trio.sleep(INTERVAL_S)
             try:

@@ -27,11 +27,11 @@ WATCHER_COST_S: Final = 0.0012
 """Each watcher makes the frames this much rarer: however many watch, it is some eight hundred deliveries a second, at
 less than a twentieth of a core. Up to eighty watchers get ten frames a second, a thousand get five in six seconds."""
 WAVE: Final = 32
-"""Watchers woken at once: about a millisecond, in which nobody else is served."""
+"""Watchers woken per wave. A wave blocks other work for about a millisecond."""
 READ_S: Final = 10.0
-"""How often a watched seat map is read anew, which finds what no host said."""
+"""The reload interval of a watched seat map. Reloading finds changes that no host published."""
 READ_WITHOUT_REDIS_S: Final = 1.0
-"""The same while the hosts cannot tell each other anything."""
+"""The reload interval while hosts cannot exchange updates through Redis."""
 FRAMES_KEPT: Final = 256
 WATCHERS_MAX: Final = 5000
 
@@ -40,7 +40,7 @@ Version = tuple[int, int]
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """What changed between two versions, encoded once for all watchers."""
+    """The changes between two versions, encoded once for all watchers."""
 
     after: Version
     version: Version
@@ -60,16 +60,16 @@ class WatchedMap:
     idle: trio.Event = field(default_factory=trio.Event)
     is_draft: bool = False
     told: bytearray = field(default_factory=bytearray)
-    """How each seat stands by what was told last."""
+    """Each seat's state as last sent to watchers."""
     read_at: float = 0.0
     """The reading of the seats that was compared with it last."""
     free: dict[int, int] = field(default_factory=dict)
-    """The places that each area had left when it was last told."""
+    """Each area's free places as last sent to watchers."""
     _whole: tuple[Version, bytes] = ((-1, -1), b"")
     _waiting: OrderedDict[Task, None] = field(default_factory=OrderedDict)
 
     def missed(self, seen: int) -> bytes:
-        """What a watcher is sent that has seen so many frames; it is up to date then."""
+        """The data that brings a watcher up to date after `seen` frames."""
         count = self.frames_made - seen
         if count == 1:
             return self.frames[-1].event
@@ -79,7 +79,7 @@ class WatchedMap:
         return b"".join(events)
 
     def frames_until(self, version: Version) -> int | None:
-        """How many frames somebody has seen who saw this version last; None when what came after is not here."""
+        """The number of frames up to this version, or None if the later frames are not available."""
         if version == self.version:
             return self.frames_made
         if not self.frames or not self.frames[0].after <= version < self.version:
@@ -99,7 +99,7 @@ class WatchedMap:
         return self._whole[1]
 
     async def wait(self) -> None:
-        """Wait until there may be frames that one has not seen."""
+        """Wait until new frames may be available."""
         task = current_task()
         self._waiting[task] = None
 
@@ -110,7 +110,7 @@ class WatchedMap:
         await wait_task_rescheduled(leave)
 
     async def wake(self) -> None:
-        """Wake whoever waits, in waves."""
+        """Wake the waiting watchers in waves."""
         for number in range(len(self._waiting)):
             if not self._waiting:
                 return
@@ -136,7 +136,7 @@ class MapStreams:
         return sum(watched.watchers for watched in self._watched.values())
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Read for whoever watches, until cancelled."""
+        """Read updates for watched maps until cancelled."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             task_status.started()
@@ -196,7 +196,7 @@ class MapStreams:
         watched.version = max(parse_version(watched.cursor) or (0, 0), (watched.version[0], watched.version[1] + 1))
 
     async def _read_on(self, watched: WatchedMap) -> None:
-        """Read until nobody watches any more."""
+        """Read updates until the map has no watchers left."""
         event_id = watched.live.event.event_id
         read_at = trio.current_time()
         while watched.watchers or not watched.idle.is_set():
@@ -221,7 +221,7 @@ class MapStreams:
         self._watched.pop(event_id, None)
 
     async def _read_anew(self, watched: WatchedMap) -> None:
-        """Read the truth again; what nobody said is said now."""
+        """Reload from the source of truth and send any changes that were never published."""
         event_id = watched.live.event.event_id
         with suppress(*AWAY):
             await self._live_seats.read(watched.live)
@@ -266,12 +266,12 @@ class MapStreams:
 
 
 def version_text(version: Version) -> str:
-    """A version as it is told."""
+    """Format a version for clients."""
     return f"{version[0]}-{version[1]}"
 
 
 def parse_version(text: str) -> Version | None:
-    """A version that was told, None when it is none."""
+    """Parse a version string. Returns None if it is invalid."""
     major, dash, minor = text.partition("-")
     is_version = dash and major.isascii() and major.isdecimal() and minor.isascii() and minor.isdecimal()
     return (int(major), int(minor)) if is_version and len(text) < 40 else None

@@ -41,7 +41,7 @@ class BestRequest(StrictBody):
 
 
 class ListQuery(BaseModel):
-    """Which part of a list: so many, after the one of that id."""
+    """Pagination: the page size and the id to start after."""
 
     model_config = ConfigDict(extra="forbid")
 
@@ -80,14 +80,14 @@ class EventRequest(StrictBody):
 
 
 class BookingRequest(StrictBody):
-    """The token of a hold, from whoever has it."""
+    """A hold's token, accepted from any bearer."""
 
     token: str = Field(min_length=1, max_length=200)
     buyer: Buyer = "guest"
 
 
 class HoldAnswer(BaseModel):
-    """A hold. `protected` is false while layer 1 is away: then whoever books first has the seats.
+    """A hold. `protected` is false while layer 1 is unavailable; the first to book then gets the seats.
 
     `price` is in the smallest unit of `currency`; with none there is nothing to pay. `how` is what a search for the
     best seats had to give up.

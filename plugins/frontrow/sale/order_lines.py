@@ -1,4 +1,4 @@
-"""What an order consists of: each place with its name, its category, and the price and tax at which it was ordered."""
+"""Order lines: each place with its name, category, and price and tax at the time of the order."""
 
 from collections import defaultdict
 from collections.abc import Collection

@@ -1,4 +1,4 @@
-"""Reads what the public pages show. Visitors who arrive together share one set of queries, and nothing is cached."""
+"""Loads data for the public pages. Concurrent visitors share one set of queries; nothing is cached."""
 
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from dataclasses import dataclass

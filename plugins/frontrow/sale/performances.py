@@ -32,7 +32,7 @@ _SET_ORGANISER: Final = "UPDATE frontrow.organiser SET name = %s, address = %s, 
 
 @dataclass(frozen=True, slots=True)
 class Organiser:
-    """Whose events these are. All of it may be empty; `address` has line breaks."""
+    """The organiser of the events. Any field may be empty; `address` contains line breaks."""
 
     name: str = ""
     address: str = ""
@@ -86,7 +86,7 @@ class Performances:
         return (await self.find_many([event_id])).get(event_id)
 
     async def find_many(self, event_ids: Sequence[int]) -> dict[int, Performance]:
-        """The same of several, by the events' ids."""
+        """The performances of several events, by event id."""
         rows = await self._postgres.fetch_all(_FIND, [list(event_ids)])
         return {row[0]: _performance(row) for row in rows}
 
@@ -100,7 +100,7 @@ class Performances:
         return None if row is None else (row[0], row[1], bytes(row[2]))
 
     async def organiser(self) -> Organiser:
-        """Whose events these are."""
+        """The organiser of the events."""
         row = await self._postgres.fetch_one(_ORGANISER)
         return Organiser(*row) if row else Organiser()
 

@@ -1,4 +1,4 @@
-"""What a search for the best seats found, kept under its Idempotency-Key.
+"""Results of best-seat searches, stored by Idempotency-Key.
 
 The seats are noted before they are held. A search that is repeated because its answer got lost asks for the same ones
 first, which are its own still, and not for the next best beside them.
@@ -21,12 +21,12 @@ class SearchResults:
         self._ttl_ms = ttl_ms
 
     async def found(self, asked: dict[str, Any]) -> Found | None:
-        """What this search found last; None when it is new, or Redis is away."""
+        """The last result of this search, or None if the search is new or Redis is unavailable."""
         how, _, positions = (await self._holds.get_value(_name(asked)) or "").partition(":")
         return next((Found(tuple(map(int, positions.split(","))), each) for each in get_args(How) if each == how), None)
 
     async def save(self, asked: dict[str, Any], found: Found) -> None:
-        """Keep what a search is about to hold."""
+        """Store the seats that a search is about to hold."""
         await self._holds.set_value(_name(asked), f"{found.how}:{','.join(map(str, found.positions))}", self._ttl_ms)
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 SEAT_MAPS_CACHED_MAX: Final = 8
 """Events whose seat maps are kept in memory. An arena of 20,000 seats takes about 12 MB."""
 CORRECTIONS_S: Final = 1.0
-"""How long a host may go on with a price or a name that was corrected on another."""
+"""How long a host may use a stale price or name after another host corrects it."""
 
 _NEW_VENUE: Final = (
     "INSERT INTO frontrow.venues (name, plan, seats, places) VALUES (%s, %s::jsonb, %s, %s) RETURNING id"
@@ -133,7 +133,7 @@ class SeatMap:
         return next((area for area in self.areas if area.id == area_id), None)
 
     def price_of_seat(self, seat_id: int) -> int:
-        """What a seat costs; 0 at an event without prices."""
+        """The price of a seat, or 0 if the event has no prices."""
         return self.prices.get(self.places[self.position_of[seat_id]].tier, 0)
 
 
@@ -192,7 +192,7 @@ class Venues:
         return None if text is None else await trio.to_thread.run_sync(VenuePlan.model_validate_json, text)
 
     async def plan_text(self, venue_id: int) -> str | None:
-        """The same as JSON, as the database has it."""
+        """The venue's plan as JSON, as stored in the database."""
         text: str | None = await self._postgres.fetch_value(_PLAN, [venue_id])
         return text
 

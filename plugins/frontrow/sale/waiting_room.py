@@ -63,7 +63,7 @@ SELECT ticket::text, place FROM frontrow.room_tickets
 
 @dataclass(frozen=True, slots=True)
 class WaitingRoom:
-    """A waiting room as it stands at `now_ms`, by the database's clock."""
+    """A waiting room's state at `now_ms`, by the database's clock."""
 
     event_id: int
     seed: bytes
@@ -80,7 +80,7 @@ class WaitingRoom:
         return not self.is_open and self.now_ms >= self.opens_ms
 
     def document(self) -> dict[str, Any]:
-        """What everybody may know: the seed only once it can do no harm."""
+        """The room's public data. Includes the seed only once it is safe to reveal."""
         return {
             "event_id": self.event_id,
             "opens_at": self.opens_ms / 1000,
@@ -103,7 +103,7 @@ class Ticket:
     place: int | None
 
     def document(self, room: WaitingRoom) -> dict[str, Any]:
-        """How it stands: the place, how many are before it, and how long that takes at this rate."""
+        """The ticket's status: its position, the number ahead of it, and the wait at the current rate."""
         admitted = room.admission.admitted(room.now_ms) if room.is_open else 0
         wait_ms: int | None = None
         if self.place is not None and room.is_open:
@@ -211,13 +211,13 @@ class WaitingRooms:
         return room, ticket
 
     async def ticket(self, event_id: int, ticket_id: str) -> tuple[WaitingRoom, Ticket] | None:
-        """How a ticket stands, None when there is no such one."""
+        """A ticket's status, or None if there is no such ticket."""
         room = await self.room(event_id)
         row = await self._postgres.fetch_one(_TICKET, [ticket_id, event_id])
         return None if room is None or row is None else (room, Ticket(*row))
 
     async def set_rate(self, event_id: int, per_s: float) -> WaitingRoom | None:
-        """Admit so many a second from now on; who was admitted stays admitted."""
+        """Set the admissions per second from now on. Earlier admissions stay valid."""
         async with self._postgres.transaction() as connection:
             row = await (await connection.execute(_ROOM + " FOR UPDATE", [event_id])).fetchone()
             if row is None:

@@ -26,14 +26,14 @@ from plugins.frontrow.sale.waiting_room import Ticket, WaitingRoom, WaitingRooms
 
 QUEUE: Final = f"{EVENTS}/{{event_id}}/queue"
 PUSH_S: Final = 1.0
-"""How often a place is told anew to whoever watches it."""
+"""The interval at which watchers are sent their queue position."""
 TICKET_HEADER: Final = "x-queue-ticket"
 
 _AWAY: Final = "The database is away"
 
 
 class EnterRequest(BaseModel):
-    """Who wants in."""
+    """A request to enter the waiting room."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 

@@ -145,7 +145,7 @@ class Batcher(Generic[Ask, Answer]):
         self._waiting = [waiting for waiting in self._waiting if not waiting.is_decided]
 
     def _next_batch(self) -> list[_Waiting[Ask, Answer]]:
-        """The first of those that wait of whose keys nobody before them in the batch has one."""
+        """Take the oldest waiting requests, skipping any that share a key with one already in the batch."""
         batch: list[_Waiting[Ask, Answer]] = []
         later: list[_Waiting[Ask, Answer]] = []
         taken: set[Hashable] = set()

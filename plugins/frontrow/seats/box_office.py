@@ -44,7 +44,7 @@ _RETRY_S_MAX: Final = 0.5
 
 @dataclass(slots=True)
 class Tally:
-    """What happened at the box office; counts only ever grow."""
+    """Box office counters. They never decrease."""
 
     holds_lost: int = 0
     """Holds found gone, or not to be asked about, when their holder came to book."""
@@ -52,7 +52,7 @@ class Tally:
     unknowns: int = 0
     """Claims whose answer got lost."""
     unknowns_resolved: int = 0
-    """Of those, the ones that got an answer by being asked again."""
+    """The `unknowns` that were resolved by asking again."""
     last_line_crossed: int = 0
     """Second sales that only the unique index stopped. Anything but 0 is a fault of this program."""
 
@@ -104,13 +104,13 @@ class BoxOffice:
         self.line = ClaimQueue(self.settings.claims_max, self.settings.claims_waiting_max)
 
     def with_own_tally(self) -> "BoxOffice":
-        """The same box office, with the same line, keeping a tally of its own."""
+        """A copy of this box office that shares its queue but has a separate tally."""
         apart = copy(self)
         apart.tally = Tally()
         return apart
 
     def with_claims(self, claims: SeatClaims, claims_max: int) -> "BoxOffice":
-        """The same box office and tally in front of another desk, with a line of its own of `claims_max` at a time."""
+        """A copy that uses `claims` and shares the tally. Its own queue admits `claims_max` claims at a time."""
         other = copy(self)
         other.claims = claims
         other.line = ClaimQueue(claims_max, self.settings.claims_waiting_max)

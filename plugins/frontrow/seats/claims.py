@@ -67,7 +67,7 @@ class DoubleSalePrevented(HostError):
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """What a buyer asks of layer 2. `seats` are ids in ascending order; `booking_id` a UUID chosen beforehand.
+    """A buyer's request to layer 2. `seats` are ascending ids; `booking_id` is a UUID chosen in advance.
 
     On public sale a claim may be on `quantity` places of an `area` instead, and belong to an order that is to be paid:
     one that is authorised, or is by the `money` that the claim brings along.
@@ -132,7 +132,7 @@ class SeatClaims:
             raise ServiceUnavailable(str(away.exceptions[0])) from away
 
     async def state_of(self, booking_id: str) -> Claimed:
-        """What is committed under this id now. While a claim of it is under way this may still change: see `settle`."""
+        """The committed state of this booking id. May change while its claim is in flight: see `settle`."""
         self.statements_total += 1
         state = await self._postgres.fetch_value(_BOOKING_STATE, [booking_id])
         if state is None:

@@ -29,16 +29,16 @@ GRANTED: Final = 1
 TAKEN: Final = 2
 """Somebody else holds one of the seats, or it is sold."""
 UNPROTECTED: Final = 3
-"""Layer 1 could not be asked: go on to layer 2 without a hold."""
+"""Layer 1 was unavailable: continue to layer 2 without a hold."""
 KEPT: Final = 4
 """The hold was still ours, and lasts long enough to be booked."""
 RETAKEN: Final = 5
-"""The hold was gone, nobody else had taken it, and it is ours again."""
+"""The hold was lost, but its seats were still free and it was reacquired."""
 
 _SOLD: Final = "sold"
 _NOT_HELD: Final = frozenset({None, _SOLD, _SOLD.encode()})
 _GIVEN_BACK_MAX: Final = 100_000
-"""What is given back while Redis is away, and told to it later; the rest lapses by itself."""
+"""Maximum releases queued while Redis is unavailable. Further holds are left to expire."""
 _TELL_INTERVAL_S: Final = 0.25
 _LOOK_AT: Final = 5000
 """Keys in one MGET: about a millisecond of the server's."""
@@ -89,7 +89,7 @@ return answer
 
 @dataclass(slots=True)
 class HoldTally:
-    """What layer 1 answered; counts only ever grow."""
+    """Counters of layer 1 results. They never decrease."""
 
     holds_granted: int = 0
     holds_refused: int = 0
@@ -108,7 +108,7 @@ class HoldRequest:
 
 @dataclass(frozen=True, slots=True)
 class HoldState:
-    """How a seat stands in layer 1: who holds it and for how much longer, in milliseconds (0 when nobody does)."""
+    """A seat's state in layer 1: its holder and the milliseconds remaining (0 if not held)."""
 
     is_ours: bool
     is_sold: bool
@@ -144,7 +144,7 @@ class SeatHolds:
         self._given_back: deque[tuple[str, list[str], tuple[Any, ...]]] = deque(maxlen=_GIVEN_BACK_MAX)
 
     async def run(self) -> None:
-        """Tell Redis what was given back while it was away, until cancelled."""
+        """Send Redis the releases queued while it was unavailable, until cancelled."""
         while True:
             while self._given_back:
                 script, keys, arguments = self._given_back[0]
@@ -165,7 +165,7 @@ class SeatHolds:
         return HoldRequest(hold, self._scripts["hold_all"], (keys, (hold.nonce, self.ttl_ms)))
 
     async def hold(self, request: HoldRequest) -> int:
-        """Hold all seats for the hold's nonce, or none. GRANTED and UNPROTECTED go on to book, TAKEN is turned away.
+        """Hold all seats under the hold's nonce, or none. GRANTED and UNPROTECTED may book; TAKEN is rejected.
 
         The hot path: a thousand at once come through here in some milliseconds.
         """
@@ -242,7 +242,7 @@ class SeatHolds:
         return f"frontrow:{self._namespace}:{{{hold.event_id}}}:buyer:{hold.nonce[: 2 * MARK_BYTES]}"
 
     async def look(self, hold: Hold) -> list[HoldState] | None:
-        """How each seat of a hold stands, seen by its owner. None when Redis is away."""
+        """The state of each seat in a hold, as seen by its owner. None if Redis is unavailable."""
         reply = await self._ask("look", hold)
         if reply is None:
             return None
@@ -253,7 +253,7 @@ class SeatHolds:
         ]
 
     async def held_among(self, event_id: int, seats: Sequence[int]) -> list[bool]:
-        """For each seat whether somebody holds it; nobody does when Redis is away. Asks for thousands at a time.
+        """Whether each seat is held; all False if Redis is unavailable. Queries thousands at a time.
 
         What is marked as sold is held by nobody: whether it is sold is for layer 2 to say.
         """
@@ -281,7 +281,7 @@ class SeatHolds:
         await self._call(unit.execute)
 
     async def set_once(self, name: str, value: str, ttl_ms: int) -> str | None:
-        """Keep `value` under `name` unless something is there; what is there then. None when Redis is away."""
+        """Set `name` to `value` if unset. Returns the stored value, or None if Redis is unavailable."""
         key = f"frontrow:{self._namespace}:key:{name}"
         if await self._call(self._execute, "SET", key, value, "NX", "PX", ttl_ms):
             return value
@@ -292,7 +292,7 @@ class SeatHolds:
         await self._call(self._execute, "SET", f"frontrow:{self._namespace}:key:{name}", value, "PX", ttl_ms)
 
     async def get_value(self, name: str) -> str | None:
-        """What is kept under `name`. None when there is nothing, or Redis is away."""
+        """The value stored under `name`, or None if it is unset or Redis is unavailable."""
         return _text(await self._call(self._execute, "GET", f"frontrow:{self._namespace}:key:{name}"))
 
     async def ping(self) -> None:
@@ -305,7 +305,7 @@ class SeatHolds:
         return [self.key(hold.event_id, seat) for seat in hold.seats]
 
     async def _give_back(self, script: str, keys: list[str], owner: str) -> Any:
-        """Drop what is held under `owner`, now or as soon as Redis answers. None when that is later."""
+        """Release the holds of `owner`, now or as soon as Redis responds. Returns None if deferred."""
         reply = await self._call(self._scripts[script], keys, (owner,))
         if reply is None:
             self._given_back.append((script, keys, (owner,)))

@@ -72,7 +72,8 @@ class Key:
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """What came of taking a key: "new" or "take_over" carry on with `booking_id`, "answer" has the answer to repeat."""
+    """The result of taking a key. "new" and "take_over" continue with `booking_id`; "answer" has the response to
+    replay."""
 
     decision: Decision | str
     booking_id: str
@@ -93,14 +94,14 @@ class IdempotencyKeys:
         self._finishes = Batcher(self._finish, lambda final: [final[0]])
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Carry out what is asked for, until cancelled."""
+        """Process queued requests until cancelled."""
         async with trio.open_nursery() as nursery:
             await nursery.start(self._takes.run)
             await nursery.start(self._finishes.run)
             task_status.started()
 
     async def take(self, key: Key, request_sha256: bytes, booking_id: str) -> Taken:
-        """Take the key for a new request, or say what is to be done with a repeated one."""
+        """Take the key for a new request, or decide how to handle a repeated one."""
         if await self._takes.ask((key, request_sha256, booking_id)):
             return Taken("new", booking_id)
         row = await self._postgres.fetch_one(_RECALL, key.columns)
@@ -119,7 +120,7 @@ class IdempotencyKeys:
         await self._finishes.ask((key, status, answer))
 
     async def forget(self, key: Key) -> None:
-        """Free the key: nothing was done, and the same request may come anew."""
+        """Release the key of a request that had no effect, so that it can be retried."""
         await self._postgres.execute(_FORGET, key.columns)
 
     async def leave(self, key: Key) -> None:

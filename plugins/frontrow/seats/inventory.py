@@ -66,7 +66,7 @@ SELECT booking.id::text, booking.event_id, booking.buyer, booking.created_at, bo
 
 @dataclass(frozen=True, slots=True)
 class Installation:
-    """Who this database is: the name of its keys in Redis, and the secret that signs its hold tokens."""
+    """This database's identity: its Redis key namespace and the secret that signs its hold tokens."""
 
     namespace: str
     secret: bytes

@@ -1,4 +1,4 @@
-"""Counting held places in Redis: those of an area without seats, and those that one buyer holds.
+"""Counts held places in Redis, per unseated area and per buyer.
 
 A sorted set has a member `nonce:quantity` for each hold, scored by when it lapses on Redis's own clock; what has lapsed
 is dropped whenever the set is looked at, so no sweeper is needed. Like everything in layer 1 it decides who waits:
@@ -52,7 +52,8 @@ PLACE_SCRIPTS: Final = {"take_places": _TAKE, "keep_places": _KEEP, "drop_places
 
 @dataclass(frozen=True, slots=True)
 class Places:
-    """What came of asking for places. `left_ms`: how long they are ours, else until others' first hold lapses."""
+    """The result of requesting places. `left_ms` is the time left on our hold or, if refused, until the first other
+    hold expires."""
 
     is_granted: bool
     left_ms: int

@@ -33,7 +33,7 @@ class SoldMarks:
         self._add_later(hold)
 
     async def run(self, drop_counts: Callable[[Hold], Awaitable[None]]) -> None:
-        """Mark what is sold until cancelled; `drop_counts` drops what Redis counts of a hold."""
+        """Mark sold seats until cancelled. `drop_counts` removes a hold's counts from Redis."""
         async for first in self._added:
             # What was added while Redis was busy goes there together.
             sales = [first]

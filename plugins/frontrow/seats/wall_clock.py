@@ -12,7 +12,7 @@ class WallClock:
         self.offset_s = 0.0
 
     def now(self) -> float:
-        """What the clock shows."""
+        """The current Unix time plus the clock's offset."""
         return time.time() + self.offset_s
 
     @contextmanager

@@ -35,7 +35,7 @@ def verdict_hash(history_sha256: str, found: Mapping[str, Any]) -> str:
 
 
 def check(history: bytes) -> dict[str, Any]:
-    """What a history (unpacked) shows.
+    """Check an unpacked history and return the findings.
 
     Raises:
         ValueError: it is not a history.
@@ -78,7 +78,7 @@ def everybody_is_there(head: Line, lines: Sequence[Line]) -> list[str]:
 
 
 def time_runs_forwards(head: Line, lines: Sequence[Line]) -> list[str]:
-    """Nobody heard a verdict before asking, nor asked before the gun."""
+    """Check that no verdict precedes its request and no request precedes the start."""
     return [
         f"buyer {line['buyer']} heard at {line['verdict_us']} µs what it asked at {line['invoke_us']} µs"
         for line in lines
@@ -100,7 +100,8 @@ def one_winner_a_seat(head: Line, lines: Sequence[Line]) -> list[str]:
 
 
 def sold_means_sold(head: Line, lines: Sequence[Line]) -> list[str]:
-    """Whoever was told "sold" overlaps or follows somebody who then had that seat; and so "held", unless excused."""
+    """Check that each "sold" response overlaps or follows a request that got the seat. The same applies to "held",
+    unless excused."""
     asked_first: dict[int, int] = defaultdict(lambda: sys.maxsize)
     for line in lines:
         if line["verdict"] in ("booked", "unknown") and line["seat"] is not None:

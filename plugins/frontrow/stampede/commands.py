@@ -17,7 +17,7 @@ Open = Callable[[PluginContext], AbstractAsyncContextManager[Stampedes]]
 
 
 def commands(open_stampedes: Open) -> Iterator[Command]:
-    """All of them."""
+    """All stampede commands."""
 
     def opened(run: Callable[[Stampedes, Namespace], Awaitable[int]]) -> Callable[..., Awaitable[int]]:
         async def open_and_run(ctx: PluginContext, given: Namespace) -> int:

@@ -16,11 +16,11 @@ class Gate:
         self._gone: set[Task] = set()
 
     def __len__(self) -> int:
-        """How many stand in line and were not let go yet, those who gave up included."""
+        """The number of queued tasks not yet released, including those that gave up."""
         return len(self._line) - self._passed
 
     async def wait(self) -> None:
-        """Stand in line until let go. A cancelled task leaves the line."""
+        """Wait in the queue until released. A cancelled task leaves the queue."""
         task = current_task()
         self._line.append(task)
 

@@ -97,7 +97,7 @@ class ComparisonAnswer(BaseModel):
 
 
 class ChaosAnswer(BaseModel):
-    """What a fault did: the run that it struck, what was done, and the invariants across all events after it.
+    """A fault's result: the affected run, the actions taken, and the invariants of all events afterwards.
 
     `verdict` is “holds” when the invariants of the run and those across all events hold. `recovered_ms` is from the
     strike until both servers answered again.
@@ -123,7 +123,7 @@ class RunStarted(BaseModel):
 
 
 class InvariantAnswer(BaseModel):
-    """One statement about a run, and what was found. `holds` is null where it could not be checked."""
+    """One invariant of a run and its result. `holds` is null if it could not be checked."""
 
     name: str
     statement: str

@@ -83,7 +83,7 @@ class Scratch:
         ((self.event, self.seats, self.area),) = await self.execute(_EVENT)
 
     async def attempt(self, sql: str, parameters: Any) -> list[Any]:
-        """As `execute`; what a last line stops is noted, and nothing was done."""
+        """Like `execute`, but a constraint violation is recorded and the statement is rolled back."""
         try:
             async with self._connection.transaction():
                 return await self.execute(sql, parameters)
@@ -123,7 +123,7 @@ class Scratch:
         return order
 
     async def found(self, check: str) -> int:
-        """What breaks a check: by its statement, or because a last line of that check had to stop something."""
+        """Count a check's violations, found by its query or stopped by one of its backstop constraints."""
         stopped = int(_LAST_LINES.get(self.stopped_by) == check)
         if check not in _STATEMENTS:
             return stopped
@@ -132,7 +132,7 @@ class Scratch:
 
 @dataclass(frozen=True, slots=True)
 class Control:
-    """What is taken out, which check must turn red, and how it is tried: what breaks the check, 0 when it is green."""
+    """A removed guard and the check that must then fail. `run` returns the violation count, 0 on a pass."""
 
     removed: str
     check: str
@@ -141,7 +141,7 @@ class Control:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a control found with everything in place, and with its guard taken out."""
+    """A control's results with and without its guard."""
 
     removed: str
     check: str
@@ -173,7 +173,7 @@ class Bench:
             raise Rollback
 
     async def found(self, check: str, act: Callable[[Scratch], Awaitable[None]]) -> int:
-        """What breaks a check after something was done to scratch tables."""
+        """Count a check's violations after running `act` on scratch tables."""
         counts: list[int] = []
         async with self.scratch() as scratch:
             await act(scratch)

@@ -157,14 +157,14 @@ class RunRoutes:
         return document
 
     async def page_of_runs(self, params: Mapping[str, str]) -> dict[str, Any]:
-        """What the page /frontrow shows before its script runs. Without a database it shows no runs."""
+        """The initial data for /frontrow, shown before its script runs. Lists no runs without a database."""
         try:
             return {"runs": await summaries(self._store, PAGE_RUNS, None)}
         except ServiceUnavailable:
             return {"runs": []}
 
     async def page_of_run(self, params: Mapping[str, str]) -> dict[str, Any]:
-        """What the page of one run shows."""
+        """The data for one run's page."""
         return {"run": await self._find(params["run_id"])}
 
 

@@ -102,7 +102,7 @@ class RunStore:
         return NewRun(run_id, seed, buyers, event_id, tuple(ids.values()), started_at)
 
     async def save(self, run_id: str, state: str, result: dict[str, Any], history: bytes | None) -> None:
-        """Keep the result. `history` None leaves what is there."""
+        """Store the result. If `history` is None, the stored history is unchanged."""
         await self._postgres.execute(_SAVE, [state, Jsonb(result), history, run_id])
 
     async def find(self, run_id: str) -> StoredRun | None:
@@ -126,15 +126,15 @@ class RunStore:
         return int(event_id) if event_id is not None else None
 
     async def abandon(self, running_here: list[str]) -> list[str]:
-        """Turn runs that nobody runs to "unknown": this host's own but those named, and any past its deadline."""
+        """Mark abandoned runs "unknown": this host's runs not in `running_here`, and any past their deadline."""
         return [row[0] for row in await self._postgres.fetch_all(_ABANDON, [self._host, running_here])]
 
     async def leave(self, run_id: str) -> None:
-        """Say that nobody runs this run any more, whose host is known to be dead."""
+        """Mark a run as abandoned because its host is known to be dead."""
         await self._postgres.execute(_LEAVE, [run_id])
 
     async def undecided(self) -> list[str]:
-        """Runs left behind that nobody has verified yet."""
+        """Abandoned runs that have not been verified yet."""
         return [row[0] for row in await self._postgres.fetch_all(_UNDECIDED)]
 
     async def prune(self, runs_kept: int, keys_kept_s: float) -> int:

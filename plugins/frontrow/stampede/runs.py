@@ -38,14 +38,14 @@ if TYPE_CHECKING:
     from host.api import Postgres
 
 ABANDONED_INTERVAL_S: Final = 5.0
-"""How often runs that nobody runs any more are looked for."""
+"""The interval between checks for abandoned runs."""
 _RETRY_AFTER: Final = {"Retry-After": "1"}
 _AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """The raw history of a run: gzipped, and the SHA-256 of what was packed."""
+    """A run's raw history, gzipped, with the SHA-256 of the uncompressed data."""
 
     packed: bytes
     sha256: str
@@ -62,7 +62,7 @@ class LiveRun:
     stampede: Stampede
     office: BoxOffice
     faults: list[dict[str, Any]] = field(default_factory=list)
-    """What was broken meanwhile, each with its time after the start."""
+    """The faults injected during the run, each with its time since the start."""
     document: dict[str, Any] | None = None
     evidence: "Evidence | None" = None
     finished: trio.Event = field(default_factory=trio.Event)
@@ -73,7 +73,7 @@ class LiveRun:
         return str(self.head["run_id"])
 
     def progress(self) -> dict[str, Any]:
-        """How it stands now."""
+        """The run's current progress."""
         return {**documents.progress(self.stampede.history, time.perf_counter_ns()), "faults": self.faults}
 
 
@@ -120,7 +120,7 @@ class RunService:
             self._nursery = None
 
     async def start(self, buyers: int, seats: int, seed: int | None, *, leaving: int = 0) -> LiveRun:
-        """Begin a run and return at once. `leaving` winners never hear of it, see `Stampede`.
+        """Start a run and return immediately. `leaving` winners never get their response: see `Stampede`.
 
         Raises:
             HttpProblem: 422 beyond the configured sizes, 429 when there is no room for it now.
@@ -276,7 +276,7 @@ class RunService:
         return {**document, "evidence_sha256": live.evidence and verdict_hash(live.evidence.sha256, document)}
 
     async def verify_abandoned(self, run_id: str) -> dict[str, Any] | None:
-        """Judge a run whose host is dead by what the tables say, and keep that; None when there is no such run."""
+        """Verify a dead host's run from the tables and store the result. None if there is no such run."""
         await self._store.leave(run_id)
         await self._verify_without_history(run_id)
         return await self.find(run_id)
@@ -310,7 +310,7 @@ class RunService:
 
 
 def document_of(stored: StoredRun) -> dict[str, Any]:
-    """The document of a run from the database; one without a result yet says so."""
+    """The document of a stored run. It indicates when the run has no result yet."""
     if stored.result is not None:
         return stored.result
     head = documents.head(stored.run_id, stored.seed, stored.buyers, stored.seats, stored.started_at)
@@ -324,7 +324,7 @@ def gather(history: History, head: dict[str, Any], order: list[int]) -> Evidence
 
 
 def this_host() -> dict[str, Any]:
-    """What the figures were measured on. The buyers are tasks inside this process: no HTTP in between."""
+    """The machine used for the measurements. Buyers are tasks in this process and do not use HTTP."""
     return {
         "version": version("quartet-host"),
         "engine": f"in-process, trio {trio.__version__}",

@@ -51,7 +51,7 @@ class Stampede:
     """One stampede on an event of its own. `history` may be read while it runs. Not used twice."""
 
     def __init__(self, office: BoxOffice, new_run: NewRun, wave_size: int, leaving: int = 0) -> None:
-        """`leaving` winners, the first ones, are gone between the commit and its answer: they never hear of it."""
+        """The first `leaving` winners leave between the commit and the response, which they never receive."""
         self.new_run = new_run
         self.history = History(new_run.buyers)
         self.order = arrival_order(new_run.seed, new_run.buyers)

@@ -37,7 +37,7 @@ SELECT (SELECT count(*) FROM (SELECT seat_id FROM live GROUP BY seat_id HAVING c
 
 @dataclass(frozen=True, slots=True)
 class Counts:
-    """What was found for each invariant, by name, and the figures of the sale by the truth."""
+    """The count for each invariant, by name, and the sales figures from the source of truth."""
 
     by_name: dict[str, int | None]
     live_sales: int

@@ -8,7 +8,7 @@ from icalendar import Calendar, Event
 from plugins.frontrow.sale.performances import Performance
 
 LENGTH: Final = timedelta(hours=2)
-"""How long a performance lasts of which nobody has said so."""
+"""The default duration of a performance."""
 
 
 def calendar_file(performance: Performance, url: str = "") -> bytes | None:

@@ -47,11 +47,11 @@ SELECT id, %(kind)s FROM frontrow.orders AS paid
 """
 
 Compose = Callable[[str, Kind], Awaitable[EmailMessage | None]]
-"""Writes the e-mail of a kind about a booking; None when there is nobody or nothing to write to."""
+"""Composes a booking's e-mail of the given kind. None if there is no recipient or nothing to send."""
 
 
 class MailQueue:
-    """Sends what is due; `run` does so until cancelled."""
+    """Sends due e-mails. `run` keeps sending until cancelled."""
 
     def __init__(
         self, postgres: "Postgres", settings: Settings, compose: Compose, log: "structlog.stdlib.BoundLogger"
@@ -85,7 +85,7 @@ class MailQueue:
             await trio.sleep(INTERVAL_S)
 
     async def send_some(self) -> int:
-        """Send what is due, some of it at once; how many were tried."""
+        """Send due e-mails, several at a time. Returns the number attempted."""
         lease_s = 3 * self._settings.mail_timeout
         rows = await self._postgres.fetch_all(_LEASE, [lease_s, AT_ONCE_MAX])
         async with trio.open_nursery() as nursery:

@@ -17,7 +17,7 @@ def runs(code: str) -> tuple[int, list[tuple[int, int, int]]]:
 
 
 def svg_path(code: str) -> dict[str, int | str]:
-    """`size` of the square view box, and `path` for what is dark."""
+    """The `size` of the square view box and the `path` of the dark modules."""
     size, dark = runs(code)
     return {"size": size, "path": "".join(f"M{x} {y}h{length}v1h-{length}z" for x, y, length in dark)}
 

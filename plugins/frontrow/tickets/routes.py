@@ -1,4 +1,4 @@
-"""Tickets over HTTP, by the id of their order: whoever has it has the tickets."""
+"""Serves tickets over HTTP by order id. Anyone who knows the id can get the tickets."""
 
 import uuid
 from collections.abc import Awaitable, Callable
@@ -22,7 +22,7 @@ Print = Callable[[TicketSet, Language], Awaitable[bytes]]
 
 
 class TicketAnswer(BaseModel):
-    """One place for one person. `code` is what the QR code says."""
+    """One place for one person. `code` is the content of the QR code."""
 
     booking_id: str
     place_id: int

@@ -27,7 +27,7 @@ SELECT payload->>'reason' FROM frontrow.outbox WHERE booking_id = %s AND kind = 
 
 @dataclass(frozen=True, slots=True)
 class TicketOffice:
-    """`mails.add` sends tickets again, or tells all buyers of an event what has changed."""
+    """`mails.add` resends tickets or notifies all buyers of an event of a change."""
 
     tickets: Tickets
     mails: MailQueue

@@ -1,4 +1,4 @@
-"""Tickets: one for each place of a confirmed booking, read from the sales that stand now.
+"""Tickets: one per place in a confirmed booking, read from the currently valid sales.
 
 A ticket is no row of its own: a refunded or exchanged seat has no ticket any more the moment it is another's.
 """
@@ -55,7 +55,7 @@ class Ticket:
 
 @dataclass(frozen=True, slots=True)
 class TicketSet:
-    """All tickets of a booking, with what is printed on each."""
+    """All tickets of a booking, with their printed details."""
 
     booking_id: str
     performance: Performance
@@ -117,7 +117,7 @@ def _as_paid(ticket: Ticket, lines: dict[int, Line], currency: str | None, langu
 
 
 def place_names(event: SeatMap, place_id: int, language: Language, *, is_area: bool = False) -> tuple[str, str]:
-    """What a seat or an area is called on a ticket, and the code of its tier."""
+    """The name of a seat or area on a ticket, and its tier code."""
     texts = texts_in(language)
     if is_area:
         area = event.area(place_id)

@@ -19,7 +19,7 @@ from plugins.gateway.simulated.server import SimulatedProvider
 
 ROUTE: Final = "proof"
 STREAM_EVERY: Final = 4
-"""One request in so many is streamed."""
+"""Every Nth request is streamed."""
 KEPT_SAMPLES: Final = 10
 _TEXT: Final = "the provider that answers this may die any moment"
 

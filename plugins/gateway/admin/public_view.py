@@ -1,4 +1,4 @@
-"""What visitors see of the dashboard: totals, but no keys, teams, real model names or costs of single requests.
+"""The dashboard's public view: totals, but no keys, teams, real model names or per-request costs.
 
 A model's name can identify a customer or an account, as those of fine-tuned models and Bedrock's ARNs do.
 """

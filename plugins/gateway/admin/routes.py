@@ -1,4 +1,4 @@
-"""`/api/gateway`: what the dashboard shows, the controls that break the simulated providers, and the virtual keys."""
+"""`/api/gateway`: dashboard data, fault controls for the simulated providers, and virtual keys."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -123,11 +123,11 @@ class AdminRoutes:
         return json_response(document, headers={"Cache-Control": "no-store"})
 
     async def page(self, params: Mapping[str, str]) -> Mapping[str, Any]:
-        """What the page shows before its script runs."""
+        """The page's initial data, shown before its script runs."""
         return {"gateway": await self._dashboard.document()}
 
     async def keys_page(self, request: Request) -> Mapping[str, Any]:
-        """What the page of keys and teams shows."""
+        """The data for the keys and teams page."""
         if not self.is_admin(request):
             return {"is_admin": False}
         return {"is_admin": True, "teams": self._keys.teams.listed(), "keys": self._keys.listed()}

@@ -21,9 +21,9 @@ from plugins.gateway.upstream.calls import Call, Meta, Outcome, StreamInterrupte
 from plugins.gateway.upstream.pipeline import Pipeline
 
 BACKGROUND_MAX: Final = 1000
-"""Responses that one host makes in the background at once."""
+"""Maximum concurrent background responses per host."""
 LOG_BYTES_MAX: Final = 4 * 2**20
-"""Of a stream so much is held for a client that reads slowly."""
+"""Maximum bytes of a stream buffered for a slow client."""
 UNDER_WAY: Final = ("queued", "in_progress")
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
@@ -60,7 +60,7 @@ class Background:
         return document
 
     def stream(self, call: Call, pipeline: Pipeline, nursery: trio.Nursery) -> Subscriber:
-        """Make the response to a call, which goes on when its client leaves. Returns a reader of its stream."""
+        """Start a response that continues if its client disconnects. Returns a reader of its stream."""
         state = self._admit(call)
         flight = Flight(b"", call, LOG_BYTES_MAX, on_answer=lambda *_: None, on_over=lambda _: None)
         reader = flight.join()
@@ -69,7 +69,7 @@ class Background:
         return reader
 
     def _admit(self, call: Call) -> ResponseState:
-        """Prepare a call for the background. From here on it is an ordinary one, whoever answers it."""
+        """Prepare a call to run in the background. After this it is an ordinary call for any provider."""
         assert call.state is not None
         if call.body.get("store") is False:
             message = "A background response must be stored. Remove store: false."

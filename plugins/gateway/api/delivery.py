@@ -57,7 +57,7 @@ class Delivery:
             await send_whole(exchange.send, entry.as_body(), target_headers)
 
     async def solo(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:
-        """Carry out a call that nobody else may share."""
+        """Run a call that cannot be shared with other requests."""
         sink = ClientSink(exchange, parsed)
 
         async def carry_out() -> None:
@@ -99,7 +99,7 @@ class Delivery:
             del self.flights[flight.key]
 
     async def follow(self, exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
-        """Read the answer of a flight, whoever started it."""
+        """Read a flight's response, regardless of which request started it."""
         flight = reader.flight
 
         async def read() -> None:

@@ -30,7 +30,7 @@ class DisconnectWatcher:
         self._has_new = trio.Event()
 
     async def run(self) -> None:
-        """Watch whoever stays for long, until cancelled."""
+        """Watch long-running requests for disconnects until cancelled."""
         async with trio.open_nursery() as nursery:
             while True:
                 await self._has_new.wait()
@@ -95,7 +95,7 @@ class _WatchedRequest:
                 self.scope.cancel("the client has left")
 
     def end(self) -> None:
-        """It has its answer, or will never get one."""
+        """Stop watching: the request has been answered or never will be."""
         self.is_over = True
         if self._watch is not None:
             self._watch.cancel("answered")

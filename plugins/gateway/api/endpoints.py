@@ -88,7 +88,7 @@ class Api:
 
     @property
     def found_models(self) -> Mapping[str, Sequence[str]]:
-        """What providers have said that they offer, by their names."""
+        """The models that providers have reported, by provider name."""
         return self._provider_models.found
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -240,7 +240,7 @@ class Api:
         await send_whole(exchange.send, to_json(document), ())
 
     async def _count(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:
-        """Have the tokens of a request counted, or estimate them where nobody counts."""
+        """Ask a provider to count a request's tokens, or estimate them if none can."""
         try:
             await self.delivery.solo(exchange, call, parsed)
         except ApiError as error:

@@ -36,22 +36,22 @@ class Exchange:
         self.headers: dict[bytes, bytes] = dict(scope["headers"])
 
     def set_request(self, parsed: ParsedRequest) -> None:
-        """What it turned out to ask for."""
+        """Record the parsed request's model and stream flag."""
         self.model = parsed.model
         self.stream = parsed.stream
 
     def answered_by(self, meta: Meta) -> None:
-        """Who answers it."""
+        """Record the target that answers the request."""
         self.provider = meta.target.provider.name
         self.upstream_model = meta.target.model
         self.first_token_us = meta.first_token_us
 
     def failed(self, error: ApiError) -> None:
-        """What its client is told instead of an answer, or of the rest of one."""
+        """Record the error that the client gets in place of the response or its remainder."""
         self.status, self.error = error.status, error.code or error.type
 
     def record(self) -> Record:
-        """All of it, once it is over."""
+        """The complete record of the finished exchange."""
         usage = self.usage
         return Record(
             self.request_id,

@@ -18,7 +18,7 @@ PARTS_MAX: Final = 1000
 
 
 def read_form(raw: bytes, content_type: bytes) -> tuple[dict[str, Any], bytes]:
-    """What the gateway needs of a form: the model that it asks for, and all else as the end of another form.
+    """Split a form into the requested model and the other parts, encoded as the tail of a new form.
 
     Raises:
         ApiError: 400, it is no form, or it does not name one model.
@@ -65,7 +65,7 @@ def _headers(text: str) -> Message:
 
 
 def _head(name: str, headers: Message) -> bytes:
-    """The headers of a part: its name, and of a file that one's name and type."""
+    """The headers of a form part: its name and, for a file, the filename and content type."""
     made = f'Content-Disposition: form-data; name="{_escaped(name)}"'
     filename = headers.get_filename()
     if filename is not None:

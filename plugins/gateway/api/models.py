@@ -28,7 +28,7 @@ def models_document(
 def model_document(
     targets: Targets, offers: Iterable[Offer], admission: Admission, key: Key, exchange: Exchange, name: str
 ) -> bytes:
-    """One model. Raises `ApiError` when nobody serves it, or this request may not ask for it."""
+    """One model's document. Raises `ApiError` if no provider serves it or this request may not use it."""
     route = targets.resolve(name)
     admission.check(key, name, route, exchange.scope, exchange.headers)
     owner = next((offer.owner for offer in offers if offer.name == name), None)

@@ -57,7 +57,7 @@ _STREAMED: Final = frozenset({"chat", "completions", "responses", "messages"})
 
 @dataclass(slots=True)
 class ParsedRequest:
-    """What a request turned out to mean. `model` is the name that it used; `key` None: it must not be cached."""
+    """A parsed request. `model` is the requested name; `key` is None if it must not be cached."""
 
     model: str
     route: Route
@@ -68,7 +68,7 @@ class ParsedRequest:
 
 @dataclass(frozen=True, slots=True)
 class Controls:
-    """What the request's Cache-Control asks for (RFC 9111 §5.2.1)."""
+    """The request's Cache-Control directives (RFC 9111 §5.2.1)."""
 
     no_store: bool = False
     no_cache: bool = False
@@ -123,7 +123,7 @@ def forwarded_of(headers: Mapping[bytes, bytes]) -> tuple[tuple[bytes, bytes], .
 
 
 def variant_of(headers: Mapping[bytes, bytes], controls: Controls) -> bytes:
-    """What of a request's headers changes its meaning."""
+    """The parts of a request's headers that affect its meaning."""
     if controls.wants_repeats:
         return b"repeated\0" + variant_of(headers, _NO_CONTROLS)
     if _VARIANT_NAMES.isdisjoint(headers):
@@ -142,7 +142,7 @@ def parse_request(
     *,
     wants_repeats: bool = False,
 ) -> ParsedRequest:
-    """What a request that can be answered means. `cache` None: it is not to be looked up there, nor kept."""
+    """Parse a request that can be served. If `cache` is None, it is neither looked up nor cached."""
     stream = body.get("stream") is True and endpoint in _STREAMED
     options = body.get("stream_options")
     include_usage = stream and isinstance(options, dict) and options.get("include_usage") is True

@@ -25,7 +25,7 @@ _STREAM: Final[tuple[Header, ...]] = (
 
 
 def headers_of(meta: Meta, cache: str) -> list[Header]:
-    """What our headers say of an answer's origin."""
+    """The gateway's headers that describe a response's origin."""
     provider = meta.target.provider
     made = [
         (b"x-quartet-provider", provider.name.encode()),

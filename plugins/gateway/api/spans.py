@@ -26,7 +26,7 @@ _OPERATIONS: Final[Mapping[str, str]] = {
     "completions": "text_completion",
     "embeddings": "embeddings",
 }
-"""What the conventions call an operation; they have no word for the others, which keep their own."""
+"""Operation names from the semantic conventions. Operations they do not cover keep their own names."""
 _PROVIDERS: Final[Mapping[str, str]] = {
     "azure": "azure.ai.openai",
     "bedrock": "aws.bedrock",
@@ -77,7 +77,7 @@ class Spans:
         span.end(end_ns)
 
     def close(self) -> None:
-        """Send what is left, within `EXPORT_TIMEOUT_S`."""
+        """Export the remaining spans within `EXPORT_TIMEOUT_S`."""
         self._provider.shutdown()
 
     def _attributes(self, exchange: Exchange, operation: str) -> dict[str, str | int | float | bool]:

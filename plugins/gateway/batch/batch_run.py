@@ -49,7 +49,7 @@ class BatchRun:
         self.update_status(batch.status)
 
     def update_status(self, status: Status | None) -> None:
-        """Its state in the store; None: another host has it."""
+        """Apply the batch's status from the store. None means that another host holds the batch."""
         if status is None:
             self.leave()
         elif status == "cancelling":
@@ -57,7 +57,7 @@ class BatchRun:
             self._stopped.set()
 
     def leave(self) -> None:
-        """Begin no more lines, and leave the rest to whoever has the batch next."""
+        """Stop starting lines and leave the rest to the batch's next holder."""
         self._is_left = True
         self._stopped.set()
 
@@ -86,7 +86,7 @@ class BatchRun:
             await self._finish(left)
 
     async def _ask_all(self, left: dict[int, Line]) -> None:
-        """Ask for these lines, so many at once. Those that have a result are taken out."""
+        """Run these lines with limited concurrency. Lines that get a result are removed from `left`."""
         waiting = iter(list(left.values()))
         if _now() >= self.batch.expires_at:
             self._expire()

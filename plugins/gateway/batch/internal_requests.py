@@ -11,7 +11,7 @@ from plugins.gateway.keys.admission import TENANT
 
 @dataclass(slots=True)
 class Answer:
-    """What came back. `status` 0: nothing did."""
+    """The response to an internal request. `status` is 0 if there was none."""
 
     status: int = 0
     headers: dict[bytes, bytes] = field(default_factory=dict)

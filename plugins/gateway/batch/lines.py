@@ -7,7 +7,7 @@ from typing import Any, Final
 import orjson
 
 FAULTS_MAX: Final = 100
-"""Faults of an input that are told."""
+"""Maximum errors reported per input."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -115,7 +115,7 @@ class MemoryBatchStore:
                 self._held_until.pop(batch.id, None)
 
     def _counted(self, batch: Batch) -> Batch:
-        """While it is worked on, what has ended is counted; afterwards its own counts hold."""
+        """The batch with its counts: computed from the results while it is active, as stored afterwards."""
         if batch.status not in ACTIVE:
             return batch
         good = sum(is_good for is_good, _ in self._results[batch.id].values())

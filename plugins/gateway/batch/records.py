@@ -7,7 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 Status = Literal["validating", "in_progress", "finalizing", "completed", "failed", "expired", "cancelling", "cancelled"]
 ACTIVE: Final[tuple[Status, ...]] = ("validating", "in_progress", "finalizing", "cancelling")
-"""What still has to be worked on."""
+"""The statuses of batches that still need processing."""
 
 
 class File(BaseModel):
@@ -71,5 +71,5 @@ class Batch(BaseModel):
 
 
 def new_id(kind: str) -> str:
-    """An id that nobody guesses: `file-…` or `batch_…`."""
+    """An unguessable id: `file-…` or `batch_…`."""
     return kind + secrets.token_hex(12)

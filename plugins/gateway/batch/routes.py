@@ -25,14 +25,14 @@ PURPOSES: Final = ("batch", "user_data", "vision")
 WINDOW_S: Final = 86_400
 ENDPOINTS: Final = tuple(path for path, endpoint in ENDPOINT_OF_PATH.items() if endpoint not in RELAYED)
 FORM_BYTES_MAX: Final = 64 * 1024
-"""What a form has beside its file."""
+"""Maximum size of a form, excluding its file."""
 LIMIT_DIGITS_MAX: Final = 9
 _NAME_LENGTH_MAX: Final = 512
 _FIELDS: Final = frozenset({"purpose", "file", "expires_after[anchor]", "expires_after[seconds]"})
 
 
 def _operation(method: str, path: str, summary: str, answer: str, **more: Any) -> Operation:
-    """One that is for keys, and whose errors are those of the API."""
+    """An operation that is called with a key and returns the API's standard errors."""
     refusals = {status: ERRORS[status] for status in ((400, 401, 404, 409, 429) if "{" in path else (400, 401, 429))}
     return Operation(method, path, summary, responses={200: answer, **refusals}, **more)
 
@@ -66,7 +66,7 @@ BATCH_OPERATIONS: Final = (
 
 
 class BatchRoutes:
-    """The handlers over a store. `wake` tells whoever works batches off that there is one more."""
+    """The handlers for a batch store. `wake` notifies the runner of a new batch."""
 
     def __init__(
         self, routes: KeyedRoutes, store: BatchStore, settings: BatchSettings, wake: Callable[[], None]

@@ -14,11 +14,11 @@ from plugins.gateway.batch.store import BatchStore
 from plugins.gateway.config.settings import BatchSettings
 
 LEASE_S: Final = 15.0
-"""How long a batch stays with a host that is no longer heard of."""
+"""How long an unresponsive host keeps its lease on a batch."""
 POLL_S: Final = 2.0
 """How often hosts look for batches that others have taken in, or left behind."""
 BATCHES_MAX: Final = 16
-"""Batches that one host works on at once."""
+"""Maximum concurrent batches per host."""
 SWEEP_S: Final = 60.0
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
@@ -65,7 +65,7 @@ class Runner:
         self._news.set()
 
     async def _work_on(self, batch: Batch) -> None:
-        """Work on one batch. What fails here is tried again by whoever claims it next."""
+        """Process one batch. After a failure, the next host to claim it retries."""
         run = BatchRun(batch, self._store, self._ask, self._turns, self._settings)
         try:
             async with trio.open_nursery() as nursery:
@@ -81,7 +81,7 @@ class Runner:
             self._news.set()
 
     async def _hold(self, run: BatchRun) -> None:
-        """Keep other hosts from it, and hear of its end. While Postgres is away nobody can take it."""
+        """Renew the batch's lease and watch for its end. No host can claim it while Postgres is unavailable."""
         while True:
             with trio.move_on_after(POLL_S):
                 await self._news.wait()

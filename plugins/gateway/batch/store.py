@@ -11,7 +11,7 @@ from plugins.gateway.batch.records import Batch, File, Status
 
 
 class BatchStore(Protocol):
-    """What all that is asked for by a `tenant` finds is that tenant's own.
+    """Batch storage. Every lookup that takes a `tenant` returns only that tenant's data.
 
     Raises:
         ServiceUnavailable, OutcomeUnknown: of any method, when Postgres does not serve.
@@ -27,7 +27,7 @@ class BatchStore(Protocol):
         """One file."""
 
     async def content(self, tenant: str, file_id: str) -> bytes | None:
-        """What is in a file."""
+        """The content of a file."""
 
     async def files(self, tenant: str, purpose: str | None) -> Sequence[File]:
         """All files, the newest first."""
@@ -48,7 +48,7 @@ class BatchStore(Protocol):
         """Change a batch, if it still has one of these states."""
 
     async def claim(self, holder: str, lease_s: float) -> Batch | None:
-        """An active batch that nobody holds, held from now on."""
+        """Lease and return an active batch that has no holder."""
 
     async def renew(self, batch_id: str, holder: str, lease_s: float) -> Status | None:
         """Hold a batch for longer. Its state now, None when somebody else has it."""

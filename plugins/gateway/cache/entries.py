@@ -11,7 +11,7 @@ from plugins.gateway.core.usage import Usage
 
 _CONVERTIBLE: Final = ("chat", "completions")
 ENTRY_OVERHEAD_BYTES: Final = 1024
-"""What Python needs around the bytes of an entry, roughly."""
+"""Python's approximate memory overhead per entry."""
 
 
 @dataclass(slots=True)
@@ -31,12 +31,12 @@ class Entry:
     usage_frame: bytes = b""
     trailer: bytes = b""
     headers: tuple[tuple[bytes, bytes], ...] = ()
-    """What is said of it when it comes out of the cache, once it did."""
+    """The headers sent with a cache hit, set on the first hit."""
     _streams: dict[bool, bytes] = field(default_factory=dict)
 
     @property
     def size_bytes(self) -> int:
-        """Its weight in the cache, with all forms that were made so far."""
+        """The entry's size in the cache, including all representations built so far."""
         size = sum(map(len, self.frames or ())) + len(self.body or b"") + len(self.usage_frame)
         return size + sum(map(len, self._streams.values())) + ENTRY_OVERHEAD_BYTES
 
@@ -58,7 +58,7 @@ class Entry:
         return self.body
 
     def as_stream(self, *, include_usage: bool) -> bytes:
-        """All of its stream, with the chunks that it came in."""
+        """The entry as a complete stream, with its original chunks."""
         made = self._streams.get(include_usage)
         if made is None:
             self._frames()
@@ -68,14 +68,14 @@ class Entry:
         return made
 
     def stream_parts(self, *, include_usage: bool) -> list[bytes]:
-        """The same in frames."""
+        """The entry's stream as a list of frames."""
         frames = self._frames()
         if include_usage and self.endpoint in _CONVERTIBLE:
             return [*map(with_null_usage, frames), self.usage_frame, self.trailer]
         return [*frames, self.trailer]
 
     def pack(self) -> bytes:
-        """All of it in bytes, for another host."""
+        """Serialize the entry for another host."""
         head = {
             "surface": self.endpoint,
             "provider": self.provider,
@@ -90,7 +90,7 @@ class Entry:
 
     @classmethod
     def unpack(cls, data: bytes) -> "Entry":
-        """What `pack` made. Raises `ValueError` for anything else."""
+        """Deserialize the output of `pack`. Raises `ValueError` for any other data."""
         line, _, tail = data.partition(b"\n")
         try:
             head = from_json(line)

@@ -195,7 +195,7 @@ class Subscriber:
         self.is_cut = False
 
     async def wait_begun(self) -> None:
-        """Wait until it is known who answers, or that nobody does."""
+        """Wait until a target starts to respond or it is clear that none will."""
         flight = self.flight
         while flight.meta is None and not flight.is_over:
             await flight.news()
@@ -219,7 +219,7 @@ class Subscriber:
             await flight.news()
 
     def sent(self, size: int) -> None:
-        """The client has taken so many bytes."""
+        """Record that the client has consumed `size` bytes."""
         self.read_bytes += size
         self.flight.made_room()
 

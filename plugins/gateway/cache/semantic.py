@@ -28,7 +28,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
 class Embedder(Protocol):
-    """What another distribution provides."""
+    """The embedder interface, implemented by a separate distribution."""
 
     async def embed(self, text: str) -> Sequence[float]:
         """The vector of a text, of the same length for all. Runs in the gateway's Trio loop: it must not block it."""
@@ -36,7 +36,7 @@ class Embedder(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """What was asked last, and all around it: `group` is the same for requests that differ in nothing else."""
+    """The last question and its context. Requests that differ only in that question share a `group`."""
 
     text: str
     group: bytes
@@ -94,7 +94,7 @@ class SemanticCache:
 
 
 def question_of(endpoint: str, tenant: str, route: str, body: Mapping[str, Any]) -> Question | None:
-    """What is asked last, in plain text by the user; None when the request is not of that kind."""
+    """The request's final question, or None unless it is a plain-text user message."""
     messages = body.get("messages")
     if endpoint not in _ENDPOINTS or not isinstance(messages, list) or not messages or needs_of(body):
         return None

@@ -20,7 +20,7 @@ from plugins.gateway.shared_redis import SharedRedis
 from plugins.gateway.upstream.calls import Outcome
 
 REDIS_TIMEOUT_S: Final = 0.1
-"""What is not there by then is not worth waiting for: the upstream is asked."""
+"""Timeout for a Redis lookup. After it, the request goes upstream."""
 WRITES_WAITING_MAX: Final = 1000
 SCAN_COUNT: Final = 1000
 _PREFIX: Final = b"quartet:gateway:answer:1:"
@@ -40,7 +40,7 @@ class Store:
         self._to_write, self._writes = trio.open_memory_channel[tuple[bytes, bytes]](WRITES_WAITING_MAX)
 
     def configure(self, settings: CacheSettings) -> None:
-        """Go by these settings from now on; what is kept already is kept as long as it was to be."""
+        """Apply new settings. Existing entries keep their original expiry."""
         self._ttl_ms = round(settings.ttl * 1000)
         self.memory.resize(settings.bytes_max)
 
@@ -49,7 +49,7 @@ class Store:
         return self.memory.get(key, now_ms, age_ms_max=age_ms_max)
 
     async def find(self, key: bytes, now_ms: int, age_ms_max: int | None) -> tuple[Entry, int] | None:
-        """The same, and then out of Redis."""
+        """Like `get`, but falls back to Redis."""
         found = self.get(key, now_ms, age_ms_max)
         if found is not None or self._redis is None or self._redis.is_unavailable:
             return found
@@ -91,7 +91,7 @@ class Store:
                 return
 
     async def run(self) -> None:
-        """Write to Redis what was kept, for ever; what it does not take is in memory all the same."""
+        """Write cached entries to Redis until cancelled. Entries stay in memory even if the write fails."""
         async for key, value in self._writes:
             assert self._redis is not None
             try:
@@ -100,7 +100,7 @@ class Store:
                 self._redis.is_unavailable = True
 
     def headers_of(self, entry: Entry) -> tuple[tuple[bytes, bytes], ...]:
-        """What our headers say of an answer out of the cache."""
+        """The gateway's headers for a cache hit."""
         if not entry.headers:
             simulated = ((b"x-quartet-simulated", b"true"),) if entry.provider in self._simulated else ()
             entry.headers = (

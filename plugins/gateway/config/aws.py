@@ -30,7 +30,7 @@ class Signer:
 
     @property
     def secrets(self) -> list[Secret]:
-        """All that nobody else may see."""
+        """All values that must stay secret."""
         held = (self.access_key_id, self.secret_access_key, self.session_token)
         return [secret for secret in held if secret is not None]
 
@@ -75,7 +75,7 @@ class AwsSettings(BaseModel):
         return given.model_copy(update={"region": region})
 
     def signer(self) -> Signer | None:
-        """Who signs with these, None when something is missing."""
+        """A signer for these credentials, or None if they are incomplete."""
         if not self.region or self.access_key_id is None or self.secret_access_key is None:
             return None
         return Signer(self.region, self.access_key_id, self.secret_access_key, self.session_token)

@@ -26,7 +26,7 @@ LIMIT_MAX: Final = 10**18
 
 
 class Part(BaseModel):
-    """What all parts of the section share: unknown keys are errors, and nothing changes afterwards."""
+    """The base class for all parts of the section. Immutable; unknown keys are errors."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
@@ -95,7 +95,7 @@ Group = Annotated[GroupSettings, BeforeValidator(_to_group)]
 
 
 class LimitedSettings(Part):
-    """What a key or a team may use: these models and tools, so often, for so much."""
+    """The limits of a key or team: allowed models and tools, rate, and budget."""
 
     models: tuple[str, ...] = Field(
         default=(), description="Allowed model names, with * as a wildcard. Empty allows all."
@@ -297,7 +297,7 @@ class Settings(Part):
 
 
 def known_environment(environment: Mapping[str, str]) -> Mapping[str, Secret | None]:
-    """The known providers that need no more than what is in the environment, by name, with their key there.
+    """The known providers that the environment alone configures, as a mapping from name to key.
 
     Bedrock may have credentials instead of a key, and needs a region.
     """
@@ -324,7 +324,7 @@ class BedrockAccess:
 
 
 def access_to_bedrock(given: ProviderSettings, environment: Mapping[str, str]) -> BedrockAccess:
-    """What is configured for a provider of this kind, completed by the environment."""
+    """A Bedrock provider's access settings, with missing values taken from the environment."""
     known = KNOWN["bedrock"]
     aws = given.aws.completed(environment)
     has_own_credentials = given.aws.access_key_id is not None

@@ -1,1 +1,1 @@
-"""What the gateway decides: pure functions and state machines over events and an integer clock."""
+"""The gateway's decision logic: pure functions and state machines over events and an integer clock."""

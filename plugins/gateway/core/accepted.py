@@ -21,7 +21,7 @@ BOTH: Final[tuple[OpenAiApi, ...]] = ("chat", "responses")
 
 @dataclass(frozen=True)
 class Accepted:
-    """What one model needs done to its requests.
+    """The request adjustments that one model needs.
 
     `dropped` are parameters that it refuses, `dropped_thinking` those that it refuses while `reasoning_effort` has it
     think. Of a pair in `one_of` it takes the first alone. `dropped_of_messages` are members of messages. `thinks`: it
@@ -43,7 +43,7 @@ class Accepted:
 
     @cached_property
     def names(self) -> tuple[bytes, ...]:
-        """The members, as they stand in JSON, without which a request needs nothing done."""
+        """The JSON-encoded member names to look for. A request with none of them needs no adjustment."""
         given = (
             *self.limited,
             *self.renamed,
@@ -125,7 +125,7 @@ _ROWS: Final = tuple((re.compile(provider), re.compile(model), row) for provider
 
 
 def accepted_by(provider: str, model: str) -> Accepted | None:
-    """The row of a model at a provider, by the name under which that one is known; None when there is none."""
+    """The row for a model, looked up by its provider's known name. None if there is no row."""
     for providers, models, row in _ROWS:
         if providers.fullmatch(provider) and models.match(model):
             return row

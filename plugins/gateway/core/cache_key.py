@@ -1,4 +1,4 @@
-"""What makes two requests the same: the key of the exact-match cache and of requests in flight.
+"""Request identity: the key for the exact-match cache and for in-flight requests.
 
 Two requests are the same when they come from the same tenant to the same endpoint, mean the same route, and their
 bodies are equal as JSON values, whatever the order of members and the white space. Whether the answer is streamed does
@@ -13,7 +13,7 @@ import orjson
 
 _FORM_ONLY: Final = frozenset({"stream", "stream_options", "user", "safety_identifier"})
 VERSION: Final = b"2"
-"""Changes with the meaning of keys or of what is stored under them, so that hosts of two versions share nothing."""
+"""Changes when the meaning of keys or values does, so hosts on different versions share no entries."""
 
 
 def cache_key(
@@ -27,7 +27,7 @@ def cache_key(
 
 
 def digest_of_body(tenant: str, endpoint: str, variant: bytes, body: bytes) -> bytes:
-    """A digest of the very bytes of a request: what it stood for once, it stands for again without being parsed."""
+    """A digest of a request's raw bytes, so that an identical request need not be parsed again."""
     state = hashlib.sha256(b"%b\0%b\0" % (f"{tenant}\0{endpoint}".encode(), variant))
     state.update(body)
     return state.digest()

@@ -9,8 +9,8 @@ from plugins.gateway.core.dialects.table import Dialect
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """What is known of a provider by its name. `prefixes` begin the names of models that are its own; a `{region}` in
-    `base_url` is the user's. `other_variable` may hold the key, too."""
+    """The catalog entry for a provider name. `prefixes` match the names of its own models. The user supplies any
+    `{region}` in `base_url`. `other_variable` may also hold the key."""
 
     dialect: Dialect
     base_url: str

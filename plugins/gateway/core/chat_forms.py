@@ -94,7 +94,8 @@ def _add(choice: dict[str, Any], part: dict[str, Any]) -> None:
 
 
 def _merge(into: dict[str, Any], delta: dict[str, Any]) -> None:
-    """What the SDKs' accumulators do: strings and lists grow, indexed lists merge item by item, objects recurse."""
+    """Merge like the SDKs' accumulators: append strings and lists, merge indexed lists by item, recurse into
+    objects."""
     for name, value in delta.items():
         known = into.get(name)
         if known is None or name in _NOT_MERGED:

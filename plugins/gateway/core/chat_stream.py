@@ -27,7 +27,7 @@ _TEXTS: Final = ("content", "reasoning_content", "reasoning", "refusal")
 
 
 class _Choice:
-    """What has been said of one choice so far."""
+    """The state of one choice in the stream so far."""
 
     __slots__ = ("calls", "calls_by_id", "current_call", "finish_reason", "has_role")
 
@@ -148,7 +148,7 @@ class ChatReader:
                 self._shape.learn(framed, text)
 
     def finish(self) -> list[bytes]:
-        """The upstream says that it is done: what is still missing of a regular stream."""
+        """The frames still needed for a well-formed stream once the upstream reports that it is done."""
         if not self._choices:
             raise Malformed("its stream ended before it said anything")
         frames = []

@@ -7,13 +7,12 @@ import re
 from typing import Final
 
 LESSONS_MAX: Final = 8
-"""So often in a row a shape is learned for nothing (some providers end each chunk with a random member) until it is
-left alone."""
+"""Stop learning after this many unused shapes in a row. Some providers end each chunk with a random member."""
 _LEADS: Final = (b'"content":"', b'"content": "')
 _PLAIN: Final = re.compile(rb'[^"\\\x00-\x1f]+')
-"""Text that stands in JSON as it is."""
+"""Text that needs no escaping in JSON."""
 _PADDING: Final = re.compile(rb'"obfuscation": ?"([^"\\\x00-\x1f]*)"')
-"""OpenAI's own random member, which hides the length of the text from who watches the wire, and that nobody reads."""
+"""OpenAI's random padding member. It hides the text's length from eavesdroppers and is never read."""
 _PADDED: Final = re.compile(rb'[^"\\\x00-\x1f]*')
 
 
@@ -54,7 +53,7 @@ class ChunkShape:
         return text
 
     def forget(self) -> None:
-        """Something else has come: what was regular before may no longer be."""
+        """Discard the learned shape, which a different kind of chunk may have invalidated."""
         self._prefix = b""
 
     def learn(self, chunk: bytes, text: str) -> None:

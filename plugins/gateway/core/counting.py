@@ -36,7 +36,7 @@ _MEMBERS: Final[Mapping[Api, tuple[str, ...]]] = {
     ),
     "converse": ("messages", "system", "toolConfig", "additionalModelRequestFields"),
 }
-"""What requests that count may have in them."""
+"""The members allowed in token-counting requests."""
 _TOTALS: Final[Mapping[Api, str]] = {
     "messages": "input_tokens",
     "responses": "input_tokens",

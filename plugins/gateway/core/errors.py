@@ -72,7 +72,7 @@ class ApiError(Exception):
         return {"type": "error", "error": {"type": kind, "message": self.message}, "request_id": request_id}
 
     def headers(self) -> list[tuple[bytes, bytes]]:
-        """What tells a client whether and when to come back."""
+        """The headers that tell a client whether and when to retry."""
         headers: list[tuple[bytes, bytes]] = []
         if self.retry_after_s is not None:
             headers.append((b"retry-after", b"%d" % max(1, math.ceil(self.retry_after_s))))
@@ -110,7 +110,7 @@ def failure_of_status(
     param: str | None,
     retry_after_s: float | None,
 ) -> Failure:
-    """What an upstream's answer other than 2xx means. `code`, `message`, `kind` and `param` are its own words."""
+    """Classify a non-2xx response. `code`, `message`, `kind` and `param` come from the upstream."""
     if status in (408, 409) or status >= 500:
         is_overloaded = status in (503, 529)
         error = ApiError(

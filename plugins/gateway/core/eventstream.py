@@ -60,7 +60,7 @@ class EventStreamDecoder:
         return events
 
     def end(self) -> list[Event]:
-        """Nothing is left over at the end of the stream. Raises `Malformed` when it ends within a message."""
+        """End the stream, returning no events. Raises `Malformed` if it ends mid-message."""
         if self._buffer:
             raise Malformed("its stream ended in the middle of a message")
         return []

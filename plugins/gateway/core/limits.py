@@ -57,7 +57,7 @@ class Spending:
         return self.budget_nano_usd is not None and self.spent(period) >= self.budget_nano_usd
 
     def spent(self, period: int) -> int:
-        """What has been spent in this period."""
+        """The amount spent in this period."""
         return self.spent_nano_usd if period == self.period else 0
 
     def add(self, amount_nano_usd: int, period: int) -> None:
@@ -68,5 +68,5 @@ class Spending:
         self.spent_nano_usd += amount_nano_usd
 
     def inherit_usage(self, before: "Spending") -> None:
-        """Have spent what was spent before."""
+        """Copy the period and the amount spent from `before`."""
         self.period, self.spent_nano_usd = before.period, before.spent_nano_usd

@@ -7,7 +7,7 @@ from operator import mul
 from typing import Final
 
 GROUP_ENTRIES_MAX: Final = 256
-"""Vectors that one search goes through: a few milliseconds of the loop at the most, with a thousand dimensions each."""
+"""Maximum vectors per search. At 1,000 dimensions, a search blocks the loop for a few ms at most."""
 
 
 class NearestIndex:
@@ -48,7 +48,7 @@ class NearestIndex:
         return (key, cosine) if key else None
 
     def forget(self, group: bytes, key: bytes) -> None:
-        """Its answer is not kept any more."""
+        """Remove the vector of a response that is no longer cached."""
         members = self._groups.get(group)
         if members is not None and members.pop(key, None) is not None:
             self._count -= 1

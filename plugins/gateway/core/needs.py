@@ -1,4 +1,4 @@
-"""What a request needs beyond text, so that targets which lack it can be left out."""
+"""Detects the capabilities a request needs beyond text, so that targets without them can be skipped."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, Literal
@@ -18,7 +18,7 @@ _OF_PARTS: Final[Mapping[str, Need]] = {
 
 
 def needs_of(body: Mapping[str, Any]) -> frozenset[Need]:
-    """What the body of a request needs, whichever endpoint it is for. A shape that no endpoint knows needs nothing."""
+    """The capabilities that a request body needs, for any endpoint. An unrecognised shape needs none."""
     needs: set[Need] = set()
     if body.get("tools") or body.get("functions"):
         needs.add("tools")

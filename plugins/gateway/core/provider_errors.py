@@ -1,4 +1,4 @@
-"""What the errors of providers mean, where their status does not say it.
+"""Classifies provider errors when the status alone is not enough.
 
 Each provider has its own words for an empty account, a wrong key, a prompt that is too long, a model that is gone, and
 a parameter that it does not have. All of these mean that this target cannot answer, and another one may. The words are
@@ -57,7 +57,7 @@ _RETRY_DELAY: Final = re.compile(rb'"retryDelay"\s*:\s*"(\d{1,6}(?:\.\d{1,9})?)s
 
 
 def meaning_of(status: int, *said: str | None) -> Meaning | None:
-    """What an error from 400 to 422 means by its code, type and message; None: the request itself is wrong."""
+    """Classify a 400 to 422 error by code, type and message. None means the request itself is invalid."""
     if status == 429:
         # Google's words for a limit a minute are those of others for an empty account: only codes tell them apart.
         said = said[:-1]

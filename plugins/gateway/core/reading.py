@@ -1,4 +1,4 @@
-"""What all translations of answers have in common: the answer as a whole, and the answer as a stream.
+"""Shared code for translating responses, both complete and streamed.
 
 A `Reader` takes the events of one upstream stream and returns frames: bytes as they go to the client, each a complete
 server-sent event in the format of the endpoint that the client called.
@@ -33,8 +33,8 @@ class UpstreamError(Exception):
 # Every request creates these three records, and frozen ones take several times as long to create.
 @dataclass(slots=True)
 class Seed:
-    """What an answer carries when the upstream does not say it: an id, the second of its creation, the model; and what
-    depends on the client's request: the encoding of embeddings, and the request itself."""
+    """Defaults for response fields that the upstream omits: id, creation time in seconds, and model. Also holds the
+    client's request and its embedding encoding."""
 
     id: str
     created: int
@@ -100,7 +100,7 @@ class Codec(Protocol):
     streams: bool
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """What to send. `raw` is the body as it came, to be sent as it is when nothing in it changes.
+        """Build the upstream request. `raw` is the original body, sent as is if nothing changes.
 
         Raises:
             ApiError: the request asks for what the upstream cannot do.

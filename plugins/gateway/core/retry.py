@@ -124,7 +124,7 @@ class RetryState:
             self._eligible.remove(target)
 
     def refused(self, target: int) -> None:
-        """The breaker of `target` let nobody through after all (another took its probe): that was no attempt."""
+        """Do not count this attempt: the breaker of `target` refused it because another request took the probe."""
         self.attempts -= 1
         self._asked.discard(target)
 

@@ -35,7 +35,7 @@ class PeakEwma:
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """What the choice knows of a target. `is_open`: its breaker lets nothing through now.
+    """A target's data for routing. `is_open` means that its breaker currently blocks all requests.
 
     `cost` is of a typical request, in any unit common to all; `context_tokens` None is a window of unknown size.
     `is_unlikely_to_fit`: by what is published of its model it cannot do this, which may be out of date.

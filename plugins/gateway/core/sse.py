@@ -66,7 +66,7 @@ class EventDecoder:
         return events
 
     def end(self) -> list[Event]:
-        """The events in what is left at the end of the stream: one that lacks only its blank line counts."""
+        """The events still buffered at the end of the stream, including one that lacks only its blank line."""
         rest, self._buffer = self._buffer, b""
         event = _parse(rest.removeprefix(_BOM)) if rest else None
         return [event] if event is not None else []

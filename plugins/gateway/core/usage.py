@@ -54,7 +54,7 @@ class Usage(NamedTuple):
         }
 
     def as_messages(self) -> dict[str, Any]:
-        """As Messages report it: input is what the prompt's cache neither gave nor was given."""
+        """The usage in Messages format, where input excludes prompt cache reads and writes."""
         fresh = max(0, self.input_tokens - self.cached_tokens - self.written_tokens)
         document: dict[str, Any] = {"input_tokens": fresh, "output_tokens": self.output_tokens}
         if self.cached_tokens:
@@ -87,7 +87,7 @@ def usage_of_openai(document: Any) -> Usage | None:
 
 
 def usage_of_anthropic(document: Any) -> Usage | None:
-    """From `usage` of Messages: what was read from and written to the cache counts as input."""
+    """Parse `usage` from Messages. Cache reads and writes count as input."""
     if not isinstance(document, dict) or "input_tokens" not in document:
         return None
     read = _count(document.get("cache_read_input_tokens"))
@@ -116,7 +116,7 @@ def usage_of_gemini(document: Any) -> Usage | None:
 
 
 def usage_of_converse(document: Any) -> Usage | None:
-    """From `usage` of Bedrock's Converse: what was read from and written to the cache counts as input."""
+    """Parse `usage` from Bedrock's Converse. Cache reads and writes count as input."""
     if not isinstance(document, dict) or "inputTokens" not in document:
         return None
     read, written = _count(document.get("cacheReadInputTokens")), _count(document.get("cacheWriteInputTokens"))
@@ -131,8 +131,8 @@ def estimate_tokens(text_bytes: int) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Price:
-    """US dollars for a million tokens. Cached input costs `cached`, or as much as any when that is None. `is_known`
-    False: nobody has said what the model costs, which counts as nothing."""
+    """US dollars per million tokens. Cached input costs `cached`, or the normal input price if that is None. If
+    `is_known` is False, the price is unknown and counts as zero."""
 
     input: float = 0.0
     output: float = 0.0
@@ -142,7 +142,7 @@ class Price:
     """The price of input that is written to the provider's prompt cache, where it differs."""
 
     def nano_usd(self, usage: Usage) -> int:
-        """What `usage` costs."""
+        """The cost of `usage`."""
         cached_price = self.input if self.cached is None else self.cached
         written_price = self.input if self.written is None else self.written
         fresh = max(0, usage.input_tokens - usage.cached_tokens - usage.written_tokens)

@@ -34,7 +34,7 @@ _SECONDS_A_DAY: Final = 86_400
 
 @dataclass(slots=True)
 class Key:
-    """One virtual key. `tenant` is "" for the open gateway; `digest` stands for the key, which is kept nowhere.
+    """A virtual key. `tenant` is "" for the open gateway. `digest` identifies the key, which is never stored.
 
     A team is one, too, without a digest: its `tenant` is `team:` and its name, and nobody can show it.
     """
@@ -54,7 +54,7 @@ class Key:
 
     @property
     def accounts(self) -> "tuple[Key, ...]":
-        """Whose limits hold for its requests: its own, and its team's."""
+        """The accounts whose limits apply to this key's requests: the key and its team."""
         return (self,) if self.team is None else (self, self.team)
 
     @property
@@ -196,7 +196,7 @@ class Admission:
             self.by_name[key].team = self.teams.get(name)
 
     def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None) -> Key:
-        """Whose request it is; `tenant` says it of one that the gateway makes to itself.
+        """Identify a request's key. `tenant` identifies it for the gateway's internal requests.
 
         Raises:
             ApiError: 401 without a key that is good.
@@ -278,7 +278,7 @@ def key_of(name: str, settings: KeySettings, digest: bytes) -> Key:
 
 
 def account_of(tenant: str, settings: LimitedSettings) -> Key:
-    """What both a key and a team have: models and limits."""
+    """The account data common to keys and teams: models and limits."""
     budget = None if settings.budget_usd is None else round(settings.budget_usd * NANO)
     return Key(
         tenant,

@@ -32,7 +32,7 @@ class LocalLimits:
         """Go by these settings from now on."""
 
     async def charge(self, key: Key, now_ms: int) -> None:
-        """Take one request of what the key may.
+        """Count one request against the key's limits.
 
         Raises:
             ApiError: 429, its limit or its budget is used up; nothing was taken.
@@ -70,7 +70,7 @@ class _Bill:
 
 
 class SharedLimits(LocalLimits):
-    """The same, counted in Redis for all of its hosts. `run` writes the bills, and must run.
+    """Limits counted in Redis across all hosts that share it. `run` writes the costs and must be running.
 
     While Redis does not serve, or not within `redis_timeout`, `without_redis` decides: "open" goes by this host's own
     counts, which are kept all the time, "closed" refuses. Either is counted in `unavailable_count`.
@@ -130,8 +130,7 @@ class SharedLimits(LocalLimits):
         await super().charge(key, now_ms)
 
     async def _ask(self, verb: str, account: Key) -> tuple[str, int] | None:
-        """Have Redis charge or return a request: what is used up and for how long, or None when it does not say in
-        time."""
+        """Charge or refund a request in Redis. Returns the exhausted limit and the wait, or None on timeout."""
         if self._redis.is_unavailable:
             return None
         try:
@@ -155,7 +154,7 @@ class SharedLimits(LocalLimits):
             self._has_bills.set()
 
     async def run(self) -> None:
-        """Write bills to Redis as they come, for ever; cancelled, what is left, within `LAST_WRITE_S`."""
+        """Write costs to Redis as they arrive. When cancelled, flush the rest within `LAST_WRITE_S`."""
         try:
             while True:
                 await self._has_bills.wait()

@@ -84,7 +84,7 @@ class KeyManager:
             await self._workers.call_others("reload_keys")
 
     async def make(self, wanted: NewKey) -> str:
-        """Make a key and return its text, which nobody can be shown again.
+        """Create a key and return its text, which cannot be shown again.
 
         Raises:
             HttpProblem: 409 there is one of that name, 422 there is no such team, 429 there are too many.
@@ -175,7 +175,7 @@ class KeyManager:
             log.warning("the ledger could not be written, it is kept in memory", reason=str(error))
 
     async def _load(self) -> None:
-        """Take over keys that other hosts have made or revoked, and what has been spent everywhere."""
+        """Load the keys that other hosts created or revoked, and the spending across all hosts."""
         assert self._postgres is not None
         await self.teams.load()
         rows = await self._postgres.fetch_all("SELECT name, digest, limits::text FROM gateway.keys")
@@ -201,7 +201,7 @@ class KeyManager:
         return self._admission.by_name.get(tenant)
 
     async def _write(self) -> None:
-        """Write what is not written yet. Whoever reads afterwards finds all that was billed before."""
+        """Flush pending writes, so that later reads include everything billed so far."""
         async with self._writing:
             await self._write_lines()
 

@@ -89,7 +89,7 @@ class TeamManager:
 
 
 def limits_of(account: Key) -> dict[str, Any]:
-    """What a key or a team may use, and has spent."""
+    """The limits and spending of a key or team."""
     return {
         "models": list(account.models),
         "tools": list(account.tools),

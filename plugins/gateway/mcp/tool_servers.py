@@ -73,7 +73,7 @@ class ToolServer:
         return self._settings.offers(tool)
 
     async def tools(self) -> list[Tool]:
-        """Its tools, without those that the configuration leaves out. Raises like `call`."""
+        """The server's tools, except those that the configuration excludes. Raises the same errors as `call`."""
         found: list[Tool] = []
         cursor: str | None = None
         for _ in range(PAGES_MAX):

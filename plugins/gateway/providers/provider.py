@@ -45,14 +45,14 @@ class Provider:
         return self.simulated.base_url if self.simulated is not None else self.base_url
 
     def without_secrets(self, text: str) -> str:
-        """What it said, but for the secrets that it was sent."""
+        """Redact the secrets sent to the provider from text that it returned."""
         held = [value for _, value in self.headers] + ([self.key] if self.key is not None else [])
         if self.signer is not None:
             held += self.signer.secrets
         return redacted(text, [*(secret.reveal() for secret in held), *secrets_in_url(self.base_url)])
 
     def auth_headers(self) -> list[tuple[bytes, bytes]]:
-        """What a request carries beside its body."""
+        """The headers for a request to this provider, including authentication."""
         made = [
             (b"content-type", b"application/json"),
             # What comes compressed would have to be unpacked before it can be relayed as it arrives.

@@ -13,7 +13,7 @@ TOKENS: Final = 1000
 
 @lru_cache(maxsize=4096)
 def published_price(provider: str, model: str) -> Price | None:
-    """The price of a model at a provider, by the name under which that one is known; None when nobody knows it."""
+    """A model's price, looked up by its provider's known name. None if the price is unknown."""
     if not provider:
         return None
     # Its lists take 0.2 s to load: they are for those who ask a real provider.
@@ -38,7 +38,7 @@ def published_price(provider: str, model: str) -> Price | None:
 
 @lru_cache(maxsize=4096)
 def published_window(provider: str, model: str) -> int | None:
-    """How many tokens a model takes at most, prompt and answer; None when nobody knows it."""
+    """A model's context window in tokens (prompt plus response), or None if unknown."""
     if not provider:
         return None
     from genai_prices import Usage, calc_price

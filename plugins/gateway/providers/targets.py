@@ -35,9 +35,9 @@ from plugins.gateway.providers.published_prices import published_price, publishe
 from plugins.gateway.simulated.server import SimulatedProvider
 
 TARGETS_MAX: Final = 2000
-"""Names of models come from clients: of those that nobody has asked for lately, the oldest is forgotten."""
+"""Maximum targets kept, since clients supply model names. The oldest not recently used is evicted."""
 _NO_MODEL: Final = re.compile(r"[\x00-\x1f\x7f]|(?:^|[/\\])\.\.?(?:[/\\]|$)")
-"""What no model's name has: control characters, and steps to other paths, which an upstream might take."""
+"""Invalid in model names: control characters, and path traversal that an upstream might follow."""
 
 
 @dataclass(slots=True)
@@ -65,7 +65,7 @@ class Target:
         return f"{self.provider.name}/{self.model}"
 
     def codec(self, endpoint: str) -> Codec | None:
-        """Who speaks for an endpoint to it, None when nobody does."""
+        """This target's codec for an endpoint, or None if there is none."""
         return codec_of(self.provider.dialect, endpoint, BOTH if self.accepted is None else self.accepted.apis)
 
     def template(self, path: str) -> RequestTemplate:
@@ -77,7 +77,7 @@ class Target:
         return template
 
     def signature(self, path: str, content: bytes) -> tuple[tuple[bytes, bytes], ...]:
-        """The headers that one request to a path of it carries where each is signed for itself, else none."""
+        """The signature headers for a request to `path`. Empty unless the target signs each request."""
         signer = self.provider.signer
         return () if signer is None else signer.headers(httpx.URL(self._address_of(path)), content, time.time())
 
@@ -109,18 +109,18 @@ class Member:
 
     @property
     def all_lacks(self) -> frozenset[Need]:
-        """What it lacks by the configuration, and by what is known of its model."""
+        """The capabilities that the target lacks, according to the configuration and the known model data."""
         return self.lacks if self.target.accepted is None else self.lacks | self.target.accepted.lacks
 
     def is_unlikely_to_fit(self, prompt_tokens: int, needs: frozenset[Need]) -> bool:
-        """Whether, by what is known of its model, it cannot answer. What the configuration says goes first."""
+        """Whether known model data says the target cannot serve the request. Configuration takes precedence."""
         window = self.target.window if self.context is None else None
         return bool(needs & self.all_lacks) or (window is not None and prompt_tokens > window)
 
 
 @dataclass(frozen=True)
 class Route:
-    """What a name stands for. `name` is the same for all names that stand for the same."""
+    """The route that a name resolves to. All aliases of a route share the same `name`."""
 
     name: str
     members: tuple[Member, ...]
@@ -131,12 +131,12 @@ class Route:
 
     @cached_property
     def meaning(self) -> str:
-        """What goes into cache keys: hosts, and configurations, may mean different targets by one name."""
+        """The route's identity in cache keys. A name's targets can differ between hosts and configurations."""
         return " ".join((self.name, *(member.target.name for member in self.members)))
 
     @cached_property
     def depends_on_needs(self) -> bool:
-        """Whether what a request needs decides who may be asked."""
+        """Whether the eligible targets depend on the capabilities that a request needs."""
         has_choice = len(self.members) > 1
         return any(member.all_lacks if has_choice else member.lacks for member in self.members)
 
@@ -147,7 +147,7 @@ class Route:
 
     @cached_property
     def unpriced(self) -> Target | None:
-        """One of its targets whose price nobody knows."""
+        """One of the route's targets with an unknown price."""
         return next((target for target in self._all() if not target.price.is_known), None)
 
     def _all(self) -> Iterator[Target]:
@@ -157,7 +157,7 @@ class Route:
 
 
 class Offer(NamedTuple):
-    """A name that can be asked for, and who stands behind it."""
+    """A model name that clients can request, and its owner."""
 
     name: str
     owner: str
@@ -270,7 +270,7 @@ class Targets:
         return listed
 
     def is_priced(self, offer: Offer) -> bool:
-        """Whether it is known what a request for it costs."""
+        """Whether the offer's price is known."""
         route = self._routes.get(offer.name)
         if route is not None:
             return route.unpriced is None

@@ -13,7 +13,7 @@ _TEXT_MAX: Final = 256
 
 
 class Logged(BaseModel):
-    """One request. `number` grows with time; `at` is in Unix seconds; `target` is who answered it, or nobody.
+    """A logged request. `number` increases over time; `at` is Unix seconds; `target` answered it, if any.
 
     `prompt` and `answer` are the bodies as they went over the wire, cut where they were too long; None: not kept.
     """
@@ -52,7 +52,7 @@ class Noted(NamedTuple):
 
     @property
     def size_bytes(self) -> int:
-        """Of what was said in it."""
+        """The size of the logged bodies."""
         return len(self.prompt or "") + len(self.answer or "")
 
     def logged(self) -> Logged:
@@ -83,7 +83,7 @@ class Noted(NamedTuple):
 
 
 class Search(BaseModel):
-    """What is looked for: all that is given must fit. `before` is a number, for the next page.
+    """Search filters. All given filters must match. `before` is an entry number, for pagination.
 
     `text` is part of the request's id or, where they are kept, of its prompt or answer.
     """
@@ -116,7 +116,7 @@ class Search(BaseModel):
 
 
 def outcome_of(status: int) -> Outcome:
-    """What a status means: 499 is a client that left."""
+    """The outcome for a status. 499 means that the client disconnected."""
     return "answered" if status == 200 else "left" if status == 499 else "failed"
 
 

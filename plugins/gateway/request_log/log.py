@@ -55,7 +55,7 @@ class Capture:
 
     @property
     def body(self) -> bytes:
-        """What was kept."""
+        """The captured body."""
         return b"".join(self._parts)
 
 
@@ -81,7 +81,7 @@ class RequestLog:
         return self._settings
 
     def capture(self, send: Send) -> Capture | None:
-        """What an answer is to be sent by, when it is to be kept."""
+        """A wrapper for `send` that captures the response, or None if bodies are not logged."""
         settings = self._settings
         return Capture(send, settings.body_bytes_max) if settings.enabled and settings.bodies else None
 
@@ -127,7 +127,7 @@ class RequestLog:
         return next((noted.logged() for noted in self._noted if noted.number == number), None)
 
     async def run(self) -> None:
-        """Write what is noted, and delete what is old, until cancelled; then write once more."""
+        """Write pending entries and delete old ones until cancelled, then flush once more."""
         assert self._postgres is not None
         swept_at = -SWEEP_S
         try:
@@ -148,7 +148,7 @@ class RequestLog:
                     log.warning("the last requests are missing in the log", reason=str(error))
 
     async def _write(self) -> None:
-        """Write what is noted. Whoever reads afterwards finds it."""
+        """Write pending entries so that later reads include them."""
         async with self._writing:
             await self._write_noted()
 

@@ -26,7 +26,7 @@ _DATE: Final = "%Y-%m-%dT%H:%M"
 
 
 class RequestLogRoutes:
-    """The handlers, and what the pages show."""
+    """The request log's handlers and page data."""
 
     def __init__(
         self, ctx: PluginContext, log: RequestLog, router: Router, is_admin: Callable[[Request], bool]
@@ -38,7 +38,7 @@ class RequestLogRoutes:
         router.add("GET", f"{PATH}/{{number}}", self.one)
 
     async def search(self, request: Request) -> Response:
-        """What fits the query."""
+        """The entries that match the query."""
         self._ctx.require_admin(request.scope)
         found = await self._log.search(request.query_as(Search))
         return json_response({"requests": [document_of(each, with_bodies=False) for each in found]}, headers=_FRESH)
@@ -112,7 +112,7 @@ def _text(holder: Any, name: str) -> str:
 
 
 def _search_of(given: Mapping[str, str]) -> Search:
-    """What the form asks for. Raises `HttpProblem` 422 when it is no search."""
+    """Parse the search form. Raises `HttpProblem` 422 if it is invalid."""
     made: dict[str, Any] = dict(given)
     try:
         for name in _DATES:

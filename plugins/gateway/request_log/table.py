@@ -36,7 +36,7 @@ async def insert(postgres: "Postgres", requests: Iterable[Logged]) -> None:
 
 
 async def fetch_some(postgres: "Postgres", search: Search) -> list[Logged]:
-    """Those that fit, the newest first, without what was said in them."""
+    """The matching entries, newest first, without their bodies."""
     given: dict[str, Any] = search.model_dump(exclude_defaults=True)
     conditions = [text for name, text in _CONDITIONS.items() if name in given]
     if search.outcome:
@@ -56,7 +56,7 @@ async def fetch_one(postgres: "Postgres", number: int) -> Logged | None:
 
 
 async def delete_old(postgres: "Postgres", before: float) -> None:
-    """Delete what was asked earlier than this, in Unix seconds."""
+    """Delete requests made earlier than `before` (Unix seconds)."""
     await postgres.execute("DELETE FROM gateway.requests WHERE at < %s", (before,))
 
 

@@ -36,7 +36,7 @@ class ResponseState:
         return sum(response.size for response in (*self.earlier, *self.named))
 
     def body_for(self, provider: str, codec: Codec, body: dict[str, Any]) -> dict[str, Any]:
-        """The request for a provider: `body` itself where that one knows all that it refers to.
+        """The request body for a provider: `body` itself if the provider has everything it refers to.
 
         Raises:
             ApiError: 400, it is not known what came before.

@@ -24,7 +24,7 @@ MEMORY_BYTES_MAX: Final = 64 * 2**20
 KEPT_DAYS: Final = 30
 """In Postgres, as at OpenAI."""
 CHAIN_MAX: Final = 1000
-"""So many turns of a conversation are gone back."""
+"""Maximum number of earlier turns to follow in a conversation."""
 PRUNE_INTERVAL_S: Final = 3600.0
 _ID: Final = re.compile(r"[\w.-]{1,256}", re.ASCII)
 _COLUMNS: Final = "id, tenant, previous, provider, items, input, document"
@@ -34,8 +34,8 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 @dataclass(frozen=True, slots=True)
 class StoredResponse:
-    """One response. `input` has the items that it was asked with, `document` the response, both as JSON. `provider` has
-    it under the same id, "" when nobody has."""
+    """A stored response. `input` holds its input items and `document` the response, both as JSON. `provider` names
+    the provider that stores it under the same id, or is "" if none does."""
 
     id: str
     tenant: str
@@ -69,7 +69,7 @@ class ResponseStore:
         self._bytes = 0
 
     async def keep(self, response: StoredResponse) -> None:
-        """Keep a response, in place of what has its id."""
+        """Store a response, replacing any with the same id."""
         if self._postgres is None:
             self._forget(response.id)
             self._kept[response.id] = response
@@ -153,7 +153,7 @@ class ResponseStore:
             return bool(await self._postgres.execute(query, (tenant, response_id)))
 
     async def run(self) -> None:
-        """Delete what is too old, until cancelled."""
+        """Delete expired responses until cancelled."""
         assert self._postgres is not None
         while True:
             try:

@@ -1,4 +1,4 @@
-"""What a simulated model says: pure, and the same for the same question.
+"""The simulated models' answers. Pure functions: the same question gets the same answer.
 
 `echo` repeats the last thing that was said to it, `story` tells a long story up to the limit of tokens, anything else
 does as `echo`. Given tools it calls the first one (or the one that it must), with arguments that fit the schema; given
@@ -87,7 +87,7 @@ def count_tokens(text: str) -> int:
 
 
 def instance_of(schema: Any, text: str, depth: int = 0) -> Any:
-    """A value that the JSON schema allows, with `text` where it asks for text. Follows what the SDKs generate.
+    """A value that matches the JSON schema, using `text` for strings. Handles the schemas that SDKs generate.
 
     Raises:
         ValueError: it would be too large.

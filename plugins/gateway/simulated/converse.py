@@ -31,7 +31,7 @@ ERRORS: Final = {
     "authentication_error": b"UnrecognizedClientException",
     "invalid_request_error": b"ValidationException",
 }
-"""What the header x-amzn-errortype calls them."""
+"""The error names used in the x-amzn-errortype header."""
 _PADDING: Final = "abcdefghijklmnopqrstuvwxyz"
 
 Events = Iterator[tuple[bytes, bool]]

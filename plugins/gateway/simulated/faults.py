@@ -1,4 +1,4 @@
-"""The faults that a simulated provider can be told to have."""
+"""The faults that can be injected into a simulated provider."""
 
 from typing import Annotated, Final, Literal
 
@@ -49,7 +49,7 @@ class Fault(BaseModel):
     after_tokens: Annotated[int, Field(ge=0, le=100_000)] = 3
     share: Annotated[float, Field(gt=0, le=1)] = 1.0
     cut_bytes: Annotated[int | None, Field(ge=0)] = None
-    """Cut after so many bytes of the body instead of after tokens."""
+    """Cut off the body after this many bytes instead of after a number of tokens."""
 
 
 HEALTHY: Final = Fault()

@@ -22,7 +22,7 @@ def media_whole(path: str, body: dict[str, Any], created: int) -> bytes:
 
 
 def media_events(path: str, body: dict[str, Any], created: int) -> Iterator[tuple[bytes, bool]]:
-    """The same as a stream: a partial image and the image, or the words of the recording."""
+    """A media response as a stream: a partial and a final image, or the words of the transcript."""
     if "/images/" in path:
         name = "image_edit" if path.endswith("/edits") else "image_generation"
         image = {"b64_json": _PIXEL, "created_at": created, "size": "1x1", "output_format": "png"}

@@ -34,7 +34,7 @@ Events = Iterator[tuple[bytes, bool]]
 
 @dataclass(slots=True)
 class Tally:
-    """What a provider has seen. `left_at` are moments on Trio's clock at which clients left unanswered."""
+    """A provider's counters. `left_at` holds the Trio clock times at which unanswered clients disconnected."""
 
     requests: int = 0
     open_requests: int = 0
@@ -93,7 +93,7 @@ class SimulatedProvider:
         self._changed.set()
 
     def hasten(self) -> None:
-        """Have every answer that waits for its next token go on now."""
+        """Wake every response that is waiting for its next token."""
         self._hastened.set()
         self._hastened = trio.Event()
 
@@ -104,7 +104,7 @@ class SimulatedProvider:
         return self.fault
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Serve for ever. While the fault is "refuse" nobody listens; afterwards the port is the same."""
+        """Serve until cancelled. Stops listening during the "refuse" fault, then resumes on the same port."""
         status: trio.TaskStatus[None] | None = task_status
         while True:
             while self.present_fault().kind == "refuse":
@@ -156,8 +156,8 @@ class SimulatedProvider:
                 request = Request()
 
     async def _answer_watched(self, connection: trio.socket.SocketType, request: Request) -> tuple[bool, bytes]:
-        """Answer, and stop at once when the client leaves meanwhile. Whether the connection goes on, and what has come
-        of its next request: a client that has our last byte may be faster than the task that sent it."""
+        """Respond, stopping immediately if the client disconnects. Returns whether the connection stays open, and
+        any bytes of its next request, which may arrive before the sending task finishes."""
         self.tally.requests += 1
         self.tally.open_requests += 1
         self.tally.paths.append(request.path)
@@ -320,7 +320,7 @@ class SimulatedProvider:
         await answer.end()
 
     async def _think(self, seconds: float) -> None:
-        """Wait so long, or until told to hasten."""
+        """Sleep for `seconds`, or until `hasten` is called."""
         with trio.move_on_after(seconds):
             await self._hastened.wait()
 

@@ -1,4 +1,4 @@
-"""Makes the simulated providers refuse what the real ones document that they refuse.
+"""Makes the simulated providers reject the requests that the real ones are documented to reject.
 
 The parameter rules come from `core.accepted`. The other rules check the structure of a request.
 """

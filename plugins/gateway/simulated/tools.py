@@ -18,7 +18,7 @@ def _is_result(message: dict[str, Any]) -> bool:
 
 
 def result_in(part: dict[str, Any]) -> Any:
-    """What a tool has answered, in a part of Gemini's."""
+    """The tool result in a Gemini part."""
     return ((part.get("functionResponse") or {}).get("response") or {}).get("result") or ""
 
 

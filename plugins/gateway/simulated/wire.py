@@ -24,7 +24,7 @@ from plugins.gateway.simulated.tools import is_settled, result_in, tool_to_call
 
 FINGERPRINT: Final = "fp_simulated"
 ANY_OBJECT: Final = {"type": "object", "properties": {"answer": {"type": "string"}}}
-"""What is filled in where an object is asked for and no schema is given."""
+"""The default schema when a request asks for an object without giving one."""
 
 
 def prompt_of_openai(body: dict[str, Any], endpoint: str) -> Prompt:

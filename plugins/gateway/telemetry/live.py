@@ -1,4 +1,4 @@
-"""What happens to requests while it happens, for those who watch; without a watcher nothing is kept.
+"""Live request events for watchers. Nothing is stored while there are no watchers.
 
 Steps of a request, in order: `arrived`; then `hit`, or any number of `tried` and `failed` at targets and at most one
 `answered`; last `ended`, with what became of it. A request that shares another's upstream call has no steps in between.
@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from typing import Any, Final
 
 STEPS_MAX: Final = 2000
-"""Steps that a watcher may be behind; then its oldest are dropped, and it is told how many."""
+"""Maximum steps a watcher may lag. Beyond that, the oldest are dropped and it is sent their count."""
 
 
 class Watcher:

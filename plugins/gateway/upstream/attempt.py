@@ -203,7 +203,7 @@ def _billed(opened: UpstreamResponse, call: Call) -> tuple[Usage, int]:
 
 
 def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
-    """What the upstream reported, or else an estimate from what went through, also of a stream that was broken off."""
+    """The usage reported by the upstream, or else an estimate from the traffic, even for an aborted stream."""
     if opened.whole is not None:
         reported = opened.whole.usage
         is_text = call.endpoint != "embeddings" and call.endpoint not in RELAYED
@@ -218,7 +218,7 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
 
 
 def _headers_of(call: Call, target: Target, outgoing: Outgoing) -> tuple[tuple[bytes, bytes], ...]:
-    """What a request carries beside its target's headers: the dialect's, and the client's where nobody else says."""
+    """Headers to add to the target's: the dialect's, plus client headers that are not already set."""
     if not call.forwarded or target.provider.dialect == "bedrock":
         # Betas are members of the body there, and others than at their makers': unknown ones are errors.
         return outgoing.headers

@@ -12,8 +12,8 @@ from plugins.gateway.responses.state import ResponseState
 
 @dataclass(slots=True)
 class Call:
-    """What is to be answered. `deadline_s` is on Trio's clock; `tenant` names whose money it is. `state` is what a
-    request for a response goes on from; `usage` and `cost_nano_usd` are what upstreams have billed for it so far."""
+    """A call to serve. `deadline_s` is on Trio's clock, and `tenant` is the account billed. `state` is the state
+    that a Responses request continues from. `usage` and `cost_nano_usd` are the upstream charges so far."""
 
     request_id: str
     endpoint: str
@@ -35,7 +35,7 @@ class Call:
 
 @dataclass(slots=True)
 class Meta:
-    """Who answers, known with the first token. `content_type` is that of the answer when it is a stream."""
+    """The responding target, known at the first token. `content_type` applies to streamed responses."""
 
     target: Target
     attempts: int

@@ -10,7 +10,7 @@ from plugins.gateway.upstream.calls import Call
 
 
 def batches_of(call: Call, batch_max: int | None) -> list[Call]:
-    """The calls that one for embeddings has to be, none when it can stay as it is."""
+    """Split an embeddings call into batches. Empty if the call needs no splitting."""
     texts = call.body.get("input")
     if call.endpoint != "embeddings" or batch_max is None or not isinstance(texts, list) or len(texts) <= batch_max:
         return []

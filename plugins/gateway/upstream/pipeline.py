@@ -26,7 +26,7 @@ from plugins.gateway.upstream.calls import Call, Meta, Outcome, Sink, StreamInte
 from plugins.gateway.upstream.response import UpstreamResponse
 
 HEDGE_SAMPLES_MIN: Final = 20
-"""So many first tokens must have been seen before their 95th percentile means anything."""
+"""Minimum time-to-first-token samples for a meaningful 95th percentile."""
 
 
 class Pipeline:
@@ -127,7 +127,7 @@ class Pipeline:
                 now = now_ms()
 
     async def _attempt(self, call: Call, target: Target, permit: Permit) -> UpstreamResponse:
-        """One attempt, with the breaker told what became of it."""
+        """Make one attempt and report its outcome to the breaker."""
         breaker = target.breaker
         target.in_flight += 1
         target.requests += 1

@@ -117,7 +117,7 @@ class UpstreamResponse:
         self.first_token_us = (time.perf_counter_ns() - self.began_ns) / 1e3
 
     async def drain(self) -> None:
-        """Read what comes after the end of the answer, for a moment, so that the connection can serve again."""
+        """Briefly read any data after the end of the response, so that the connection can be reused."""
         if self._parts is None:
             return
         timer = self.reply.timer
@@ -161,7 +161,7 @@ class UpstreamResponse:
 
 
 async def read_body(reply: Reply, bytes_max: int) -> bytes:
-    """All of it. Raises `Malformed` when it is too long; whoever has the reply closes it."""
+    """Read the whole body. Raises `Malformed` if it is too long. The reply's owner must close it."""
     parts: list[bytes] = []
     size = 0
     source = reply.decoded()

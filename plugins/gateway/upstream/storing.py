@@ -18,7 +18,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
 def storing(call: Call, sink: Sink) -> Sink:
-    """The sink of a call, which gets a response once it is kept: its client may go on from it at once."""
+    """Wrap a call's sink to store the response before delivery, so the client can continue from it at once."""
     return sink if call.state is None or call.body.get("store") is False else _StoringSink(call.state, sink)
 
 

@@ -28,7 +28,7 @@ class Refused:
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """What a board allows at present. Sizes are those of the codec; these are the numbers that change."""
+    """A board's current, variable limits. The codec defines the size limits."""
 
     operations_max: int = 200_000
     bytes_max: int = 64 * 2**20
@@ -39,7 +39,7 @@ class Rules:
 
 
 class Board(Protocol):
-    """What is judged by: an `OperationSet` or a `Ledger`."""
+    """The board state used for validation: an `OperationSet` or a `Ledger`."""
 
     lamport_max: int
     versions: dict[bytes, int]
@@ -50,7 +50,7 @@ class Board(Protocol):
 
 
 class Draft:
-    """A board with operations that are about to be added: what is offered together is judged one after another."""
+    """A board plus pending operations, so that a batch can be validated one operation at a time."""
 
     __slots__ = ("_board", "_new", "bytes", "entries", "lamport_max", "versions")
 

@@ -285,7 +285,7 @@ def write_versions(writer: Writer, versions: tuple[tuple[bytes, int], ...]) -> N
 
 
 def read_versions(reader: Reader, sites_max: int) -> tuple[tuple[bytes, int], ...]:
-    """What `write_versions` wrote. Raises `CodecError`."""
+    """Decode the output of `write_versions`. Raises `CodecError`."""
     versions = []
     before = b""
     for _ in range(reader.varint(0, sites_max, "the number of sites")):

@@ -74,7 +74,7 @@ def _is_of(operation: o.Operation, gone: Set[o.OpId], floor: int) -> bool:
 
 
 def pruned(entry: Entry) -> Entry:
-    """What takes the place of an entry whose body is dropped."""
+    """The replacement for an entry whose body is dropped."""
     operation = entry.operation
     rest = o.Operation(operation.site, operation.seq, operation.lamport, o.Pruned(entry.leaf))
     return Entry(rest, encode_operation(rest), entry.leaf)
@@ -91,7 +91,7 @@ def pruning(datas: Iterable[bytes], floor: int, retired: Set[bytes]) -> tuple[in
 
 
 def _without_points(entry: Entry) -> Entry:
-    """A stroke takes forty times the memory of its bytes, and nobody asks here where it was."""
+    """Drop a stroke's points, unused here. In memory a stroke takes forty times its encoded size."""
     operation = entry.operation
     if not isinstance(operation.body, o.Stroke):
         return entry
@@ -99,7 +99,7 @@ def _without_points(entry: Entry) -> Entry:
 
 
 def compact(board: OperationSet, floor: int, retired: Set[bytes]) -> list[Entry]:
-    """Prune what can be pruned, in place; the new entries, for whoever stores them."""
+    """Prune all eligible entries in place; return the new entries for the caller to store."""
     entries = [pruned(entry) for entry in prunable(board, floor, retired)]
     for entry in entries:
         replaced = board.replace_pruned(entry)

@@ -75,7 +75,7 @@ class MerkleTree:
         return row[index] if index < len(row) else None
 
     def settle(self, leaves: int) -> bool:
-        """Hash what lies above so many more leaves, but for the last one; False while there are more.
+        """Hash the nodes above the next `leaves` leaves, except the last leaf. Return False if more remain.
 
         The root of a large board takes a tenth of a second: who must not wait that long asks for it after this.
         """

@@ -9,13 +9,13 @@ from plugins.liveboard.core import properties as p
 from plugins.liveboard.core.words import merge_text
 
 NAMES: Final = ("words", "box", "points", "start", "end", "said", *p.FEATURES)
-"""By which the digest of a picture knows what was set."""
+"""The names that identify features in a picture's digest."""
 Box = tuple[int, int, int, int]
 
 
 @dataclass(frozen=True, slots=True)
 class Features:
-    """What was set on a mark. `by` names the operation that decides each of `NAMES`, or the latest of several.
+    """A mark's features. `by` gives the operation that decides each of `NAMES`, or the latest of several.
 
     `values` are those of `Arrange`; `words` stand in or on what is no text; `points` are the bends of a line.
     """

@@ -31,7 +31,7 @@ VIEW, EDIT = 0, 1
 
 @dataclass(frozen=True, slots=True)
 class Hello:
-    """The first frame: who comes, by which key, and what is known already (`rev` and the digest there; 0 is nothing).
+    """The first frame: the client's identity, key and known state (`rev` and its digest; 0 for none).
 
     `token` is a secret that the client draws with its site: nobody else can write for that site.
     """
@@ -86,7 +86,7 @@ class Probe:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What the client has now: the digest of its operations at `rev`."""
+    """The client's current state: the digest of its operations at `rev`."""
 
     rev: int
     digest: bytes
@@ -102,7 +102,7 @@ class Claim:
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """The version vector of a client that was told to `resync`."""
+    """The version vector a client sends in reply to `resync`."""
 
     versions: tuple[tuple[bytes, int], ...]
 
@@ -147,7 +147,7 @@ class Synced:
 
 @dataclass(frozen=True, slots=True)
 class Have:
-    """The site's operations up to `seq` are saved already: the answer to what was sent twice."""
+    """The reply to a duplicate: the site's operations up to `seq` are already saved."""
 
     site: bytes
     seq: int
@@ -176,7 +176,7 @@ class Person:
 
 @dataclass(frozen=True, slots=True)
 class People:
-    """Who is in the room: the whole list, or who came; `left` are the numbers of those who went."""
+    """The room's participants, in full or only new arrivals; `left` has the numbers of those who left."""
 
     whole: bool
     people: tuple[Person, ...]
@@ -185,7 +185,7 @@ class People:
 
 @dataclass(frozen=True, slots=True)
 class Moves:
-    """What has changed since the last tick: (person, state, inks) of those who moved. An empty state is none new."""
+    """(person, state, inks) for everyone who moved since the last tick. An empty state means unchanged."""
 
     moves: tuple[tuple[int, bytes, tuple[bytes, ...]], ...]
 
@@ -210,7 +210,7 @@ class Nodes:
 
 @dataclass(frozen=True, slots=True)
 class Reports:
-    """What everybody in the room has: (person, rev, digest)."""
+    """The reported state of everyone in the room: (person, rev, digest)."""
 
     reports: tuple[tuple[int, int, bytes], ...]
 
@@ -356,7 +356,7 @@ def encode_frame(frame: Frame) -> bytes:
 
 
 def decode_client_frame(data: bytes) -> Any:
-    """What a client sent. Raises `CodecError` when it is no frame, or one of the server's."""
+    """Decode a client frame. Raises `CodecError` for invalid data or a server frame."""
     if data and data[0] >= _FIRST_OF_SERVER:
         raise CodecError(f"frame {data[0]} is the server's")
     return decode_frame(data)
@@ -375,7 +375,7 @@ def decode_frame(data: bytes) -> Any:
 
 
 def committed_bytes(rev: int, operations: Iterable[tuple[bytes, bytes]]) -> bytes:
-    """A `Committed` frame from (receipt, operation), without checking what comes from the board itself."""
+    """Encode a `Committed` frame from (receipt, operation) pairs; the board's own data is not validated."""
     writer = Writer()
     data = writer.data
     operations = tuple(operations)

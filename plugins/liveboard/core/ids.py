@@ -18,7 +18,7 @@ class OpId(NamedTuple):
 
 
 class Order(NamedTuple):
-    """Where an operation stands on the board; tuples compare as the board orders."""
+    """An operation's position on the board; tuple comparison matches the board's order."""
 
     lamport: int
     site: bytes

@@ -15,7 +15,7 @@ from plugins.liveboard.core.opset import Entry, light_entry
 from plugins.liveboard.core.versions import Versions, missing_ranges
 
 OPERATION_OVERHEAD_BYTES: Final = 450
-"""What an operation takes in memory beside its own bytes: hashes, its place, its number."""
+"""Memory used per operation beyond its own bytes: hashes, position and number."""
 # Compares as the board orders: by clock, site and number.
 _ORDER: Final = Struct(">Q8sQ")
 _ID: Final = Struct(">8sQ")
@@ -49,7 +49,7 @@ class Ledger:
         return self._datas[rev - 1]
 
     def leaf(self, rev: int) -> bytes:
-        """Its hash."""
+        """The hash of the operation at `rev`."""
         return self._leaves[rev - 1]
 
     def append(self, entry: Entry) -> None:

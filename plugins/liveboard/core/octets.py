@@ -10,7 +10,7 @@ _VARINT_BYTES_MAX = 8
 
 
 class Writer:
-    """Collects bytes. Raises `CodecError` for what the grammar cannot say."""
+    """Collects bytes. Raises `CodecError` for values the grammar cannot represent."""
 
     __slots__ = ("data",)
 

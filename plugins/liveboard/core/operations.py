@@ -156,14 +156,14 @@ class Clear:
 
 @dataclass(frozen=True, slots=True)
 class Pruned:
-    """What is left of an operation whose body compaction has dropped: the hash of what it was."""
+    """Placeholder for an operation whose body compaction dropped. Keeps the original hash."""
 
     hash: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class Unread:
-    """In the place of a body that nobody needs here: the bytes beside it have it."""
+    """Placeholder for a body that is not needed here; the accompanying bytes still contain it."""
 
 
 UNREAD: Final = Unread()
@@ -174,7 +174,7 @@ Body = (
     Stroke | Shape | Text | Image | Visibility | Erase | Move | Restyle | Clear | Property | StandIn | Pruned | Unread
 )
 CHANGES: Final = (Erase, Move, Restyle, *PROPERTIES)
-"""What names the marks that it changes as `targets`."""
+"""The operation types that list the marks they change in `targets`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,7 @@ EVIDENCE_MAX: Final = 64
 
 
 class Added(Enum):
-    """What became of an operation that was offered."""
+    """The result of offering an operation."""
 
     NEW = "new"
     KNOWN = "known"
@@ -30,7 +30,7 @@ class Added(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """An operation with its bytes and their hash (of a pruned one: the hash of what it was)."""
+    """An operation with its bytes and their hash (the original hash if it was pruned)."""
 
     operation: Operation
     data: bytes
@@ -150,7 +150,7 @@ class OperationSet:
         return self._entries[OpId(site, seq)]
 
     def missing_in(self, versions: Versions) -> list[Entry]:
-        """What a replica with those versions lacks of these, in the board's order."""
+        """The entries that a replica with these versions lacks, in board order."""
         return [entry for entry in self if entry.operation.seq > versions.get(entry.operation.site, 0)]
 
     def _advance(self, site: bytes) -> None:

@@ -158,7 +158,7 @@ class Picture:
         return bytes(writer.data)
 
     def original_of(self, id: o.OpId) -> o.OpId:
-        """The mark that one stands in for, or itself."""
+        """The original mark of a stand-in, or `id` itself for any other mark."""
         return self._originals.get(id, id)
 
     def _originals_of(self, targets: tuple[o.OpId, ...]) -> set[o.OpId]:
@@ -173,7 +173,7 @@ class Picture:
         return {original for _, original in body.marks}
 
     def _changes_of(self, id: o.OpId) -> list[tuple[o.Order, int]]:
-        """What changes a mark, or what stands in for it, in the board's order."""
+        """The changes to a mark or its stand-ins, in board order."""
         changes = self._changes.get(id, [])
         stand_ins = self._stand_ins.get(id)
         if stand_ins is None:

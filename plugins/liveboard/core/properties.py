@@ -21,7 +21,7 @@ RANK_MAX: Final = 2**52 - 1
 FEATURES: Final = {
     "rank": 1, "group": 2, "locked": 4, "turn": 8, "letters": 16, "dash": 32, "heads": 64, "frame": 128,
 }  # fmt: skip
-"""What `Arrange` sets, by its bit."""
+"""The features that `Arrange` sets, each with its bit."""
 FEATURE_RANGES: Final = {
     "rank": (-RANK_MAX, RANK_MAX),
     "group": (0, 1),
@@ -125,8 +125,8 @@ class Bind:
 
 @dataclass(frozen=True, slots=True)
 class Attach:
-    """Says something of marks, or without targets of the board: a comment, a vote, a timer. Nothing takes it away but
-    its author, by hiding it; what a key means is up to the clients."""
+    """Attaches data, such as a comment, vote or timer, to marks, or to the board if it has no targets. Only its
+    author can remove it, by hiding it. Clients define the meaning of keys."""
 
     targets: tuple[OpId, ...]
     key: str
@@ -135,7 +135,7 @@ class Attach:
 
 @dataclass(frozen=True, slots=True)
 class StandIn:
-    """The server's word that marks of its own stand in for others: pairs of a seq of its own and the mark it is for."""
+    """Declares server marks as stand-ins for other marks, as (server seq, original mark) pairs."""
 
     marks: tuple[tuple[int, OpId], ...]
 

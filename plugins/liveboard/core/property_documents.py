@@ -15,7 +15,7 @@ def targets_document(targets: tuple[o.OpId, ...]) -> list[Document]:
 
 
 def targets_of(document: Document) -> tuple[o.OpId, ...]:
-    """What `targets_document` wrote."""
+    """Parse the output of `targets_document`."""
     return tuple(o.OpId(bytes.fromhex(each["site"]), each["seq"]) for each in document["targets"])
 
 

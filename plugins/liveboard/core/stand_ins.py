@@ -30,7 +30,7 @@ def is_of_version_2(data: bytes) -> bool:
 
 
 class StandIns:
-    """What clients of version 1 see, and what they should see. `add` every operation of the board once, in any order.
+    """The actual and desired views of version 1 clients. `add` each board operation once, in any order.
 
     Only marks that were changed are kept. `data_of` is asked for those that came before what changed them.
     """
@@ -47,7 +47,7 @@ class StandIns:
         self._doubtful: set[o.OpId] = set()
 
     def original_of(self, id: o.OpId) -> o.OpId:
-        """The mark that one stands in for, or itself."""
+        """The original mark of a stand-in, or `id` itself for any other mark."""
         return self._now.original_of(id)
 
     def add(self, data: bytes) -> None:

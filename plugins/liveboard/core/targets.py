@@ -17,7 +17,7 @@ def write_seqs(writer: Writer, seqs: tuple[int, ...]) -> None:
 
 
 def read_seqs(reader: Reader, count_max: int, seq_max: int) -> tuple[int, ...]:
-    """What `write_seqs` wrote. Raises `CodecError`."""
+    """Decode the output of `write_seqs`. Raises `CodecError`."""
     count = reader.varint(1, count_max, "the number of targets")
     seqs = tuple(accumulate(reader.varint(1, name="the next target") for _ in range(count)))
     if seqs[-1] > seq_max:
@@ -37,7 +37,7 @@ def write_targets(writer: Writer, targets: tuple[o.OpId, ...]) -> None:
 
 
 def read_targets(reader: Reader, sites_min: int = 1) -> tuple[o.OpId, ...]:
-    """What `write_targets` wrote. Raises `CodecError`."""
+    """Decode the output of `write_targets`. Raises `CodecError`."""
     targets: list[o.OpId] = []
     before = b""
     for _ in range(reader.varint(sites_min, o.TARGETS_MAX, "the number of sites")):

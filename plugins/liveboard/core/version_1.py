@@ -73,7 +73,7 @@ def box_of(body: o.Body) -> Box:
 
 
 def _lines(body: o.Shape, shown: Shown, features: Features, picture: Picture) -> Sequence[o.Body]:
-    """A line with bends as one line for each part, tied to what it is tied to, with its heads."""
+    """Split a bent line into one line per segment, keeping its attachments and arrowheads."""
     points = _moved(features.points, shown.dx, shown.dy) or (body.x0, body.y0, body.x1, body.y1)
     points = _turned(points, features.values.get("turn", 0))
     pairs = list(zip(points[0::2], points[1::2], strict=True))

@@ -18,7 +18,7 @@ def site_of(number: int) -> bytes:
 
 
 class Author:
-    """A site that draws: it knows what it has seen, and numbers its operations without a gap."""
+    """A site that draws. It tracks the operations it has seen and numbers its own consecutively."""
 
     def __init__(self, site: bytes, random: Random) -> None:
         self.site = site
@@ -120,7 +120,7 @@ class Author:
 def random_board(
     seed: int, operations: int, sites: int = 4, hear: float = 0.5, author_of: type[Author] = Author
 ) -> list[Entry]:
-    """Operations of several sites that hear of one another with probability `hear`, in the order they were made."""
+    """Operations, in creation order, from sites that see each other's work with probability `hear`."""
     random = Random(seed)
     authors = [author_of(site_of(number), random) for number in range(sites)]
     entries: list[Entry] = []

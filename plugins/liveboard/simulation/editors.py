@@ -10,7 +10,7 @@ from plugins.liveboard.simulation.authors import TEXTS, Author
 
 
 class Editor(Author):
-    """An author who knows version 2 of the protocol. Half of what it does is to set properties."""
+    """An author that uses protocol version 2. Half of its operations set properties."""
 
     def __init__(self, site: bytes, random: Random) -> None:
         super().__init__(site, random)

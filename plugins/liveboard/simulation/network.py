@@ -31,14 +31,14 @@ from plugins.liveboard.simulation.authors import Author, site_of
 from plugins.liveboard.simulation.editors import Editor
 
 ASK_MS = 40
-"""How often a client that is online asks for what it lacks, and offers what is not acknowledged."""
+"""Interval at which an online client requests missing operations and resends unacknowledged ones."""
 STAND_IN_ROUNDS_MAX: Final = 50
-"""After so many, a host that still draws for clients of version 1 is broken."""
+"""A host still drawing stand-ins for version 1 clients after this many rounds is faulty."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a run came to. `faults` are broken promises, in words; none is the proof."""
+    """The result of a run. `faults` describes the violated guarantees; empty means the run passed."""
 
     seed: int
     operations: int
@@ -77,14 +77,14 @@ class Host:
         return refused
 
     def stand_in(self) -> list[Entry]:
-        """What clients of version 1 need to see what the others do, of which the database may take some."""
+        """The stand-ins version 1 clients need to see the same picture. The database may accept only some."""
         self.catch_up()
         return self.stand_ins.due(self.board.versions.get(STAND_IN_SITE, 0), self.board.lamport_max, 0)
 
 
 @dataclass
 class Client:
-    """A page: what it was told is saved, and what is its own alone so far."""
+    """A simulated page, with its operations confirmed as saved and those that are still only local."""
 
     author: Author
     host: int
@@ -201,7 +201,7 @@ class Network:
         self._send(client, self._arrive, client, entry)
 
     def _ask(self, client: Client) -> None:
-        """Both directions: offer what is not saved, ask for what is missing."""
+        """Sync both ways: send unsaved operations and request missing ones."""
         if not client.is_liar:
             for seq in sorted(client.unsaved):
                 self._send(client, self._arrive, client, client.unsaved[seq])
@@ -248,7 +248,7 @@ class Network:
         client.take(entry)
 
     def _kill(self, number: int) -> None:
-        """Kill -9: what the host knew is gone, the database is not. Its clients go to whichever host there is."""
+        """Simulate kill -9: the host loses its state, the database survives, and clients move to any host."""
         self.counts["killed"] += 1
         self.hosts[number] = Host(self.database)
         for client in self.clients:
@@ -259,7 +259,7 @@ class Network:
         client.is_online = is_online
 
     def _tell_lie(self, client: Client) -> None:
-        """What a malicious client may try; some of it is honest, so that the lies have something to build on."""
+        """Act as a malicious client. Some operations are valid, so that invalid ones can build on them."""
         random, author = self.random, client.author
         body = o.Stroke("pen", o.Style(random.randrange(99), 8, 100), (1, 2, 3, 4))
         lie = random.randrange(7)

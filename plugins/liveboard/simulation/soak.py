@@ -44,7 +44,7 @@ def play(seed: int, seeds: int) -> dict[str, Any]:
 
 
 def summed(parts: list[dict[str, Any]]) -> dict[str, Any]:
-    """What consecutive calls of `play` came to together."""
+    """Combine the results of consecutive `play` calls."""
     counts: Counter[str] = Counter()
     for part in parts:
         counts.update(part["counts"])

@@ -24,7 +24,7 @@ class OnNode(_Strict):
 
 
 class Partition(_Strict):
-    """Only nodes of one group hear each other. Who is in no group is alone."""
+    """Nodes can communicate only within their group. Unlisted nodes are isolated."""
 
     action: Literal["partition"]
     groups: list[list[NodeId]] = Field(min_length=1, max_length=7)
@@ -39,12 +39,12 @@ class Partition(_Strict):
         return groups
 
     def text(self) -> str:
-        """Who is with whom, in words."""
+        """Describe the groups."""
         return " | ".join(", ".join(f"n{number}" for number in group) for group in self.groups if group)
 
 
 class Cut(_Strict):
-    """Nothing gets from one node to another any more; with `both`, nor back."""
+    """Block messages from one node to another; with `both`, in both directions."""
 
     action: Literal["cut", "mend"]
     from_: Target = Field(alias="from")
@@ -64,7 +64,7 @@ class LinkChange(_Strict):
     duplicate: int | None = Field(None, ge=0, le=1000)
 
     def change(self, link: Link) -> None:
-        """Make a link what is asked for; what is not named stays."""
+        """Apply the requested settings to a link, leaving the others unchanged."""
         if self.delay_ms is not None:
             link.delay_us = self.delay_ms * 1000
         if self.jitter_ms is not None:
@@ -73,7 +73,7 @@ class LinkChange(_Strict):
         link.duplicate = link.duplicate if self.duplicate is None else self.duplicate
 
     def text(self) -> str:
-        """What is asked for, in words."""
+        """Describe the requested change."""
         named = self.from_ is not None or self.to is not None
         where = f"from {self.from_ or 'all'} to {self.to or 'all'}" if named else "everywhere"
         given = self.model_dump(include={"delay_ms", "jitter_ms", "loss", "duplicate"}, exclude_none=True)
@@ -160,7 +160,7 @@ class Wish(RootModel[Action]):
 
 
 class ActionResult(BaseModel):
-    """What was done, in a sentence; some actions add fields of their own."""
+    """A one-sentence summary of the action; some actions add their own fields."""
 
     model_config = ConfigDict(extra="allow")
 

@@ -23,7 +23,7 @@ class Archive:
         self._kept = kept
 
     def keep(self, recording: Recording) -> dict[str, Any]:
-        """Write a recording, replay it, and say what came of it."""
+        """Save a recording, replay it and return the result."""
         data = encode_recording(recording)
         replay = Replay(decode_recording(data))
         is_same = replay.run()
@@ -62,7 +62,7 @@ class Archive:
         return parsed(self.read(name))
 
     def latest(self) -> list[dict[str, Any]]:
-        """What there is, the newest first."""
+        """List the recordings, newest first."""
         now = time.time()
         return [
             {
@@ -78,7 +78,7 @@ class Archive:
         return sorted(self._folder.glob("*.raft"), key=lambda path: path.stat().st_mtime, reverse=True)
 
     def _tidy(self) -> None:
-        """Delete those that nobody made or opened for longest, once all take too much: a link that is in use stays."""
+        """When over the size limit, delete the least recently used recordings, so links in use keep working."""
         size = 0
         for place, path in enumerate(self._paths()):
             size += path.stat().st_size

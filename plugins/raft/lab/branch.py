@@ -29,7 +29,7 @@ LATE_US: Final = 100_000
 
 
 class Impossible(Exception):
-    """What is asked for cannot be done in a branch; the words say why."""
+    """The requested action is impossible in a branch; the message gives the reason."""
 
 
 @of_any_file
@@ -92,12 +92,12 @@ class _Branch(SimulatedLab):
                 self._say("client", node.id, f"{key} is {words}, read at n{node.id} as of entry {answer.index}")
 
     def _leader(self) -> Machine | None:
-        """Who leads the highest term, if anybody does."""
+        """The leader with the highest term, if any."""
         leading = [m for m in self._machines.values() if m.node is not None and m.node.role is Role.LEADER]
         return max(leading, key=lambda m: m.node.term if m.node is not None else 0, default=None)
 
     def _target(self, target: actions.Target | None) -> Machine | None:
-        """Who is meant; None when that is the leader, and nobody leads. Raises Impossible."""
+        """Resolve the target; None if it is the leader and there is no leader. Raises Impossible."""
         if target is None or target == "leader":
             return self._leader()
         if target not in self._machines:

@@ -21,7 +21,7 @@ class OnNodeLater(actions.OnNode, _Later):
 
 
 class PartitionLater(actions.Partition, _Later):
-    """Only nodes of one group hear each other."""
+    """Nodes can communicate only within their group."""
 
 
 class CutLater(actions.Cut, _Later):

@@ -62,7 +62,7 @@ class LabStore:
         return ""
 
     def runner_of(self, node: int | None) -> NodeRunner:
-        """Whom to ask: the leader, or the node that was named. Raises HttpProblem."""
+        """The runner to query: the leader's, or the named node's. Raises HttpProblem."""
         if node is None:
             return self._cluster.leader_runner()
         lab_node = self._cluster.nodes.get(node)
@@ -73,7 +73,7 @@ class LabStore:
         return lab_node.runner
 
     async def _judged(self, operation: Operation, half: int, run: Callable[[], Awaitable[Answer]]) -> Answer:
-        """Do an operation, and let `history` judge its answer. `half` is 1 for reads, which stand behind an entry."""
+        """Run an operation and have `history` check the result. `half` is 1 for reads, which follow an entry."""
         cluster = self._cluster
         history = cluster.history
         floor, called_us = history.called(), cluster.now_us()

@@ -151,7 +151,7 @@ class Cluster:
     # --- What the nodes do
 
     def fed(self, node: Node, now_us: int, event: Input, effects: Effects) -> None:
-        """A node took a step: record it, look at it, draw it."""
+        """Record, check and display a node's step."""
         lab_node = self.nodes[node.id]
         takes, self._takes = tuple(self._takes), []
         at_us = self.now_us()
@@ -214,18 +214,18 @@ class Cluster:
 
     @property
     def leader(self) -> int:
-        """Who leads a majority now; 0 when nobody does."""
+        """The node that currently leads a majority; 0 if none."""
         return self._leader
 
     def leader_runner(self) -> NodeRunner:
-        """The leader. Raises HttpProblem 503 when nobody leads."""
+        """The leader's runner. Raises HttpProblem 503 if there is no leader."""
         lab_node = self.nodes.get(self._leader)
         if lab_node is None or lab_node.runner is None:
             raise HttpProblem(503, "nobody leads a majority now: heal the lab, or wait", headers={"Retry-After": "1"})
         return lab_node.runner
 
     def _update_led(self) -> None:
-        """See who leads a majority after a change of roles, links or nodes, and how long nobody did."""
+        """Update the majority leader and the leaderless time after roles, links or nodes change."""
         leader = self._find_leader()
         now = self.now_us()
         if leader and self.leaderless_since_us is not None:
@@ -318,7 +318,7 @@ class Cluster:
         return found
 
     def cluster(self) -> dict[str, Any]:
-        """What is true of all nodes together."""
+        """The cluster-wide state."""
         core = self._newest()
         since = self.leaderless_since_us
         settings, history = self.core_settings, self.history
@@ -352,7 +352,7 @@ class Cluster:
         }
 
     def _newest(self) -> Node | None:
-        """The node that knows most: the leader, or who has applied most."""
+        """The most up-to-date node: the leader, or else the node that has applied the most."""
         cores = [lab_node.core for lab_node in self.nodes.values() if lab_node.core is not None]
         if self._leader and (core := self.nodes[self._leader].core) is not None:
             return core

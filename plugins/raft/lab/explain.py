@@ -26,7 +26,7 @@ class Explainer:
         self._spec = Spec.joined(nodes, self._spec.committed)
 
     def started(self, node: Node) -> str | None:
-        """A node starts from its disk. Returns what the specification has against it, None for nothing."""
+        """Check a node's start from disk against the specification. Return the violation, or None."""
         log = node.log
         entries = log.between(log.start_index + 1, log.last_index)
         denied = None
@@ -39,7 +39,7 @@ class Explainer:
         return denied
 
     def step(self, node: Node, event: Input, effects: Effects) -> str | None:
-        """A node took a step. Returns what the specification has against it, None for nothing."""
+        """Check a node's step against the specification. Return the violation, or None."""
         spec = self._spec
         denied = None
         try:
@@ -69,7 +69,7 @@ def _sending(node: Node, sends: tuple[Message, ...]) -> list[Action]:
 
 
 def _text(actions: list[Action]) -> str | None:
-    """Actions with their arguments, as the specification writes them; for a set of others, one stands for all."""
+    """Format actions in the specification's notation, merging those that differ only in the peer."""
     groups: dict[tuple[str, int], list[int]] = {}
     for name, node, other in actions:
         groups.setdefault((name, node), []).append(other)

@@ -18,7 +18,7 @@ PROOF_KEY: Final = b"failover"
 
 
 async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) -> dict[str, Any]:
-    """Do it once. The verdict is "unknown" when nobody was elected in time, as in a lab that is split.
+    """Run one failover. The verdict is "unknown" if no leader is elected in time, as in a partitioned lab.
 
     A cancellation after the kill leaves the old leader down; an idle lab heals.
     """

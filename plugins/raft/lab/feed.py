@@ -17,7 +17,7 @@ from host.api import EventStream
 FRAME_S: Final = 0.04
 """At most 25 frames a second."""
 BYTES_PER_S: Final = 42_000
-"""What one viewer gets; a larger frame is followed by a longer pause."""
+"""Bandwidth per viewer; a larger frame is followed by a longer pause."""
 FRAMES_KEPT: Final = 500
 CHECKS_S: Final = 1.0
 LINGER_S: Final = 30.0
@@ -42,7 +42,7 @@ class Feed:
         self._watched_until = 0.0
 
     def restart(self, epoch: str) -> None:
-        """Another cluster: whoever watches gets its whole state."""
+        """Switch to a new cluster and send its full state to all viewers."""
         self._epoch = epoch
         self._frames.clear()
         self._number += 2
@@ -81,7 +81,7 @@ class Feed:
             await trio.sleep(pause_s)
 
     async def serve(self, stream: EventStream) -> None:
-        """Send the state, or what was missed, and then all that happens, until cancelled."""
+        """Send the state or the missed updates, then stream new updates until cancelled."""
         self.viewers += 1
         try:
             cursor = self._resumed(stream.last_event_id)

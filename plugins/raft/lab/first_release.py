@@ -8,7 +8,7 @@ from quartet_raft.core.rounds import ReadRounds
 from quartet_raft.core.transfer import Transfer
 
 FORMAT: Final = "6ff3c8ae3811c667"
-"""What its recordings name as their format."""
+"""The format identifier in first-release recordings."""
 _NODE: Final = """
     _answers _campaign_token _change_request _configurations _forwarded _gathering _handed_over _hard_dirty
     _heartbeat_deadline_us _held _incoming _install _leader_deadline_us _own_ready _pending _quorum_deadline_us
@@ -18,7 +18,7 @@ _NODE: Final = """
     lease_until_us log now_us prng progress role settings snapshot term vote votes"""
 _PROGRESS: Final = "acked_round id inflight is_active is_paused match next offset snapshot state"
 SLOTS: Final[dict[type[Any], tuple[str, ...]]] = {Node: tuple(_NODE.split()), Progress: tuple(_PROGRESS.split())}
-"""The fields of what has others now, in the order of its bytes."""
+"""The first-release fields of classes that have since changed, in serialization order."""
 _ADDED: Final[dict[type[Any], dict[str, Any]]] = {
     Node: {"_checks_behind": 0, "_compact_to": 0, "_committed_at_check": 0},
     Progress: {"heard_us": 0},

@@ -17,7 +17,7 @@ from quartet_raft.core.messages import Entry
 from quartet_raft.core.sessions import Sessions
 
 RECENT_MAX: Final = 200
-"""Operations of the latest past that a search looks at."""
+"""The number of recent operations that a search examines."""
 VALUES_MAX: Final = 64
 """Old values kept of each key, for reads that a node behind the others serves."""
 RESULTS_MAX: Final = 4096
@@ -27,7 +27,8 @@ Verdict = Literal["ok", "illegal", "unknown"]
 
 
 class History:
-    """The judge. `applied` must be told of every entry that any node applies; `called` and `returned` of operations."""
+    """The history checker. Call `applied` for every entry any node applies, and `called` and `returned` for
+    operations."""
 
     def __init__(self) -> None:
         self.verdict: Verdict = "ok"
@@ -66,12 +67,12 @@ class History:
         values.append((index, store.get(key)))
 
     def called(self) -> int:
-        """An operation begins. Returns what `returned` must be given: the place behind which it has to stand."""
+        """Record an operation's start. Return the position it must follow, to be passed to `returned`."""
         self.open += 1
         return self._highest
 
     def lost_sight(self) -> None:
-        """An operation ended without an answer: it may stand anywhere from its call on, or nowhere."""
+        """Record an unanswered operation. It may take effect at any time after its call, or never."""
         self.open -= 1
 
     def returned(
@@ -105,7 +106,7 @@ class History:
         return None
 
     def _value_at(self, key: bytes, index: int) -> bytes | None:
-        """What a read at `index` should say; None when that is not remembered."""
+        """The expected result of a read at `index`; None if it is not retained."""
         values = self._values.get(key)
         if values is None:
             return None
@@ -137,7 +138,7 @@ class History:
 
 
 def _first_write(seen: list[Seen], at_us: int) -> list[Seen]:
-    """The operations, behind an open write that gives what the first one found: what came before is not known."""
+    """Prepend an open write of the value the first operation read, since earlier history is unknown."""
     first = min(seen, key=lambda one: one.order)
     if first.operation.kind != "get" or not first.output.startswith(b"+"):
         return seen

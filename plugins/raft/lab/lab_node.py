@@ -64,7 +64,7 @@ class LabNode:
 
     @property
     def is_up(self) -> bool:
-        """Whether it runs and does not stand still."""
+        """Whether the node is running and not paused."""
         return self.state == "up" and self.runner is not None and not self.runner.is_paused
 
     def open(self, durable: Durable) -> tuple[Storage, Durable]:
@@ -84,7 +84,7 @@ class LabNode:
         snapshot_every: int,
         threads: trio.CapacityLimiter,
     ) -> NodeRunner:
-        """Put a new node on what the disk holds; `run` is next."""
+        """Create a node from the state on disk; call `run` next."""
         self.runner = NodeRunner(
             settings,
             storage,
@@ -136,7 +136,7 @@ class LabNode:
             file.write(os.urandom(FRAME_HEAD + 20))
 
     def flip(self) -> None:
-        """Damage a bit of what is durable. Blocks; nothing is written twice."""
+        """Flip one bit of durable data, unless one is already flipped. Blocks."""
         if self.flipped is not None:
             return
         path, end = self._tail()

@@ -25,7 +25,7 @@ from quartet_raft.core.settings import Settings
 SETTINGS: Final = Settings(
     election_timeout_us=10_000_000, heartbeat_us=5_000_000, pre_vote=False, check_quorum=False, batch_entries_max=1
 )
-"""No timer runs out: the lesson says who stands. One entry a message, so that one can arrive without the next."""
+"""No timer expires, so the lesson picks candidates. One entry per message lets entries arrive singly."""
 FLIGHT_US: Final = 150_000
 PAUSE_US: Final = 600_000
 NODES: Final = range(1, 6)
@@ -84,7 +84,7 @@ class _Stage:
             self._feed(number, Persisted(disk.synced()))
 
     def settle(self, until: Callable[[], bool] = lambda: False) -> None:
-        """Deliver what is under way, in its order, until nothing is, or until something holds."""
+        """Deliver in-flight messages in order until none remain or `until` is true."""
         while self._in_flight and not until():
             arriving, self._in_flight = self._in_flight, []
             self.now += FLIGHT_US

@@ -47,7 +47,7 @@ class Links:
         return not link.is_cut and link.loss < 1000
 
     def split(self, numbers: Iterable[int], groups: Sequence[Iterable[int]]) -> None:
-        """Only nodes of one group hear each other; unlisted nodes are isolated."""
+        """Let nodes communicate only within their group; unlisted nodes are isolated."""
         known = list(numbers)
         side = {number: place for place, group in enumerate(groups) for number in group}
         for a in known:
@@ -61,7 +61,7 @@ class Links:
             del self.links[key]
 
     def heal(self) -> None:
-        """All links as usual; what is under way still arrives."""
+        """Restore all links; in-flight messages still arrive."""
         self.links.clear()
 
     def document(self) -> dict[str, dict[str, Any]]:
@@ -78,7 +78,7 @@ class Links:
         }
 
     def take(self, document: dict[str, dict[str, Any]]) -> None:
-        """Make the links what a document says. Raises KeyError, TypeError or ValueError when it says nothing."""
+        """Configure the links from a document. Raises KeyError, TypeError or ValueError if it is invalid."""
         self.links.clear()
         for name, fields in document.items():
             a, b = name.split(">")

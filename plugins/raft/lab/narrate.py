@@ -25,7 +25,7 @@ LETTERS: Final[dict[type, str]] = {
 
 
 class LabEvent(NamedTuple):
-    """Something that happened. `kind` says what it belongs to: role, refused, commit, member, …"""
+    """An event in the lab. `kind` is its category: role, refused, commit, member, …"""
 
     kind: str
     node: int
@@ -91,7 +91,7 @@ def entry_row(entry: Entry) -> tuple[int, int, str, str]:
 
 
 def told(node: Node, role_before: Role, event: Input, effects: Effects) -> list[LabEvent]:
-    """What is worth a line of what a step brought about."""
+    """The notable events among a step's effects."""
     lines = []
     me, term = f"n{node.id}", node.term
     if node.role is not role_before:

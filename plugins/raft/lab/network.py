@@ -44,7 +44,7 @@ class Network(Links):
             self._put(message, link, is_double=True)
 
     def flush(self) -> None:
-        """Nothing waits to be flushed here."""
+        """Do nothing; there is no buffered data to flush."""
 
     def _put(self, message: Message, link: Link, *, is_double: bool) -> None:
         takes_us = link.takes_us(self._prng)

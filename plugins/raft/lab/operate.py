@@ -33,7 +33,7 @@ class Operator:
         self._turn = trio.Lock()
 
     def touch(self) -> None:
-        """Somebody did something: the idle time begins anew."""
+        """Reset the idle timer after user activity."""
         self.last_touch_s = trio.current_time()
 
     async def do(self, action: Any) -> Result:
@@ -152,7 +152,7 @@ class Operator:
         return _done(f"n{number} is a {'learner' if action.learner else 'voter'} now", node=number)
 
     async def _caught_up(self, number: int) -> None:
-        """Wait until a newcomer has what the leader had. Raises HttpProblem 503."""
+        """Wait until a new node has caught up with the leader. Raises HttpProblem 503."""
         target = self.cluster.leader_runner().node.log.last_index
         with trio.move_on_after(self._timeout_s):
             while True:
@@ -256,7 +256,7 @@ class Operator:
         return self._say("heal", 0, "a fresh cluster")
 
     async def restore(self) -> None:
-        """Make the lab as it is at first: heal it, and begin anew when its members or rules are others."""
+        """Reset the lab: heal it, and start over if its members or rules have changed."""
         async with self._turn:
             await self.heal()
             if self.is_broken:
@@ -271,7 +271,7 @@ class Operator:
         await cluster.start_fresh()
 
     async def heal(self) -> None:
-        """All links, clocks and disks as usual; who stands still goes on, who is down starts."""
+        """Restore all links, clocks and disks, resume paused nodes and start stopped ones."""
         cluster = self.cluster
         cluster.network.heal()
         for number, lab_node in list(cluster.nodes.items()):
@@ -362,7 +362,7 @@ class Operator:
         return lab_node.runner
 
     def _say(self, kind: str, node: int, text: str) -> str:
-        """Tell everybody who watches, and return what was told."""
+        """Broadcast a message to all viewers and return it."""
         core = self.cluster.nodes[node].core if node in self.cluster.nodes else None
         self.cluster.say(LabEvent(kind, node, core.term if core is not None else 0, text))
         return text

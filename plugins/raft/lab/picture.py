@@ -39,7 +39,7 @@ class Look:
     reason: str = ""
 
     def fields(self) -> dict[str, Any]:
-        """What a page and a recording say of it beyond its core."""
+        """The fields that pages and recordings show in addition to the core's state."""
         return {
             "state": self.state,
             "clock": self.clock,
@@ -50,7 +50,7 @@ class Look:
 
 
 class Scene(Protocol):
-    """What is looked at."""
+    """The state to display."""
 
     def now_ms(self) -> int: ...
 
@@ -69,7 +69,7 @@ class Scene(Protocol):
 
 @dataclass(slots=True)
 class _Seen:
-    """What a page knows already."""
+    """The state a page has already received."""
 
     nodes: dict[str, dict[str, Any]] = field(default_factory=dict)
     logs: dict[str, tuple[int, int]] = field(default_factory=dict)
@@ -140,7 +140,7 @@ class Picture:
         }
 
     def delta(self) -> dict[str, Any] | None:
-        """What changed since the last call; None when nothing did."""
+        """The changes since the last call; None if there are none."""
         scene, seen = self._scene, self._seen
         found: dict[str, Any] = {}
         nodes = self._changed_nodes(scene.looks())
@@ -203,7 +203,7 @@ class Picture:
         return found
 
     def _changed_log(self, key: str, core: Node) -> list[Any] | None:
-        """From where on the log is another, and what stands there now."""
+        """The first position at which the log changed, and its current contents from there."""
         log = core.log
         index, term = self._seen.logs.get(key, (0, -1))
         if (index, term) == (log.last_index, log.last_term):
@@ -247,7 +247,7 @@ def fields_of(look: Look) -> dict[str, Any]:
 
 
 def member_of(core: Node) -> str:
-    """What a node is in the newest configuration that it knows."""
+    """A node's membership status in its latest known configuration."""
     configuration = core.configuration
     if core.id in configuration.voters:
         return "voter"
@@ -280,5 +280,5 @@ def values_of(store: Sessions | None) -> dict[str, str]:
 
 
 def deadline_ms(core: Node, lab_ms: int) -> int | None:
-    """An election timer's end on the lab's clock, `lab_ms`; None for leaders and nodes that do not stand."""
+    """The election deadline on the lab's clock, `lab_ms`; None for leaders and nodes that do not campaign."""
     return None if core.role == 3 or core.deadline_us >= NEVER_US else lab_ms

@@ -31,7 +31,7 @@ SEGMENT_STEPS: Final = 5000
 STEPS_MAX: Final = 60_000
 """Steps in the ring: under a flood it covers less time, never more memory."""
 BYTES_MAX: Final = 64 * 1024 * 1024
-"""What a file may unpack to."""
+"""The maximum decompressed size of a file."""
 
 INPUT, BOOT, STOP, MARK = range(4)
 """Kinds of steps. A mark changes no node: it tells a page of faults, and is not in the chain."""
@@ -62,7 +62,7 @@ class RecordedNode(NamedTuple):
 
 @dataclass(slots=True)
 class Segment:
-    """Steps, and where they begin. `scene` is what a page needs to know beyond the nodes."""
+    """Steps and their starting state. `scene` holds the data a page needs besides the nodes."""
 
     start_us: int
     hash: bytes
@@ -162,7 +162,7 @@ class Recorder:
         self.add(Step(INPUT, at_us, node, clock_us, encode(event), takes), effects)
 
     def export(self, at_us: int, seconds: float) -> Recording:
-        """The last so many seconds, and a little more: from the beginning of a segment."""
+        """Export the last `seconds` seconds, extended back to the start of a segment."""
         start_us = at_us - int(seconds * 1_000_000)
         first = 0
         for place, segment in enumerate(self._segments):
@@ -191,7 +191,7 @@ def encode_recording(recording: Recording) -> bytes:
 
 
 def decode_recording(data: bytes) -> Recording:
-    """The recording in a file. Raises NotFrozen with what is wrong."""
+    """Decode a recording file. Raises NotFrozen with the reason."""
     if not data.startswith(MAGIC):
         raise NotFrozen("this is no recording of the lab")
     unpacker = zlib.decompressobj()
@@ -220,7 +220,7 @@ def decode_recording(data: bytes) -> Recording:
 
 
 def _plain(value: Any) -> Any:
-    """A scene with nothing in it but what the format knows."""
+    """Reduce a scene to values that the format supports."""
     if isinstance(value, dict):
         return {key: _plain(item) for key, item in value.items()}
     if isinstance(value, list | tuple):

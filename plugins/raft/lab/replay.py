@@ -21,11 +21,11 @@ from quartet_raft.core.settings import Settings
 NONSENSE: Final = (
     ArithmeticError, AssertionError, AttributeError, LookupError, TypeError, ValueError, struct.error
 )  # fmt: skip
-"""What nodes and pages raise when a file, which may say anything, makes them do what no runner does."""
+"""Errors that nodes and pages raise when an untrusted file drives them in ways no runner would."""
 
 
 class Played(NamedTuple):
-    """A step, and what came of it. `event` and `effects` are None for all but inputs."""
+    """A step and its result. `event` and `effects` are None unless the step is an input."""
 
     number: int
     step: Step
@@ -46,7 +46,7 @@ class Replay:
         self.done = 0
         """Steps played so far."""
         self.results: list[bytes] = []
-        """What the machine answered to the entries of the last step."""
+        """The state machine's results for the entries of the last step."""
         self.cores: dict[int, Node | None] = {}
         self.machines: dict[int, Sessions] = {}
         self.is_up: dict[int, bool] = {}
@@ -63,7 +63,7 @@ class Replay:
         return self.done == len(self.recording.steps) and self.hash == self.recording.hash
 
     def play(self, steps: int | None = None) -> Iterator[Played]:
-        """Play on, to the end or for so many steps.
+        """Continue the replay to the end, or for `steps` steps.
 
         Raises:
             NotFrozen: a step makes no sense: the file was not made by the lab, or not left as it was.

@@ -49,7 +49,7 @@ class ReplayScene:
         self._clocks: dict[int, tuple[int, int]] = {}
         self._before: dict[int, Before] = {}
         self.text = ""
-        """What the last step was, in a sentence."""
+        """A one-sentence description of the last step."""
         self._take_scene(recording.segment.scene)
         for number, core in self.replay.cores.items():
             if core is not None:
@@ -137,7 +137,7 @@ class ReplayScene:
             raise NotFrozen(f"a mark of the recording makes no sense: {error}") from None
 
     def clock_of(self, number: int) -> tuple[int, int]:
-        """When a node's clock was read last, in the lab's time, and what it showed."""
+        """The lab time at which a node's clock was last read, and that reading."""
         return self._clocks.get(number, (self.replay.at_us, 0))
 
     # --- picture.Scene
@@ -171,7 +171,7 @@ class ReplayScene:
         return found
 
     def cluster(self) -> dict[str, Any]:
-        """What is true of all nodes; counters stand as they were at the beginning."""
+        """The cluster-wide state; counters keep their initial values."""
         leading = [
             core
             for number, core in self.replay.cores.items()
@@ -242,7 +242,7 @@ def _take_frame(scene: ReplayScene, frames: list[dict[str, Any]]) -> None:
 
 @of_any_file
 def state_at(recording: Recording, step: int) -> dict[str, Any]:
-    """The state document after so many steps. Raises NotFrozen."""
+    """The state document after `step` steps. Raises NotFrozen."""
     scene = ReplayScene(recording)
     for _ in range(min(step, len(recording.steps))):
         scene.step()
@@ -266,7 +266,7 @@ def steps_between(recording: Recording, first: int, count: int) -> list[dict[str
 
 @of_any_file
 def block_of(recording: Recording, first: int, count: int) -> dict[str, Any]:
-    """The state after `first` steps, and the next steps, each with what it changed. Raises NotFrozen."""
+    """The state after `first` steps, and the following steps with their changes. Raises NotFrozen."""
     scene = ReplayScene(recording)
     for _ in range(min(first, len(recording.steps))):
         scene.step()

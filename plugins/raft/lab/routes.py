@@ -57,7 +57,7 @@ class RecordRequest(BaseModel):
 
 
 class RunRequest(BaseModel):
-    """What to show: a link to a run of the simulation (`quartet raft sim --link`), or the name of a lesson."""
+    """The run to show: a simulation link (`quartet raft sim --link`) or a lesson name."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -66,7 +66,7 @@ class RunRequest(BaseModel):
 
 
 class FailoverResult(BaseModel):
-    """What came of killing the leader."""
+    """The result of killing the leader."""
 
     verdict: str
     failover_ms: float
@@ -384,5 +384,5 @@ class LabRoutes:
             raise HttpProblem(422, str(error)) from None
 
     async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
-        """What the page shows before its script runs."""
+        """The page's initial content, shown before its script runs."""
         return {"raft": self._cluster.document(), "topologies": TOPOLOGIES}

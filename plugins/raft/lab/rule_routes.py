@@ -29,7 +29,7 @@ class SearchRequest(BaseModel):
 
 
 class SearchResult(BaseModel):
-    """What a bout came to: the seed that broke a promise, or the next one to try."""
+    """The result of one search round: the seed that violated a guarantee, or the next seed to try."""
 
     rule: str
     found: bool

@@ -15,7 +15,7 @@ SETS = frozenset({FaultKind.SPLIT, FaultKind.CHANGE, FaultKind.CHANGE_JOINT})
 
 
 class _RecordedWorld(World):
-    """Takes down what it does."""
+    """A simulated world that records its steps."""
 
     is_noted = True
 

@@ -44,7 +44,7 @@ ON_NODE: Final = ("kill", "restart", "pause", "resume", "isolate", "campaign", "
 
 
 class Sameness(NamedTuple):
-    """What some sessions came to. `differing` counts those whose replay came to another hash than the live cluster."""
+    """Session results. `differing` counts sessions whose replay hash differs from the live cluster's."""
 
     sessions: int = 0
     differing: int = 0
@@ -120,7 +120,7 @@ def _random_action(lot: random.Random) -> Any:
 
 
 async def run_labs(folder: Path, sessions: int, seed: int) -> dict[str, Any]:
-    """As many labs as are needed, one after the other; what came of them."""
+    """Run as many labs as needed, one at a time, and return the results."""
     found, broken = Sameness(), dict[str, str | None]()
     while found.sessions < sessions:
         number = found.sessions // SESSIONS_OF_A_LAB

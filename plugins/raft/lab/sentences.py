@@ -18,7 +18,7 @@ class Before(NamedTuple):
 
 
 def sentence(node: Node, before: Before, event: Input, effects: Effects, lines: list[LabEvent]) -> str:
-    """What a step was. `lines` are `narrate.told` of the same step: the weightier words, if there are any."""
+    """Describe a step. `lines`, from `narrate.told` for the same step, take priority if present."""
     text = "; ".join(line.text for line in lines) if lines else _PLAIN[type(event)](node, event, effects)
     if node.commit_index > before.commit and not any(line.kind == "commit" for line in lines):
         text += (

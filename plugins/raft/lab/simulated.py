@@ -45,7 +45,7 @@ from quartet_raft.core.settings import NEVER_US, Settings
 STEPS_MAX: Final = 10_000
 """Steps of a branch; it ends there, however much time is left."""
 INBOX_MAX: Final = 8192
-"""Inputs that wait for a node that stands still; more are lost, as in the live lab."""
+"""The most inputs queued for a paused node; further inputs are dropped, as in the live lab."""
 FSYNC_US: Final = 500
 SNAPSHOT_EVERY: Final = 200
 USUAL: Final = Link()
@@ -102,7 +102,7 @@ class SimulatedLab:
         return machine
 
     def run(self, duration_us: int, orders: Iterable[tuple[int, Any]]) -> Recording:
-        """Go on for so long, or until there are too many steps; `orders` are given to `_act` after so many µs."""
+        """Run for `duration_us` or up to the step limit, passing each order to `_act` after its delay in µs."""
         for after_us, order in orders:
             self._put(self.now + after_us, _ORDER, 0, order)
         for known in self._machines.values():
@@ -164,7 +164,7 @@ class SimulatedLab:
             self._put(at, _TIMER, machine.id, machine.incarnation)
 
     def _feed(self, machine: Machine, event: Input) -> None:
-        """Give a running node an input and carry out what it wants, as `runner` and `network` do."""
+        """Feed an input to a running node and execute its effects, as `runner` and `network` do."""
         node, number = machine.node, machine.id
         if node is None:
             return

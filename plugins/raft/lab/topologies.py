@@ -117,7 +117,7 @@ class Player:
         }
 
     async def play(self, name: str, nursery: trio.Nursery) -> dict[str, Any]:
-        """Set a topology up; its measurement goes on in `nursery`. Raises HttpProblem 422 or 409."""
+        """Set up a topology; its measurement continues in `nursery`. Raises HttpProblem 422 or 409."""
         topology = BY_NAME.get(name)
         if topology is None:
             raise HttpProblem(422, f"there is no topology {name!r}; there are {', '.join(BY_NAME)}")
@@ -252,7 +252,7 @@ class Player:
         tell("links 1–2, 2–3, 1–3, 2–4 and 3–5 pass; n4 led")
 
     async def _figure_8(self, tell: Callable[[str], None]) -> None:
-        """Its steps depend on who stands first, so that a try may miss; then it begins again."""
+        """Run Figure 8, retrying on a miss, since its steps depend on which node campaigns first."""
         for _ in range(FIGURE_8_TRIES):
             try:
                 await self._figure_8_once(tell)
@@ -334,7 +334,7 @@ class Player:
         return core.role if core is not None else None
 
     def _write_at(self, number: int, key: str, value: str) -> None:
-        """Give a node a command that nobody waits for."""
+        """Submit a command to a node without waiting for the result."""
         runner = self._cluster.nodes[number].runner
         if runner is not None:
             command = kv_client.command_of(Operation("put", key.encode(), value.encode()), None)
@@ -345,7 +345,7 @@ class Player:
         return core.log.last_index if core is not None else -1
 
     async def _until(self, holds: Callable[[], bool], campaign: int = 0) -> None:
-        """Wait until something holds; meanwhile a node may be told to stand. Raises _Missed when it takes too long."""
+        """Wait until `holds` is true, optionally making a node campaign. Raises _Missed on timeout."""
         turns = 0
         with trio.move_on_after(STEP_TIMEOUT_S):
             while not holds():

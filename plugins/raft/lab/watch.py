@@ -36,7 +36,7 @@ class _Window(OrderedDict[Any, Any]):
     """A dictionary that forgets the oldest."""
 
     def note(self, key: Any, value: Any) -> Any:
-        """Set the key unless it is there. Returns what is there."""
+        """Set the key if it is absent, and return the stored value."""
         known = self.get(key)
         if known is None:
             self[key] = known = value
@@ -46,7 +46,7 @@ class _Window(OrderedDict[Any, Any]):
 
 
 class _Life:
-    """What is remembered of one running node."""
+    """The tracked state of one running node."""
 
     __slots__ = ("applied", "commit", "last", "led_term", "term")
 
@@ -57,7 +57,7 @@ class _Life:
 
 
 class Watch:
-    """What was seen so far. `found` maps the name of a broken promise to what broke it first."""
+    """The observations so far. `found` maps each violated guarantee's name to its first violation."""
 
     def __init__(self) -> None:
         self.found: dict[str, str] = {}
@@ -224,7 +224,7 @@ class Watch:
                 broken.append(("StateMachineSafety", f"n{node.id} applied another entry at {entry.index}"))
 
     def document(self) -> list[dict[str, Any]]:
-        """For a page: what was checked, how often, and what was found."""
+        """The checks, their counts and their findings, for display on a page."""
         return [
             {
                 "name": name,

@@ -26,7 +26,7 @@ from quartet_raft.core.inputs import Input
 from quartet_raft.core.settings import Settings
 
 STEPS_MAX = 20_000
-"""Steps of one recording; what comes after is left out."""
+"""The maximum number of steps per recording; later steps are omitted."""
 
 
 class StepWriter:
@@ -53,7 +53,7 @@ class StepWriter:
 
     @property
     def is_full(self) -> bool:
-        """Nothing more is taken down."""
+        """Whether the recording is full and accepts no more steps."""
         return len(self._segment.steps) >= STEPS_MAX
 
     def started(self, at_us: int, node: int, clock_us: int, durable: Durable, seed: int) -> None:
@@ -65,7 +65,7 @@ class StepWriter:
         self._add(Step(STOP, at_us, node, 0, b""), None)
 
     def fed(self, at_us: int, node: int, clock_us: int, event: Input, effects: Effects) -> None:
-        """A node took an input. How long its messages take is told by `sent`, afterwards."""
+        """Record a node's input. `sent` reports the delays of its messages afterwards."""
         self._takes = [0] * len(effects.send)
         self._add(Step(INPUT, at_us, node, clock_us, encode(event), tuple(self._takes)), effects)
 
@@ -93,5 +93,5 @@ class StepWriter:
         self._segment.steps.append(step)
 
     def recording(self, at_us: int) -> Recording:
-        """All of it."""
+        """The complete recording."""
         return Recording(self._segment, self._hash, at_us)

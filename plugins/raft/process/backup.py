@@ -19,7 +19,7 @@ PART_BYTES: Final = 256 * 1024
 
 
 async def send_backup(request: Request, frozen: Frozen) -> None:
-    """Answer with the file. The store goes on meanwhile."""
+    """Send the backup file as the response while the store keeps running."""
     headers = [(b"content-type", b"application/octet-stream")]
     await request.send({"type": "http.response.start", "status": 200, "headers": headers})
     part = encode_head(frozen.index, frozen.term, frozen.configuration)

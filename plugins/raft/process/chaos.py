@@ -31,7 +31,7 @@ from quartet_raft.requests import Outcome
 
 ANSWER_TIMEOUT_S: Final = 3.0
 KEYS: Final = 128
-"""So many that few unanswered commands meet on one key: each of them doubles what a judge has to look through."""
+"""Enough keys that few unanswered commands share one; each doubles the checker's search space."""
 THINK_S: Final = 0.01
 WRITES_PER_KILL_MIN: Final = 20
 """A kill waits for this many new acknowledged writes, so that a slow machine has data to lose, too."""
@@ -40,7 +40,7 @@ STALL_TIMEOUT_S: Final = 90.0
 
 @dataclass(slots=True)
 class Run:
-    """What happened."""
+    """The record of one run."""
 
     history: list[Seen] = field(default_factory=list)
     acknowledged: list[tuple[bytes, bytes]] = field(default_factory=list)
@@ -52,7 +52,7 @@ class Run:
 
 
 class _Client:
-    """Does one operation after the other, at whoever leads."""
+    """Sends operations to the current leader, one at a time."""
 
     def __init__(self, group: LocalGroup, run: Run, rng: random.Random) -> None:
         self._group = group
@@ -204,7 +204,7 @@ def run_chaos(folder: Path, seconds: float, *, clients: int = 6, seed: int = 0) 
 
 
 def verdict_of(run: Run, values: dict[bytes, bytes]) -> dict[str, Any]:
-    """What the run shows: every acknowledged token is in its key once, and some order explains what clients saw."""
+    """Check that each acknowledged token appears once in its key and that the history is linearizable."""
     lost = [token for key, token in run.acknowledged if values.get(key, b"").count(token) != 1]
     judged = judge(run.history)
     wrong = sorted(key.decode() for key, verdict in judged.items() if verdict == "illegal")

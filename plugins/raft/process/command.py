@@ -15,7 +15,7 @@ from host.api import Command, HostError, PluginContext
 
 SECRET_BYTES_MIN: Final = 16
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
-"""Python's own full collection looks at each entry of the log: with 200,000 of them, all clients wait for 60 ms."""
+"""Python's full garbage collection scans every log entry; 200,000 entries stall all clients for 60 ms."""
 GC_INTERVAL_S: Final = 600.0
 
 if TYPE_CHECKING:
@@ -144,7 +144,7 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
 
 
 async def run_node(options: "NodeOptions", ctx: PluginContext) -> int:
-    """Run a node until a signal. Exit code 1, with the reason, when it cannot go on."""
+    """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1."""
     from plugins.raft.process.node import NodeProcess  # as above
 
     process = NodeProcess(options, ctx.log.warning)

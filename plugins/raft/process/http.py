@@ -58,7 +58,7 @@ class ProcessStore:
         return answer._replace(node=self._directory.number)
 
     async def read(self, key: bytes, node: int | None, *, is_stale: bool) -> Answer:
-        """Read here, whoever leads."""
+        """Read on this node, regardless of which node leads."""
         if is_stale:
             await trio.lowlevel.checkpoint()
             answer = kv_client.stale_read(self._runner, key)
@@ -69,7 +69,7 @@ class ProcessStore:
         return answer._replace(node=self._directory.number)
 
     async def call(self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
-        """Do something, and turn what it raises into what an HTTP client must know."""
+        """Call `run` and convert its exceptions to errors for the HTTP client."""
         if node is not None and node != self._directory.number:
             raise HttpProblem(422, f"this is node {self._directory.number}: ask node {node} itself")
         try:
@@ -195,7 +195,7 @@ def waiting_app(number: int) -> Router:
 
 
 def status_of(runner: NodeRunner, connected: dict[int, bool]) -> dict[str, Any]:
-    """Where a node stands."""
+    """A node's status."""
     node = runner.node
     return {
         "id": number_of(node.id),

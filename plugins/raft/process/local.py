@@ -34,7 +34,7 @@ class LocalGroup:
         self._logs: dict[int, IO[str]] = {}
 
     def start(self, number: int) -> None:
-        """Start a process, on the disk that it had. Raises RuntimeError, with what it printed, when it does not run."""
+        """Start a process on its existing data. Raises RuntimeError with its output if it fails to start."""
         peers = ",".join(f"{n}={address.host}:{address.port}" for n, address in self.peers.items())
         command = [sys.executable, "-m", "quartet", "raft", "node", "--id", str(number), "--peers", peers]
         command += ["--data-dir", str(self.folder / f"n{number}"), "--http", "127.0.0.1:0", *self._options]
@@ -73,7 +73,7 @@ class LocalGroup:
 
     @property
     def running(self) -> list[int]:
-        """Who runs."""
+        """The numbers of the running nodes."""
         return sorted(self._processes)
 
     def pid(self, number: int) -> int:
@@ -81,7 +81,7 @@ class LocalGroup:
         return self._processes[number].pid
 
     def status(self, number: int) -> dict[str, Any] | None:
-        """Where a node stands; None when it does not answer."""
+        """A node's status; None if it does not respond."""
         try:
             with urllib.request.urlopen(f"{self.urls[number]}/status", timeout=2) as answer:
                 document: dict[str, Any] = json.load(answer)
@@ -116,7 +116,7 @@ def local_group(folder: Path, size: int = 3, options: tuple[str, ...] = ()) -> I
 
 
 def free_addresses(count: int) -> list[Address]:
-    """Ports that are free now. Another program may take one before it is used: then the start says so.
+    """Find currently free ports. If another program takes one first, startup reports the error.
 
     They are below those that systems give to outgoing connections (from 32768 on with Linux), of which a busy machine
     opens many a second.

@@ -29,7 +29,7 @@ def number(text: str) -> int:
 
 
 def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
-    """Which group is meant. `is_repeated` offers once more what the parser above has: it may stand after the order."""
+    """Add the options that select a group. `is_repeated` re-adds them so they can follow the subcommand."""
     url, secret = (SUPPRESS, SUPPRESS) if is_repeated else (URL, b"")
     parser.add_argument("--url", default=url, help=f"HTTP address of any node; default {URL}")
     parser.add_argument("--secret-file", type=secret_of, default=secret, help="the group's secret, if it has one")

@@ -25,7 +25,7 @@ class _Node(Collector):
         self._transport = transport
 
     def collect(self) -> Iterable[Metric]:
-        """What the registry asks for."""
+        """Provide the metrics for the registry."""
         node, storage = self._runner.node, self._runner.storage
         gauges = {
             "term": ("The term of the node", node.term),

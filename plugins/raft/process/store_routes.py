@@ -40,7 +40,7 @@ class _Body(BaseModel):
 
 
 class PutBody(_Body):
-    """A value; with `expected`, only if the key holds that now ("" also stands for "is not there")."""
+    """A value to write. If given, `expected` must match the current value ("" also matches a missing key)."""
 
     value: str
     expected: str | None = None
@@ -85,7 +85,7 @@ def _value(text: str) -> bytes:
 
 
 class ProcessStore(Protocol):
-    """Where commands and reads go. All raise HttpProblem for what the client must know."""
+    """The backend for commands and reads. All methods raise HttpProblem for client-facing errors."""
 
     async def register(self, node: int | None) -> int: ...
 

@@ -9,7 +9,7 @@ import trio
 KEPT_BYTES_MAX: Final = 64 * 1024 * 1024
 KEPT_MAX: Final = 100_000
 PASS_MAX: Final = 500
-"""Changes that one watcher is told of before others get their turn."""
+"""The most changes sent to one watcher before yielding to others."""
 
 
 class Change(NamedTuple):

@@ -58,7 +58,7 @@ class Client:
 
     @property
     def is_done(self) -> bool:
-        """Nothing is left open."""
+        """Whether no operation is outstanding."""
         return self.operation is None and self.session != 0
 
     def wake(self) -> None:
@@ -178,7 +178,7 @@ class Client:
         self.world.wake_client(self.number, self.world.now + pause, self.attempt)
 
     def give_up(self) -> None:
-        """The run ends: what is under way stays open."""
+        """End the run, leaving in-flight operations open."""
         if self.operation is not None and self.operation.kind != "get":
             command = session_command(self.session, self.sequence, encode_operation(self.operation))
             order = 2 * self.world.oracle.first_index.get(command, 0)

@@ -26,7 +26,7 @@ def any_set(plan: Plan, prng: Prng) -> int:
 
 
 def restarts(plan: Plan, prng: Prng, at: int) -> list[Fault]:
-    """Everybody who is down comes back, each in its own time."""
+    """Restart all stopped nodes, each at its own time."""
     return [Fault(at + (5 + prng.below(300)) * MS, K.RESTART, n) for n in all_nodes(plan)]
 
 

@@ -119,7 +119,7 @@ def figure_8(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
 
 
 def figure_8_exactly(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
-    """The five steps of the paper's Figure 8, with the roles drawn anew each time and the moments left to luck."""
+    """The five steps of the paper's Figure 8, with random roles and timing in each run."""
     plan = plan._replace(batch=1, duration_ms=2400, voters=5, nodes=5, think_ms=300, clients=1, snapshot_every=0)
     plan = plan._replace(pre_vote=False, check_quorum=False, delay_max_us=15_000, fsync_max_us=500, loss=0, late=0)
     faults = []
@@ -150,7 +150,7 @@ def figure_8_exactly(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
 
 
 def duels(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
-    """Two stand at the same moment, and the voters restart in the middle (paper Figure 2, persistent state)."""
+    """Two nodes campaign at once and the voters restart mid-election (paper Figure 2, persistent state)."""
     plan = plan._replace(pre_vote=False, check_quorum=False, fsync_max_us=300, think_ms=60)
     faults = []
     at = 250 * MS
@@ -170,7 +170,7 @@ def duels(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
 
 
 def old_leaders(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
-    """Leaders are cut off or stand still while clients go on reading from them (Jepsen on etcd and Consul, 2014)."""
+    """Leaders are isolated or paused while clients still read from them (Jepsen on etcd and Consul, 2014)."""
     clients = plan.voters + 2
     plan = plan._replace(
         clients=clients, stubborn=plan.voters, keys=1, think_ms=4 + prng.below(10), late=plan.late or 50
@@ -198,7 +198,7 @@ def old_leaders(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
 
 
 def leases(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
-    """The leader is cut off, and others stand at once, some of them just restarted: its lease still runs."""
+    """While an isolated leader's lease is still valid, other nodes campaign at once, some just restarted."""
     plan = plan._replace(
         voters=3 + prng.below(2), check_quorum=True, lease_reads=True, duration_ms=1500, loss=0, late=0
     )
@@ -237,7 +237,7 @@ def _restarts_soon(plan: Plan, prng: Prng, at: int) -> list[Fault]:
 
 
 def divergence(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
-    """A leader that is cut off takes commands that lead nowhere, while the others go on and take snapshots."""
+    """An isolated leader accepts commands that never commit, while the others advance and take snapshots."""
     plan = plan._replace(snapshot_every=2 + prng.below(8), trailing=0, duration_ms=2000, think_ms=10 + prng.below(40))
     plan = plan._replace(check_quorum=prng.chance(300))
     faults = []

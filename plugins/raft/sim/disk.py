@@ -1,4 +1,4 @@
-"""A disk that keeps what was fsynced, and loses what was not.
+"""A disk that keeps fsynced data and loses the rest.
 
 Writes queue; one fsync at a time makes all that were queued when it began durable (group commit). At a crash a prefix
 of the writes that were not fsynced may have reached the disk, and the next may be torn: recovery finds its checksum
@@ -52,7 +52,7 @@ class Disk:
         self.syncing = 0
 
     def recover(self) -> Durable:
-        """What a node finds at its start."""
+        """The state a node recovers at startup."""
         return Durable(self.term, self.vote, self.snapshot, tuple(self.entries))
 
     def term_at(self, index: int) -> int:
@@ -63,7 +63,7 @@ class Disk:
         return self.snapshot.term if self.snapshot is not None and self.snapshot.index == index else -1
 
     def holds(self, index: int, term: int) -> bool:
-        """Whether an entry is durable here, in the log or in what the snapshot covers."""
+        """Whether an entry is durable on this disk, in the log or covered by the snapshot."""
         snapshot = self.snapshot
         return (snapshot is not None and index <= snapshot.index) or self.term_at(index) == term
 

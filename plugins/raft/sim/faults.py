@@ -1,4 +1,4 @@
-"""What each fault of a plan does to the world."""
+"""The effect of each fault in a plan on the simulated world."""
 
 from typing import TYPE_CHECKING, Final
 
@@ -30,7 +30,7 @@ ON_A_NODE: Final = frozenset(
 
 
 def do_fault(world: "World", kind: FaultKind, a: int, b: int) -> None:
-    """Let it happen. `a` and `b` are what the kind says; where `a` is a node, 0 is whoever leads."""
+    """Inject a fault. `kind` defines `a` and `b`; if `a` is a node, 0 means the current leader."""
     network = world.network
     if kind in ON_A_NODE:
         _do_to_machine(world, world.machines[a], kind, b)

@@ -84,7 +84,7 @@ class CountsVotesTwice(Node):
 
 
 class VotesTwice(Node):
-    """Gives its vote to whoever asks, as often as it is asked."""
+    """Grants every vote request from any candidate."""
 
     __slots__ = ()
 
@@ -117,7 +117,7 @@ class CommitsBeyondMatch(Node):
 
 
 class SkipsConsistencyCheck(Node):
-    """Counts a heartbeat's answer as agreement up to what was sent ahead."""
+    """Treats a heartbeat response as a log match up to the last pipelined entry."""
 
     __slots__ = ()
 
@@ -183,7 +183,7 @@ class ReusesReadRound(Node):
 
 
 class FollowersReadAlone(Node):
-    """A follower serves reads from what it has."""
+    """A follower serves reads from its local state."""
 
     __slots__ = ()
 
@@ -195,7 +195,7 @@ class FollowersReadAlone(Node):
 
 
 class LeaseWithoutPromise(Node):
-    """Reads by lease although nobody promised not to vote."""
+    """Serves lease reads although no node promised to withhold its vote."""
 
     __slots__ = ()
 
@@ -215,7 +215,7 @@ class LeaseSurvivesRestart(Node):
 
 
 class LeaseDuringTransfer(Node):
-    """Goes on reading by lease after it told another to stand."""
+    """Keeps serving lease reads after asking another node to start an election."""
 
     __slots__ = ()
 

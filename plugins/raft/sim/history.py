@@ -1,4 +1,4 @@
-"""What clients saw: one record for each operation."""
+"""The history observed by clients: one record per operation."""
 
 from typing import NamedTuple
 

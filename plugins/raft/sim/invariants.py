@@ -39,7 +39,7 @@ STALLED_TICKS_MAX = 20
 
 
 class Invariants:
-    """What was seen so far, of all nodes."""
+    """The observations of all nodes so far."""
 
     __slots__ = ("_commit_terms", "_committed", "_disks", "_entries", "_leaders", "_nodes", "_votes")
 
@@ -97,7 +97,7 @@ class Invariants:
             before = entry.term
 
     def check_disk(self, node: int, disk: Disk) -> None:
-        """Something became durable. A vote counts from then on: before, nobody was told of it. Raises Violation."""
+        """Check newly durable state. A vote counts only now, as it was not sent earlier. Raises Violation."""
         vote = disk.vote
         if vote:
             known = self._votes.setdefault((node, disk.term), vote)

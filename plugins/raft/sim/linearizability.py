@@ -42,7 +42,7 @@ def apply(value: Value, operation: Operation) -> tuple[Value, bytes]:
 
 
 def is_witness(seen: Sequence[Seen]) -> bool:
-    """Whether the committed order explains what was seen of one key."""
+    """Whether the committed order explains one key's observed history."""
     value: Value = None
     last_call = -1
     for one in sorted((one for one in seen if one.order), key=lambda one: (one.order, one.called_us, one.client)):
@@ -101,7 +101,7 @@ def _list_of(seen: Sequence[Seen]) -> _Node:
 
 
 def search(seen: Sequence[Seen], steps_max: int = STEPS_MAX) -> Verdict:
-    """Whether any order explains what was seen of one key; "unknown" once the search took `steps_max` steps."""
+    """Whether any order explains one key's observed history; "unknown" after `steps_max` search steps."""
     head = _list_of(seen)
     value: Value = None
     done = 0

@@ -1,11 +1,11 @@
-"""One machine of a run: a node while it is up, its clock, and what the run notes about it."""
+"""One simulated machine: its node while it is up, its clock, and the run's bookkeeping for it."""
 
 from plugins.raft.sim.disk import Disk
 from quartet_raft.core.node import Node
 
 
 class Machine:
-    """`node` is None while it is down. What the invariants compare with starts anew with the node."""
+    """A simulated machine. `node` is None while it is down; invariant baselines reset on each restart."""
 
     __slots__ = (
         "applied",
@@ -39,13 +39,13 @@ class Machine:
         """By index of an accepted command: its term, client, attempt."""
         self.term = self.commit = self.last = self.led_term = self.applied = 0
         self.awaited = self.awaited_ticks = 0
-        """What was committed when its disk was last seen up to date, and how often a leader ticked since."""
+        """The commit index when the disk was last seen up to date, and the leader ticks since then."""
         self.clock_permille = 1000
         self.clock_base_us = 0
         self.set_us = 0
 
     def clock(self, now: int) -> int:
-        """What this machine's clock shows at the true time `now`."""
+        """This machine's clock reading at the true time `now`."""
         return self.clock_base_us + (now - self.set_us) * self.clock_permille // 1000
 
     def true_time(self, clock_us: int) -> int:
@@ -53,7 +53,7 @@ class Machine:
         return self.set_us + -((self.clock_base_us - clock_us) * 1000 // self.clock_permille)
 
     def skew(self, now: int, permille: int) -> None:
-        """Run at another speed from now on; what the clock shows does not jump."""
+        """Change the clock's rate without making its reading jump."""
         self.clock_base_us, self.set_us = self.clock(now), now
         self.clock_permille = permille
 

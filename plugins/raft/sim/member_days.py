@@ -39,7 +39,7 @@ def members(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
 
 
 def single_steps(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
-    """One leader adds a node, the next one removes another, and neither hears of it (raft-dev, 2015)."""
+    """One leader adds a node, the next removes another; neither sees the other change (raft-dev, 2015)."""
     plan = plan._replace(voters=4, nodes=5 + prng.below(2), duration_ms=2000, think_ms=200, clients=2, loss=0, batch=16)
     plan = plan._replace(pre_vote=False, check_quorum=False, delay_max_us=500, fsync_max_us=200, late=0)
     faults = []

@@ -37,7 +37,7 @@ class Network:
         self.links = [list(row) for row in self._streams]
 
     def cut(self, a: int, b: int) -> None:
-        """Nothing gets from `a` to `b`; what is under way still arrives."""
+        """Block messages from `a` to `b`; in-flight messages still arrive."""
         self.links[a][b] = None
 
     def mend(self, a: int, b: int) -> None:

@@ -15,11 +15,11 @@ from quartet_raft.core.sessions import Sessions
 
 _STAMP: Final = struct.Struct("<q")
 _REPEAT: Final = 96
-"""So often the stamp stands in a snapshot, which makes three chunks of it."""
+"""How many times the stamp repeats in a snapshot, so that the snapshot spans three chunks."""
 
 
 class Oracle:
-    """What was committed, and what followed from it."""
+    """The committed entries and their results."""
 
     __slots__ = ("_machine", "_sessions", "_versions", "deduplicates", "entries", "first_index", "results")
 
@@ -69,7 +69,7 @@ class Oracle:
                 values.append(self._machine.get(key))
 
     def read(self, key: bytes, index: int) -> bytes:
-        """What a node that has applied up to `index` answers to a read."""
+        """The result of a read on a node that has applied entries up to `index`."""
         versions = self._versions.get(key)
         if versions is None:
             return MISSING

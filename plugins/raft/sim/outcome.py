@@ -4,7 +4,7 @@ from typing import NamedTuple
 
 
 class Outcome(NamedTuple):
-    """What came of a run. `trace_hash` is SHA-256 over every input of every node, with its time."""
+    """The result of a run. `trace_hash` is the SHA-256 of every input to every node, with its time."""
 
     violation: str
     detail: str

@@ -18,25 +18,25 @@ DURATION_MS_MAX: Final = 60_000
 
 
 class FaultKind(IntEnum):
-    """What can go wrong, or be done by an operator. `a` and `b` of a fault mean what is said here.
+    """The kinds of failure and operator action. Each defines the meaning of a fault's `a` and `b`.
 
     A node of 0 is whoever leads the highest term at that moment (nothing happens if nobody does).
     """
 
     CRASH = 1
-    """Node `a` stops at once; of what it wrote and had not fsynced, a part that is drawn by lot survives."""
+    """Node `a` stops immediately; a random part of its writes since the last fsync survives."""
     RESTART = 2
     """Node `a` starts from its disk."""
     CUT = 3
-    """Nothing gets from node `a` to node `b`."""
+    """Messages from node `a` to node `b` are dropped."""
     MEND = 4
     """Messages from `a` to `b` pass again."""
     SPLIT = 5
-    """The nodes of bit mask `a` (bit n is node n) and the others do not hear each other."""
+    """The nodes in bit mask `a` (bit n is node n) are partitioned from the others."""
     HEAL = 6
     """All links pass again."""
     PAUSE = 7
-    """Node `a` stands still for `b` ms; what comes in meanwhile waits."""
+    """Node `a` pauses for `b` ms; its inputs are queued meanwhile."""
     SKEW = 8
     """The clock of node `a` runs `b` - 1000 permille too fast (`b` below 1000: too slow)."""
     DISK_FULL = 9
@@ -46,7 +46,7 @@ class FaultKind(IntEnum):
     BIT_FLIP = 11
     """Something durable on the disk of node `a` is damaged. It is noticed at the next start, which then fails."""
     SNAPSHOT = 12
-    """Node `a` takes a snapshot of what it applied."""
+    """Node `a` takes a snapshot of its applied state."""
     TRANSFER = 13
     """The leader is asked to hand over to node `a`."""
     CHANGE = 14
@@ -56,9 +56,9 @@ class FaultKind(IntEnum):
     LOSSY = 16
     """From now on `a` of 1,000 messages are lost."""
     PROPOSE = 17
-    """Node `a` is asked for a command of nobody's session, whose value is `b`."""
+    """Node `a` receives a sessionless command with value `b`."""
     CAMPAIGN = 18
-    """Node `a` stands for election."""
+    """Node `a` starts an election."""
     SLOW_DISK = 19
     """An fsync of node `a` takes `b` ms."""
     CRASH_FOLLOWER = 20
@@ -86,7 +86,7 @@ class Plan(NamedTuple):
     seed: int
     nodes: int = 5
     voters: int = 5
-    """The first so many nodes are the group at the start; the others are empty until they are added."""
+    """The first `voters` nodes form the initial group; the others are empty until they are added."""
     duration_ms: int = 2000
     """How long things go wrong and clients begin operations; then all heals, and the group must recover."""
     settle_ms: int = 2500
@@ -103,7 +103,7 @@ class Plan(NamedTuple):
     late_max_us: int = 150_000
     fsync_max_us: int = 3000
     snapshot_every: int = 0
-    """A node takes a snapshot after so many entries; 0 is never."""
+    """The number of entries between a node's snapshots; 0 disables them."""
     pre_vote: bool = True
     check_quorum: bool = True
     lease_reads: bool = False
@@ -114,7 +114,7 @@ class Plan(NamedTuple):
     trailing: int = 4
     """Entries kept below a snapshot."""
     stubborn: int = 0
-    """So many clients read at one node only, each at its own, whoever leads."""
+    """The number of clients that each read from their own fixed node, regardless of the leader."""
     rule: str = ""
     """The rule that is taken out of the nodes, by name in `rules`; "" is none."""
     faults: tuple[Fault, ...] = ()
@@ -132,7 +132,7 @@ class Plan(NamedTuple):
         )
 
     def problems(self) -> list[str]:
-        """What is wrong with this plan, in words; empty when it can be run."""
+        """Describe the errors in this plan; empty if it can be run."""
         limits = {
             "nodes": (1, NODES_MAX),
             "voters": (1, self.nodes),
@@ -164,7 +164,7 @@ class Plan(NamedTuple):
         return found + [f"fault {n}: {text}" for n, fault in enumerate(self.faults) for text in self._wrong(fault)]
 
     def _wrong(self, fault: Fault) -> list[str]:
-        """What is wrong with one fault."""
+        """Describe the errors in one fault."""
         kind, found = fault.kind, []
         if not 0 <= fault.at_us <= DURATION_MS_MAX * MS:
             found.append(f"is at {fault.at_us} µs")

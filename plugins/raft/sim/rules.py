@@ -11,7 +11,7 @@ from quartet_raft.core.node import Node
 
 
 class Rule(NamedTuple):
-    """A rule: what is taken out, the nodes without it, where it stands, and who paid for it in public."""
+    """A removable rule: its name, the node class without it, its source, and a public bug that broke it."""
 
     name: str
     without: type[Node]

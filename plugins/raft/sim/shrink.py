@@ -18,7 +18,7 @@ Judge = Callable[[Plan], str]
 
 
 def violation_of(plan: Plan) -> str:
-    """Run a plan; the name of what it breaks. The specification, which would object earlier, is left out."""
+    """Run a plan and return the violation's name. Skips the specification check, which would fail first."""
     return World(plan, spec=False).run().violation
 
 

@@ -11,7 +11,7 @@ from plugins.raft.sim.world import World
 
 
 class Total(NamedTuple):
-    """What some runs came to. `failures` are the plans that broke a promise, with what they broke."""
+    """Totals of several runs. `failures` lists the plans that violated a guarantee, with each violation."""
 
     runs: int = 0
     events: int = 0
@@ -33,7 +33,7 @@ class Total(NamedTuple):
 
 
 def soak(first: int, count: int, rule: str = "", *, spec: bool = True) -> Iterator[tuple[Plan, Outcome]]:
-    """Run the seeds from `first` on; yields after each run, so that whoever asks may look around, or stop."""
+    """Run seeds starting at `first`. Yields after each run so the caller can inspect it or stop."""
     for seed in range(first, first + count):
         plan = plan_of(seed, rule)
         yield plan, World(plan, spec=spec).run()

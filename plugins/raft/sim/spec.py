@@ -125,7 +125,7 @@ class Spec:
         self._compare(number, server, node)
 
     def sent(self, number: int, messages: Sequence[Message]) -> None:
-        """A node's messages leave. Raises Violation when one says what the node must not say."""
+        """Check a node's outgoing messages. Raises Violation for one that the node must not send."""
         server = self.servers[number]
         for message in messages:
             if isinstance(message, AppendEntries):
@@ -246,7 +246,7 @@ class Spec:
         server.match = {}
 
     def _lead(self, number: int, server: Server, node: Node) -> None:
-        """What a leader does by itself: ClientRequest, AdvanceCommitIndex."""
+        """The actions a leader initiates: ClientRequest, AdvanceCommitIndex."""
         if node.term == server.term and node.commit_index > server.commit:
             self._advance_commit(number, server, node)
         log, last = server.log, node.log.last_index
@@ -317,7 +317,7 @@ _MESSAGES: Final = frozenset({AppendEntries, AppendResponse, RequestVote, VoteRe
 
 
 def _is_pre(message: Message) -> bool:
-    """Whether a message's higher term is only a question, which changes nobody's term."""
+    """Whether a message's higher term is only a pre-vote proposal, which changes no node's term."""
     if isinstance(message, RequestVote):
         return message.pre
     if isinstance(message, VoteResponse):

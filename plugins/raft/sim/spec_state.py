@@ -97,17 +97,17 @@ class Server:
         self.match: dict[int, int] = {}
         self.configurations: list[tuple[int, Configuration]] = []
         self.votes: dict[int, int] = {}
-        """By term, whom it told that it has its vote: what a restart may not undo."""
+        """The candidate this node sent its vote to, by term. A restart must not undo these votes."""
         self.stood: dict[int, tuple[int, int]] = {}
         """By term, index and term of its last entry when it stood: what its requests must say."""
         self.acked = 0
-        """Up to where it acknowledged its log, as it still stands."""
+        """The highest acknowledged index that is still valid in this node's log."""
         self.since = 0
-        """What it asked for in terms up to here is not known: it was looked at only later."""
+        """The node's requests up to this term are unknown, because observation began later."""
 
     @classmethod
     def of(cls, node: Node) -> "Server":
-        """The variables as a running node says they are; what it promised before is not known."""
+        """Read the variables from a running node; its earlier promises are unknown."""
         server, log = cls(), node.log
         server.term, server.vote, server.commit = node.term, node.vote, node.commit_index
         server.since = node.term

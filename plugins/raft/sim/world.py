@@ -128,7 +128,7 @@ class World:
         return True
 
     def outcome(self, name: str, detail: str) -> Outcome:
-        """What came of the run so far; `name` and `detail` are what it broke, "" for nothing."""
+        """The run's result so far; `name` and `detail` describe the violation, or are "" if there is none."""
         self._flush()
         committed = len(self.oracle.entries)
         return Outcome(
@@ -142,7 +142,7 @@ class World:
     # --- Nodes
 
     def feed(self, machine: Machine, event: Input) -> None:
-        """Give a node an input, check what it did, and do what it wants done."""
+        """Feed an input to a node, check the step and execute its effects."""
         node = machine.node
         if node is None:
             return
@@ -245,7 +245,7 @@ class World:
             self.take_snapshot(machine)
 
     def take_snapshot(self, machine: Machine) -> None:
-        """Let a node take a snapshot of what it has applied."""
+        """Make a node take a snapshot of its applied state."""
         index = machine.applied
         if machine.node is not None and index:
             self.feed(machine, SnapshotTaken(index, self.oracle.snapshot(index)))
@@ -371,7 +371,7 @@ class World:
     # --- Faults
 
     def leader(self) -> int:
-        """Who leads the highest term; 0 when nobody does."""
+        """The leader with the highest term; 0 if none."""
         return max((m.led_term, m.id) for m in self.machines)[1] if any(m.led_term for m in self.machines) else 0
 
     def _on_fault(self, _: int, fault: Fault | None) -> None:

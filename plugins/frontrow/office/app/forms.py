@@ -27,7 +27,7 @@ class Form:
         self.errors: dict[str, str] = {}
 
     def refuse(self, name: str, message: str) -> None:
-        """Say what is wrong with a field; the first fault counts."""
+        """Record an error for a field. The first error wins."""
         self.errors.setdefault(name, message)
 
     def text(self, name: str, *, chars_max: int = CHARS_MAX, is_required: bool = False) -> str:

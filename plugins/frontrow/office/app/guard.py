@@ -49,7 +49,7 @@ class Guard:
             self.app.add_url_rule(path, name, function, methods=[method])
 
     def add_action(self, path: str, action: View, *roles: Role) -> None:
-        """What a form does that has no page of its own."""
+        """Register the action of a form that has no page of its own."""
         self._roles[action.__name__] = roles
         self.app.add_url_rule(path, action.__name__, action, methods=["POST"])
 
@@ -82,12 +82,12 @@ async def refusal(status: int, text: str) -> ResponseReturnValue:
 
 
 def form_token(cookie: str) -> str:
-    """What the forms of a browser with this cookie carry: pages of other sites cannot know it."""
+    """The CSRF token for the browser with this cookie. Other sites cannot know it."""
     return hashlib.sha256(b"form " + cookie.encode()).hexdigest()
 
 
 def account() -> Account:
-    """Who asks. For pages that are not public."""
+    """The signed-in account. For non-public pages."""
     found: Account = g.account
     return found
 

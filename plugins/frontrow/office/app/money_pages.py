@@ -1,4 +1,4 @@
-"""Money in the office: what came in by performance and by month, its taxes, payouts, and the export for accountants."""
+"""The office's finance pages: revenue by performance and month, taxes, payouts, accounting export."""
 
 from datetime import UTC, date, datetime, timedelta
 from typing import Final

@@ -79,7 +79,7 @@ class PlanPages:
 
 
 async def _read_plan() -> VenuePlan | tuple[Response, int]:
-    """The plan that was sent, or the answer that says what is wrong with it."""
+    """The submitted plan, or an error response that explains why it is invalid."""
     body = await request.get_data()
 
     async def receive() -> dict[str, Any]:

@@ -14,7 +14,7 @@ from plugins.frontrow.office.app.texts import say
 
 
 class SignInPages:
-    """The pages for whoever is not signed in."""
+    """The pages for users who are not signed in."""
 
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
         self._office = guard.office

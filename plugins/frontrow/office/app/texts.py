@@ -43,7 +43,7 @@ def when(time: datetime | None) -> str:
 
 
 def when_in(language: str, time: datetime | None) -> str:
-    """The same in another language than the page's."""
+    """Format a date and time in the given language instead of the page's."""
     return format_datetime(time, _WHEN, locale=language) if time else ""
 
 

@@ -63,7 +63,7 @@ class Entry:
     refunded: int = 0
 
     def document(self) -> dict[str, Any]:
-        """What the provider says of it."""
+        """The payment as the provider reports it."""
         return {name: getattr(self, name) for name in _TOLD} | {"simulated": True}
 
 
@@ -82,7 +82,7 @@ class Ledger:
         self._captures = Batcher(self._capture, lambda asked: [asked[0]])
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Carry out what is asked for, until cancelled."""
+        """Process queued requests until cancelled."""
         async with trio.open_nursery() as nursery:
             for batcher in (self._loads, self._finds, self._saves, self._opens, self._captures):
                 await nursery.start(batcher.run)
@@ -105,7 +105,7 @@ class Ledger:
         return await self._finds.ask(order_id) if _is_uuid(order_id) else None
 
     async def save(self, entry: Entry) -> None:
-        """Write a payment as it stands. Sums only ever grow."""
+        """Save a payment's current state. Amounts never decrease."""
         await self._saves.ask(entry)
 
     async def _open(self, entries: Sequence[Entry]) -> list[Entry | None]:

@@ -43,14 +43,14 @@ _TRIES_MAX: Final = 20
 _WEBHOOKS_WAITING_MAX: Final = 10_000
 _WEBHOOK_TIMEOUT_S: Final = 5.0
 _EVENTS_MAX: Final = 200
-"""Events in one webhook: what has happened since the one before, and `_GATHER_S` longer."""
+"""Maximum events per webhook. A webhook collects events since the previous one, waiting `_GATHER_S` for more."""
 _GATHER_S: Final = 0.05
 """As with real providers, a report comes after the answer, as a rule; and one that comes then is noted and no more."""
 
 
 @dataclass(slots=True)
 class Faults:
-    """What all payments do, beside what their cards say. `delay_s` is added to every answer."""
+    """Faults for all payments, in addition to card-specific ones. `delay_s` delays every response."""
 
     delay_s: float = 0.0
     refuse_all: bool = False
@@ -61,7 +61,7 @@ class Faults:
 
 
 class SimulatedProvider:
-    """One provider; `run` serves it on loopback. Restarted, it goes on with its books."""
+    """A simulated provider, served on loopback by `run`. Its ledger survives restarts."""
 
     def __init__(self, ledger: Ledger, http: httpx.AsyncClient, secret: bytes, faults: Faults | None = None) -> None:
         self._ledger = ledger

@@ -1,4 +1,4 @@
-"""A small HTTP/1.1 server on loopback, for the simulated provider and for what it reports back.
+"""A small HTTP/1.1 server on loopback, for the simulated provider and its webhooks.
 
 JSON in, JSON out, one connection a task, kept alive. Whatever is not such a request ends its connection. It is no
 server for the world: the host has one.

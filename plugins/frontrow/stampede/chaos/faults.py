@@ -1,4 +1,4 @@
-"""The faults. Each says what it did, in a record for the page of the run.
+"""The faults. Each records its actions for the run's page.
 
 Servers are killed and stopped as processes, with real signals. Only those that this host started itself: whoever runs
 Redis or Postgres elsewhere has others' data there.
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from host.api import Postgres, Redis
 
 PAUSE_S: Final = 2.0
-"""How long Redis stands still."""
+"""How long Redis is paused."""
 STEP_S: Final = 300.0
 """How far the clock is stepped, forwards and then backwards."""
 STEPPED_S: Final = 0.2
@@ -41,7 +41,7 @@ SELECT count(*) FILTER (WHERE pg_terminate_backend(pid))
 
 @dataclass(frozen=True, slots=True)
 class Targets:
-    """What can be broken."""
+    """The components that faults can break."""
 
     postgres: "Postgres"
     redis: "Redis"
@@ -54,7 +54,7 @@ Strike = Callable[[Targets, LiveRun, int, Record], Awaitable[None]]
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """A fault: what it is called, what it does in a sentence, and how it is done.
+    """A fault: its name, a one-sentence description, and its implementation.
 
     `strike` notes in the record what it does. `aim` finds the process that will be struck, before the gun, and refuses
     what is not this host's own. `leaving` is how many winners the stampede is to drop.

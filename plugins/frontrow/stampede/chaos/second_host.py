@@ -67,7 +67,7 @@ async def _command(targets: Targets, folder: Path, buyers: int, seats: int, seed
 
 
 async def _sells(targets: Targets, host_id: Path, process: trio.Process, enough: int) -> tuple[str, int]:
-    """Its run, and how much it has sold, once that is enough."""
+    """Wait until the second host has sold `enough` seats. Returns its run id and the number sold."""
     path = trio.Path(host_id)
     while True:
         run_id = None

@@ -19,7 +19,7 @@ from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import LiveRun, RunService
 
 STRIKE_AT: Final = 5
-"""The fault strikes once one in so many seats is sold."""
+"""The fault is injected once 1/`STRIKE_AT` of the seats are sold."""
 RECOVERY_TIMEOUT_S: Final = 60.0
 _ASK_S: Final = 0.02
 _AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
@@ -126,7 +126,7 @@ def _is_over(live: LiveRun) -> bool:
 
 
 def _verdict(run: dict[str, Any] | None, audit: dict[str, Any] | None) -> str:
-    """Of the run and of all events: "broke" if either did, "holds" only if both are known to.
+    """Combine the verdicts on the run and on all events: "broke" if either failed, "holds" only if both passed.
 
     Of a run whose host died nobody knows what its buyers heard: then what the tables say must hold.
     """

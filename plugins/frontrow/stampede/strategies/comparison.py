@@ -32,10 +32,10 @@ if TYPE_CHECKING:
     from host.api import Postgres, Redis
 
 ROUNDS_MAX: Final = 3
-"""Who was turned away comes back when the seats turn out to be free after all, so often in all."""
+"""Maximum rounds in total. Rejected buyers try again if their seats turn out to be free."""
 TRIALS_KEPT: Final = 50
 TRANSACTIONS_MAX: Final = 6
-"""Of a trial at one time: the plugin's other connections stay free for customers."""
+"""Maximum concurrent transactions per trial. The plugin's other connections stay free for customers."""
 UNSERVED: Final = "unserved"
 """Still waiting when the time was up, or the database went away."""
 _AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
@@ -105,7 +105,7 @@ class LiveComparison:
     changed: trio.Event = field(default_factory=trio.Event)
 
     def notify(self) -> None:
-        """Wake whoever follows."""
+        """Wake all followers."""
         changed, self.changed = self.changed, trio.Event()
         changed.set()
 
@@ -117,7 +117,7 @@ class LiveComparison:
 
 @dataclass(frozen=True, slots=True)
 class Terms:
-    """What is compared: the trace, and how long a payment takes."""
+    """The parameters of a comparison: the trace and the payment duration."""
 
     seed: int
     buyers: int
@@ -246,7 +246,7 @@ class _Trial:
         self._is_flush_untested = False
 
     async def run(self, terms: Terms, trace: Sequence[SeatRequest]) -> dict[str, Any]:
-        """Everybody comes at their time, asks, and hears; those who still wait at the end of the time are unserved."""
+        """Run each buyer's request at its arrival time. Buyers still waiting at the deadline are unserved."""
         seat_ids = await self._make_seats(terms.seats)
         counter = Counter(
             self._id, self._strategy.name, self._postgres, terms.payment_ms / 1e3, trio.Semaphore(TRANSACTIONS_MAX)
@@ -274,7 +274,7 @@ class _Trial:
         return await self._result(counter, trace, elapsed_ms)
 
     async def _make_seats(self, seats: int) -> tuple[int, ...]:
-        """The seats to sell; for those that are told apart by Redis or by the real tables, their ids by position."""
+        """Create the seats to sell. Returns their ids by position if Redis or the real tables identify them."""
         name = self._strategy.name
         if name.startswith("two_layers"):
             async with self._postgres.transaction() as connection:
@@ -311,7 +311,7 @@ class _Trial:
             await self._count_sale()
 
     async def _count_sale(self) -> None:
-        """Once half of the seats are sold, do what FLUSHALL would do to this trial, and to nobody else."""
+        """Once half of the seats are sold, simulate FLUSHALL for this trial only."""
         self._sales += 1
         if self._sales == self._sales_to_flush:
             await self._forget_holds()

@@ -58,7 +58,7 @@ class _Query(BaseModel):
 
 
 def terms_of(wanted: ComparisonRequest) -> Terms:
-    """The terms of a comparison; its seed is drawn by lot when none is asked for."""
+    """The parameters of a comparison. The seed is random unless one is given."""
     seed = secrets.randbelow(SEED_MAX + 1) if wanted.seed is None else wanted.seed
     return Terms(seed, wanted.buyers, wanted.seats, wanted.party, wanted.payment_ms, wanted.spread_ms)
 
@@ -102,7 +102,7 @@ class ComparisonRoutes:
         return document
 
     async def newest(self) -> dict[str, Any] | None:
-        """What the page shows before its script runs; None when there is none, or no database."""
+        """The newest comparison, shown before the page's script runs. None if there is none, or no database."""
         try:
             found = await self._comparisons.latest(1)
         except ServiceUnavailable:

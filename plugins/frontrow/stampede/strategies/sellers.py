@@ -58,7 +58,7 @@ _ADVISORY: Final = "SELECT pg_advisory_xact_lock(hashtextextended(%(trial)s || %
 
 @dataclass(slots=True)
 class Tally:
-    """What a strategy cost."""
+    """The costs of a strategy."""
 
     statements: int = 0
     """Sent to Postgres, BEGIN and COMMIT counted too."""
@@ -72,7 +72,7 @@ class Tally:
 
 @dataclass(slots=True, eq=False)
 class Counter:
-    """The sale of one trial by one strategy: where it sells, and what it has cost so far."""
+    """One strategy's sale in one trial: where it sells, and its costs so far."""
 
     trial_id: str
     strategy: str

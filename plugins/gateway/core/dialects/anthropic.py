@@ -89,7 +89,7 @@ class MessagesReader:
 
 
 def check_message(message: dict[str, Any]) -> None:
-    """Raise `Malformed` or `UpstreamError` for what is no message."""
+    """Raise `Malformed` or `UpstreamError` if the value is not a message."""
     raise_if_message_error(message)
     if not isinstance(message.get("content"), list):
         raise Malformed("there is no content in it")
@@ -108,7 +108,7 @@ def raise_if_message_error(document: dict[str, Any]) -> None:
 
 
 def usage_in(event: dict[str, Any]) -> dict[str, Any]:
-    """What an event says of the usage."""
+    """The usage reported in an event."""
     holder = event.get("message") if event.get("type") == "message_start" else event
     usage = holder.get("usage") if isinstance(holder, dict) else None
     return {name: value for name, value in (usage or {}).items() if isinstance(value, int | dict)}

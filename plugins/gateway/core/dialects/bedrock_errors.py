@@ -1,4 +1,4 @@
-"""What Amazon Bedrock's errors mean, as an answer's status or as an event in the middle of a stream.
+"""Interprets Amazon Bedrock's errors, given as a response status or as a mid-stream event.
 
 The name of an error (`ThrottlingException`) says more than its status: a model that failed is 424, which would read as
 the client's fault, and a quota that is used up is 400.

@@ -16,7 +16,7 @@ from plugins.gateway.core.translation.converse_requests import is_claude, path_o
 
 VERSION: Final = "bedrock-2023-05-31"
 _ELSEWHERE: Final = ("model", "stream")
-"""What the path says there."""
+"""The members that Bedrock takes from the URL path."""
 
 
 class MessagesOverBedrockCodec:

@@ -24,7 +24,7 @@ PATHS: Final = (
 CONTENT_TYPE: Final = "content-type"
 """Under this name the body of a call that came as a form keeps its type, with the boundary."""
 LEAD: Final = "lead"
-"""And under this one what of the form is before the name of the model; `raw` is what comes after it."""
+"""The body key for the form's bytes before the model name. `raw` holds the bytes after it."""
 
 
 class RelayCodec:
@@ -118,16 +118,16 @@ class NoDecoder:
     """Stands where events are decoded, for bytes that are none."""
 
     def feed(self, data: bytes) -> list[Event]:
-        """What came, as it came."""
+        """Pass the received data through unchanged."""
         return [("", data)]
 
     def end(self) -> list[Event]:
-        """Nothing is left over."""
+        """Return no events, since nothing is buffered."""
         return []
 
 
 def stream_of(content_type: bytes) -> RelayedEvents | RelayedBytes | None:
-    """Who reads an answer of this type, None when it is to be taken whole."""
+    """The stream reader for this content type, or None if the response must be read whole."""
     kind = content_type.partition(b";")[0].strip().lower()
     if kind == b"text/event-stream":
         return RelayedEvents()

@@ -21,7 +21,7 @@ _FORWARDED: Final = ("query", "documents", "top_n", "max_tokens_per_doc", "trunc
 
 
 class RerankCodec:
-    """Rerank at whoever has `/rerank`: Cohere, Jina, Together, vLLM and others."""
+    """Reranking for providers with `/rerank`: Cohere, Jina, Together, vLLM and others."""
 
     streams = False
 

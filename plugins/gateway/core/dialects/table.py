@@ -60,7 +60,7 @@ CODECS: Final[Mapping[str, Mapping[str, Codec]]] = {
 
 @cache
 def codec_of(dialect: str, endpoint: str, apis: tuple[OpenAiApi, ...] = BOTH) -> Codec | None:
-    """Who speaks for `endpoint` to upstreams of `dialect`, None when nobody does.
+    """The codec for `endpoint` on upstreams of `dialect`, or None if there is none.
 
     `apis` are those of OpenAI's that the provider has for this model: what it lacks is translated into the first.
     """

@@ -11,8 +11,8 @@ from plugins.gateway.core.translation.conversation import Call, Thought
 from plugins.gateway.core.usage import Usage
 
 Stop = Literal["end", "stop_sequence", "length", "context", "tool_calls", "filter", "pause"]
-"""Why a model stopped: by itself, by a text it was told, by its limit or its window's, for tools, by a filter; or to be
-asked to go on."""
+"""Why a model stopped: natural end, stop sequence, token limit, context window, tool calls, filter, or a pause until
+asked to continue."""
 STOPS_OF_CHAT: Final[dict[Stop, str]] = {
     "end": "stop",
     "stop_sequence": "stop",
@@ -26,8 +26,8 @@ STOPS_OF_CHAT: Final[dict[Stop, str]] = {
 
 @dataclass(frozen=True, slots=True)
 class Citation:
-    """Where words come from: the last `length` letters of what was said, or all since the last citation when that is
-    None. `own` is the citation as its API has it."""
+    """The source of the last `length` characters of output, or of all text since the previous citation if `length`
+    is None. `own` is the citation in its API's format."""
 
     url: str = ""
     title: str = ""
@@ -40,7 +40,7 @@ class AnswerWriter(Protocol):
     """Takes an answer. `begin` comes first and `finish` last; in between a change of kind begins a new part."""
 
     def begin(self, answer_id: str, model: str) -> None:
-        """It has an id and a model, each "" when its upstream does not say."""
+        """Begin the response with its id and model. Each is "" if the upstream omits it."""
 
     def text(self, text: str) -> None:
         """Words for the client."""
@@ -52,7 +52,7 @@ class AnswerWriter(Protocol):
         """Words that the model thinks."""
 
     def signed(self, thought: Thought) -> None:
-        """The signature of what was thought last, which ends that. Its text is not said again."""
+        """End the latest reasoning block with its signature. Its text is not emitted again."""
 
     def citation(self, citation: Citation) -> None:
         """Where the last words come from."""
@@ -64,7 +64,7 @@ class AnswerWriter(Protocol):
         """More of the arguments of a call."""
 
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
-        """It is over. `sequence` is the text that stopped it, if one did."""
+        """End the response. `sequence` is the stop sequence that ended it, if any."""
 
 
 @dataclass(slots=True)

@@ -38,7 +38,7 @@ _STRUCTURED: Final = frozenset(
     )
 )
 CACHE_MARKS: Final = re.compile(r"gpt-(5\.[6-9]|[6-9]|\d\d)")
-"""OpenAI's models that are told where a prompt's cache ends; the others find out for themselves."""
+"""OpenAI models that take explicit prompt cache breakpoints. The others find them automatically."""
 _SEARCHES: Final = "search"
 """Models of Chat Completions that can look into the web say so in their names."""
 _ROLES: Final[dict[str, Role]] = {"system": "system", "developer": "system", "assistant": "assistant"}
@@ -111,7 +111,7 @@ def _part(part: dict[str, Any]) -> Text | Media:
 
 
 def cache_of(holder: dict[str, Any]) -> dict[str, Any] | None:
-    """What a part or a tool says of the prompt's cache, in the words of Anthropic or of OpenAI."""
+    """The prompt cache marker of a part or tool, given in Anthropic's or OpenAI's format."""
     given = holder.get("cache_control") or holder.get("prompt_cache_breakpoint")
     return {"ttl": given["ttl"]} if isinstance(given, dict) and given.get("ttl") else {} if given else None
 

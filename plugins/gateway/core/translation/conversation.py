@@ -50,7 +50,7 @@ class Media:
 
 @dataclass(slots=True)
 class Thought:
-    """What a model has thought. Only models of its `maker` can read the signature, which may stand for hidden words."""
+    """A model's reasoning. Only models from its `maker` can read the signature, which may represent hidden text."""
 
     text: str = ""
     signature: str = ""
@@ -71,7 +71,7 @@ class Call:
 
 @dataclass(slots=True)
 class Result:
-    """What a tool has answered."""
+    """The result of a tool call."""
 
     call_id: str
     parts: list[Text | Media]
@@ -84,7 +84,7 @@ Part = Text | Media | Thought | Call | Result
 
 @dataclass(slots=True)
 class Turn:
-    """What one side has said."""
+    """One side's turn in a conversation."""
 
     role: Role
     parts: list[Part]
@@ -124,7 +124,7 @@ class Format:
 
 @dataclass(slots=True)
 class Reasoning:
-    """How much to think: an effort from "none" to "max", or so many tokens. `is_shown` asks for a summary."""
+    """A reasoning effort from "none" to "max", or a token budget. `is_shown` requests a summary."""
 
     effort: str = ""
     budget: int | None = None
@@ -133,7 +133,7 @@ class Reasoning:
 
 @dataclass(slots=True)
 class Conversation:
-    """A request. `names` has what the client calls a setting, where that is another name than ours."""
+    """A request. `names` holds the client's names for settings, where they differ from ours."""
 
     turns: list[Turn]
     tools: list[Tool] = field(default_factory=list)
@@ -147,17 +147,17 @@ class Conversation:
     """Hints that the upstream has no place for, by the client's names."""
 
     def name_of(self, setting: str) -> str:
-        """What the client calls a setting."""
+        """The client's name for a setting."""
         return self.names.get(setting, setting)
 
     def leave_out_cache(self) -> None:
-        """Note that the upstream is not told what of the prompt to remember, where the client says it."""
+        """Record that the client's prompt cache markers, if any, are not sent upstream."""
         parts = [part for turn in self.turns for part in turn.parts if not isinstance(part, Thought)]
         if any(holder.cache is not None for holder in (*parts, *self.tools)):
             self.left_out.append(self.name_of("cache_control"))
 
     def leave_out_reasoning(self) -> None:
-        """Note that the model is not told how much to think, if the client says it."""
+        """Record that the client's reasoning setting, if any, is not sent to the model."""
         if self.reasoning is not None and self.reasoning.effort not in ("", "none"):
             self.left_out.append(self.name_of("reasoning_effort"))
 
@@ -196,13 +196,13 @@ def split_data_url(url: str) -> tuple[str, str]:
 
 
 def media_at(kind: Literal["image", "file"], url: str, **more: Any) -> Media:
-    """What is at a URL, or in it."""
+    """The media that a URL refers to or embeds."""
     media_type, data = split_data_url(url)
     return Media(kind, media_type, data, "" if media_type else url, **more)
 
 
 def url_of(media: Media) -> str:
-    """Its URL, a `data:` one where it is here."""
+    """The media's URL, or a `data:` URL for inline content."""
     return media.url or f"data:{media.media_type};base64,{media.data}"
 
 
@@ -239,7 +239,7 @@ def pack_signature(thought: Thought) -> str:
 
 
 def unpack_signature(text: str, thought: str, maker: str) -> Thought:
-    """What `pack_signature` was given. Anything else is a signature of `maker`, who made the client's API."""
+    """The inverse of `pack_signature`. Other text is a signature from `maker`, the client API's vendor."""
     tag, colon, signature = text.partition(":")
     found = tag.removesuffix("-redacted")
     if colon and found in MAKERS:

@@ -179,7 +179,7 @@ def _tool_spec(tool: Tool) -> dict[str, Any]:
 
 
 def _one_call_at_a_time(model: str, choice: dict[str, Any]) -> dict[str, Any]:
-    """No parallel calls, which only Claude can be told, together with its tool choice in its own words."""
+    """Disable parallel tool calls. Only Claude supports this, as part of its native tool choice."""
     if not is_claude(model):
         raise unsupported("parallel_tool_calls", "converse")
     [(kind, named)] = choice.items()

@@ -9,18 +9,18 @@ EFFORTS: Final = ("none", "minimal", "low", "medium", "high", "xhigh", "max")
 THREE: Final = {"minimal": "low", "low": "low", "medium": "medium", "high": "high", "xhigh": "high", "max": "high"}
 """For models that know three of them."""
 BUDGETS: Final = {"low": 1024, "medium": 4096, "high": 16384}
-"""Tokens to think with, for models that are told so many; 1,024 is the least they take."""
+"""Thinking budgets in tokens, for models that take a budget. Their minimum is 1,024."""
 _WITH_BUDGET: Final = re.compile(r"claude-(3-7|(opus|sonnet|haiku)-4(-2025|-[015](?!\d)|$))")
 _WITHOUT_THINKING: Final = re.compile(r"claude-(3-[5hos]|instant|v?2)")
 
 
 def thinks(model: str) -> bool:
-    """Whether it is a Claude that can be told to think."""
+    """Whether the model is a Claude that supports thinking."""
     return "claude-" in model and not _WITHOUT_THINKING.search(model)
 
 
 def has_budget(model: str) -> bool:
-    """Whether this Claude is told tokens, and not an effort."""
+    """Whether this Claude model takes a token budget instead of an effort."""
     return _WITH_BUDGET.search(model) is not None
 
 
@@ -32,5 +32,5 @@ def budget_of(reasoning: Reasoning, tokens_max: int | None) -> int | None:
 
 
 def effort_of(budget: int) -> str:
-    """The effort that so many tokens stand for."""
+    """The effort that corresponds to a token budget."""
     return next((effort for effort, tokens in BUDGETS.items() if budget <= tokens), "high")

@@ -11,7 +11,7 @@ from plugins.gateway.core.usage import Usage, usage_of_gemini
 
 _FILTERED: Final = ("SAFETY", "RECITATION", "BLOCKLIST", "PROHIBITED_CONTENT", "SPII", "IMAGE_SAFETY", "LANGUAGE")
 _FAILED: Final = ("MALFORMED_FUNCTION_CALL", "UNEXPECTED_TOOL_CALL", "TOO_MANY_TOOL_CALLS", "MALFORMED_RESPONSE")
-"""The model began a call that nobody can read: asked again, it mostly does better."""
+"""Finish reasons for an unusable tool call. A retry usually succeeds."""
 
 
 class GeminiAnswers:
@@ -72,7 +72,7 @@ class GeminiAnswers:
 
 
 def _candidate(document: dict[str, Any]) -> dict[str, Any] | None:
-    """The candidate, or one that stands for a prompt that was blocked; None when there is neither."""
+    """The candidate, a placeholder if the prompt was blocked, or else None."""
     candidates = document.get("candidates")
     if isinstance(candidates, list) and candidates and isinstance(candidates[0], dict):
         return candidates[0]
@@ -82,7 +82,7 @@ def _candidate(document: dict[str, Any]) -> dict[str, Any] | None:
 
 
 def _sources(candidate: dict[str, Any]) -> list[tuple[str, str, str]]:
-    """What a search of the web found: URL, title, and the words that rest on it."""
+    """The web search results: URL, title, and the text that each supports."""
     grounding = candidate.get("groundingMetadata") or {}
     chunks = [chunk.get("web") or {} for chunk in grounding.get("groundingChunks") or ()]
     found = []

@@ -28,7 +28,7 @@ _WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
 _WITH_BUDGET: Final = re.compile(r"gemini-2\.5")
 _WITH_LEVEL: Final = re.compile(r"gemini-([3-9]|\d\d)")
 NO_SIGNATURE: Final = "skip_thought_signature_validator"
-"""What Google's documentation ("Thought signatures") has in place of a signature that is not there."""
+"""The placeholder for a missing signature, from Google's documentation ("Thought signatures")."""
 
 
 def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
@@ -68,7 +68,7 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
 
 
 def _thinking(reasoning: Reasoning, model: str) -> dict[str, Any]:
-    """How much to think, for models that can be told."""
+    """The thinking configuration, for models that support one."""
     made: dict[str, Any] = {}
     effort = reasoning.effort
     if _WITH_BUDGET.match(model):

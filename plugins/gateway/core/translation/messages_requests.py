@@ -123,7 +123,7 @@ def _part(block: dict[str, Any]) -> list[Part]:
 
 
 def cache_in(holder: dict[str, Any]) -> dict[str, Any] | None:
-    """What a block or a tool says of the prompt's cache."""
+    """The prompt cache marker of a block or tool."""
     control = holder.get("cache_control")
     return None if control is None else {"ttl": control["ttl"]} if control.get("ttl") else {}
 
@@ -181,7 +181,7 @@ def write_messages(conversation: Conversation, model: str, *, stream: bool) -> d
 
 
 def _reason(conversation: Conversation, request: dict[str, Any], model: str, turns: list[Turn]) -> None:
-    """Say how much to think in the words of the model. It is a hint: models that do not think are not told."""
+    """Set the reasoning level in the model's format. It is a hint, omitted for models without thinking."""
     reasoning, choice = conversation.reasoning, conversation.tool_choice
     if reasoning is None or reasoning.effort == "none":
         return

@@ -44,7 +44,7 @@ def message_of(answer: Collector, seed: Seed) -> dict[str, Any]:
 
 
 def _thinking(thought: Thought) -> dict[str, Any]:
-    """A block that clients give back as it is. Anthropic's own signatures go under their own name."""
+    """A thinking block that clients send back unchanged. Anthropic's signatures keep their native form."""
     if thought.maker == "anthropic":
         return thinking_block(thought)
     return {"type": "thinking", "thinking": thought.text, "signature": pack_signature(thought)}

@@ -41,7 +41,7 @@ _KINDS: Final[Mapping[bool, tuple[str, dict[str, Any]]]] = {
     False: ("output_text", {"logprobs": []}),
     True: ("refusal", {}),
 }
-"""What the events of words are called, by whether these are a refusal, and what more is in them."""
+"""The name and extra fields of text events, keyed by whether the text is a refusal."""
 
 
 def response_id(seed: Seed) -> str:
@@ -218,7 +218,7 @@ class ResponsesWriter(Collector):
         self._event(f"response.{response['status']}", response=response)
 
     def _is_said(self, *, is_refusal: bool) -> bool:
-        """Whether words of this kind go on."""
+        """Whether the last part is text of this kind and is still open."""
         last = self.parts[-1] if self.parts else None
         return isinstance(last, Said) and last.is_refusal == is_refusal and self._closed < len(self.parts)
 

@@ -13,7 +13,7 @@ _OF_BOTH: Final = (
     *("temperature", "top_p", "user", "metadata", "service_tier", "safety_identifier", "store", "moderation"),
     *("prompt_cache_key", "prompt_cache_retention", "prompt_cache_options"),
 )
-"""What Chat Completions and Responses call by one name."""
+"""Settings with the same name in Chat Completions and Responses."""
 PLACES: Final[Mapping[Api, Mapping[str, str]]] = {
     "chat": {name: name for name in (*_OF_BOTH, "max_tokens", "stop", "verbosity")},
     "responses": {
@@ -60,7 +60,7 @@ CHANGES_ANSWER: Final = frozenset(
     )
 )
 _NOTHING: Final[Mapping[str, Any]] = {"n": 1, "modalities": ["text"], "function_call": "none"}
-"""Values that ask for what is done anyway."""
+"""Values that only request the default behaviour."""
 _UP_TO_1: Final = ("temperature", "top_p")
 
 

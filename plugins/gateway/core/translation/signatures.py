@@ -29,7 +29,7 @@ def extra_content_of(thoughts: Iterable[Thought]) -> dict[str, Any]:
 
 
 def thoughts_in(extra_content: Any) -> list[Thought]:
-    """What `extra_content_of` was given."""
+    """The inverse of `extra_content_of`."""
     if not isinstance(extra_content, dict):
         return []
     found = []
@@ -50,7 +50,7 @@ def converse_block(thought: Thought) -> dict[str, Any]:
 
 
 def thought_of_converse(block: dict[str, Any]) -> Thought:
-    """What `converse_block` makes, read."""
+    """The inverse of `converse_block`."""
     if "redactedContent" in block:
         return Thought("", block["redactedContent"], "amazon", is_redacted=True)
     said = block["reasoningText"]
@@ -65,7 +65,7 @@ def thinking_block(thought: Thought) -> dict[str, Any]:
 
 
 def thought_of_block(block: dict[str, Any]) -> Thought:
-    """What `thinking_block` makes, read."""
+    """The inverse of `thinking_block`."""
     if block.get("type") == "redacted_thinking":
         return Thought("", block["data"], "anthropic", is_redacted=True)
     return Thought(block.get("thinking") or "", block.get("signature") or "", "anthropic")
