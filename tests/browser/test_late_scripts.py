@@ -8,7 +8,7 @@ from tests.browser.tour import STOPS, Stop, ready
 
 pytestmark = pytest.mark.browser
 
-BEFORE_THE_FIRST_PAINT = "/theme-boot.js"
+BEFORE_THE_FIRST_PAINT = ("/theme-boot.js", "/first_visit.js")
 PARSED = """new Promise((resolve) => {
   if (document.readyState !== "loading") resolve();
   document.addEventListener("readystatechange", () => resolve());
