@@ -9,6 +9,9 @@ from tests.soak.recount import STATEMENTS, recount
 STILL_RESERVED = "UPDATE frontrow.simulated_payments SET state = 'authorised'"
 SAME_SEATS = "UPDATE frontrow.orders SET seats = (SELECT min(seats) FROM frontrow.orders WHERE area_id IS NULL)"
 FOREIGN_SEATS = "UPDATE frontrow.seats SET booking_id = gen_random_uuid() WHERE NOT is_blocked"
+ONE_VOUCHER_FOR_ALL = """
+    WITH voucher AS (INSERT INTO frontrow.vouchers (code, percent, uses_max) VALUES ('ONCE', 10, 1) RETURNING id)
+    INSERT INTO frontrow.voucher_uses SELECT orders.id, voucher.id, 0 FROM frontrow.orders, voucher"""
 MISTAKES = {
     "a seat is in two paid orders": SAME_SEATS,
     "an area has sold more places than it has": "UPDATE frontrow.orders SET quantity = 9 WHERE area_id IS NOT NULL",
@@ -19,6 +22,7 @@ MISTAKES = {
     "a buyer is counted wrong": "UPDATE frontrow.buyer_counts SET places = 0",
     "the provider has other money than the order's price": "UPDATE frontrow.simulated_payments SET captured = 0",
     "a card has money reserved for an order that has ended": STILL_RESERVED,
+    "a voucher has paid for too many orders": ONE_VOUCHER_FOR_ALL,
     "an order has not ended": "UPDATE frontrow.orders SET state = 'claimed'",
 }
 

@@ -35,7 +35,15 @@ async def site(front_row):
     (office,) = (mount.app for mount in mounts if mount.path == OFFICE)
 
     async def answer(scope, receive, send):
-        await (office if scope["path"].startswith(OFFICE) else front_row.router)(scope, receive, send)
+        # Quart 0.23 may answer after half of the request, and httpx then leaves its generator of the body open.
+        messages = [await receive()]
+        while messages[-1].get("more_body"):
+            messages.append(await receive())
+
+        async def replay():
+            return messages.pop(0) if messages else await receive()
+
+        await (office if scope["path"].startswith(OFFICE) else front_row.router)(scope, replay, send)
 
     return httpx.ASGITransport(app=answer)
 
