@@ -22,6 +22,8 @@ STREAM = "killed-relays"
 DEATHS = 3
 WITHIN_S = 60.0
 ALL_ARE_SENT = "SELECT count(*) = 0 FROM frontrow.outbox WHERE sent_at IS NULL"
+BACKLOG_IS_LONG = "SELECT count(*) > 1000 FROM frontrow.outbox WHERE sent_at IS NULL"
+"""Without a bound, the backlog grows for as long as a slow machine needs to start the relays."""
 WAY = [("cancel", "order.cancelled"), ("unwanted", None), ("voided", "order.voided")]
 """The steps that each order takes, and what they tell the world."""
 
@@ -42,6 +44,9 @@ async def make_orders(postgres, store, enough):
     """Orders that are made, given up and voided, one after the other, until told otherwise."""
     event = await postgres.fetch_value("SELECT min(id) FROM frontrow.events")
     while not enough.is_set():
+        if await postgres.fetch_value(BACKLOG_IS_LONG):
+            await trio.sleep(0.1)
+            continue
         order = NewOrder(str(uuid.uuid4()), Hold(event, (1,), uuid.uuid4().hex), "ann", "EUR", 100, "card", 60.0)
         await store.make(order)
         for step, _ in WAY:
