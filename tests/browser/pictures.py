@@ -184,16 +184,17 @@ def draw_together(page: Page) -> None:
     expect(page.locator(".person")).to_have_count(2)
 
 
-def compare_digests(page: Page) -> None:
-    draw_together(page)
-    page.get_by_role("button", name="Proof").click()
-    expect(page.locator("#verdict")).to_have_attribute("data-verdict", "holds")
+def draw_on_one_screen(page: Page) -> None:
+    """Draw on the first of the lobby's two screens."""
+    expect(page.locator(".person")).to_have_count(2)
+    draw(page, (200, 480), (280, 300), (360, 470), (440, 320), (520, 450))
+    expect(page.locator("[data-light=local]").first).to_have_text("0")
 
 
 SCENES: dict[str, Callable[[Page], None]] = {
     "gateway": kill_the_primary,
     "raft-lab": kill_the_leader,
-    "liveboard": compare_digests,
+    "liveboard": draw_on_one_screen,
     "liveboard-room": draw_together,
     "frontrow": see_the_replay_out,
 }
