@@ -1,10 +1,20 @@
-"""What holds for every test: no time limit of Hypothesis, for a loaded machine is slow and not wrong.
+"""Settings and clean-up for every test."""
 
-Without this an example that takes 200 ms fails, and so does a strategy that is slow to generate. Where CI is set,
-Hypothesis has these off by itself, and draws the same examples each time; that stays so.
-"""
+import sys
 
+import pytest
 from hypothesis import HealthCheck, settings
 
+# A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
 settings.register_profile("quartet", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("quartet")
+
+
+@pytest.fixture
+def tmp_path(tmp_path):
+    """Unload the modules that a test imported from its folder. Other tests write modules of the same names."""
+    before = set(sys.modules)
+    yield tmp_path
+    for name in sys.modules.keys() - before:
+        if str(getattr(sys.modules[name], "__file__", "")).startswith(str(tmp_path)):
+            del sys.modules[name]

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
 import httpx
@@ -102,7 +102,7 @@ def quartet_tasks():
 
 
 @pytest.fixture
-def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A folder whose plugins this process and its children find: `alpha` and `beta` are there."""
     folder = tmp_path / "site"
     folder.mkdir()
@@ -110,9 +110,7 @@ def installed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
         install(folder, name, PLUGIN)
     monkeypatch.syspath_prepend(str(folder))
     monkeypatch.setenv("PYTHONPATH", str(folder))
-    yield folder
-    for name in [name for name in sys.modules if name.endswith("_module")]:
-        del sys.modules[name]
+    return folder
 
 
 async def test_a_host_serves_its_plugins_and_what_it_says_of_them(installed: Path, tmp_path: Path) -> None:

@@ -1,7 +1,6 @@
 """Plugins that use each other: the service of one is there for another while it is up, and clearly away while not."""
 
 import re
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -113,22 +112,15 @@ async def test_a_plugin_that_is_not_there_was_given_up_or_offers_something_else_
 
 async def test_the_documented_example_works_as_it_stands(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.syspath_prepend(str(tmp_path))
-    # Others' tests have plugins of these names, too.
-    for name in ("rates_module", "shop_module"):
-        sys.modules.pop(name, None)
     blocks = re.findall(r"`(quartet_\w+)\.py`:\n\n```python\n(.*?)```", PAGE.read_text(), re.DOTALL)
     assert [module for module, _ in blocks] == ["quartet_rates", "quartet_shop"]
     for module, source in blocks:
         (tmp_path / f"{module}.py").write_text(source)
         install(tmp_path, module.removeprefix("quartet_"), f"from {module} import *\n")
-    try:
-        async with running_host({"rates": {}, "shop": {}}, data_dir=tmp_path) as host:
-            assert (await host.http.get("/api/shop/tea/SEK")).json() == {"price": pytest.approx(50.4)}
-        async with running_host({"shop": {}}, data_dir=tmp_path) as host:
-            answer = await host.http.get("/api/shop/tea/SEK")
-            assert answer.status_code == 503
-            assert "retry-after" in answer.headers
-            assert "'rates' is not enabled" in answer.json()["detail"]
-    finally:
-        for name in ("quartet_rates", "quartet_shop", "rates_module", "shop_module"):
-            sys.modules.pop(name, None)
+    async with running_host({"rates": {}, "shop": {}}, data_dir=tmp_path) as host:
+        assert (await host.http.get("/api/shop/tea/SEK")).json() == {"price": pytest.approx(50.4)}
+    async with running_host({"shop": {}}, data_dir=tmp_path) as host:
+        answer = await host.http.get("/api/shop/tea/SEK")
+        assert answer.status_code == 503
+        assert "retry-after" in answer.headers
+        assert "'rates' is not enabled" in answer.json()["detail"]

@@ -1,8 +1,7 @@
 """A host whose configuration is read again while it runs, inside the test."""
 
-import sys
 import threading
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -68,16 +67,14 @@ def quartet_tasks():
 
 
 @pytest.fixture
-def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A configuration file; the plugins `greeter` and `keeper` can be found, and neither is enabled."""
     install(tmp_path, "greeter", PLUGIN)
     install(tmp_path, "keeper", KEEPER)
     monkeypatch.syspath_prepend(str(tmp_path))
     path = tmp_path / "config.toml"
     path.write_text("")
-    yield path
-    for name in ("greeter_module", "keeper_module", "slow_module", "both_module", "taker_module"):
-        sys.modules.pop(name, None)
+    return path
 
 
 @asynccontextmanager

@@ -2,7 +2,6 @@
 
 import signal
 import socket
-import sys
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
@@ -146,15 +145,14 @@ def redis() -> Iterator[OwnRedis]:
 
 
 @pytest.fixture
-def shop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
+def shop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     """The plugin is installed; this is its section, which gives it up at its first failure."""
     install(tmp_path, "shop", SHOP)
     (tmp_path / "migrations").mkdir()
     (tmp_path / "migrations" / "0001_openings.sql").write_text(OPENINGS)
     monkeypatch.syspath_prepend(str(tmp_path))
     monkeypatch.setattr(service_checks, "INTERVAL_S", 0.1)
-    yield {"shop": {"restart_intensity": 0}}
-    sys.modules.pop("shop_module", None)
+    return {"shop": {"restart_intensity": 0}}
 
 
 async def until(host: RunningHost, state: PluginState) -> None:

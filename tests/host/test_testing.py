@@ -1,6 +1,5 @@
 """The test kit itself."""
 
-import sys
 from pathlib import Path
 
 import pytest
@@ -26,11 +25,8 @@ async def test_a_section_may_hold_whatever_a_configuration_can(tmp_path: Path, m
     install(tmp_path, "station", PLUGIN)
     monkeypatch.syspath_prepend(str(tmp_path))
     section = {"greeting": '😀 "a\\b"\x7f\n', "stations": {"north-1": [1, 2], "a b": []}}
-    try:
-        async with running_host({"station": section}, data_dir=tmp_path) as host:
-            assert host.application.supervisor.units["station"].configured.config.model_dump() == section
-    finally:
-        sys.modules.pop("station_module", None)
+    async with running_host({"station": section}, data_dir=tmp_path) as host:
+        assert host.application.supervisor.units["station"].configured.config.model_dump() == section
 
 
 async def test_one_variable_chooses_the_engine_of_every_host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,7 +1,5 @@
 """Answers to questions that mean the same, by the embeddings of a toy that another distribution installs."""
 
-import sys
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -39,7 +37,7 @@ def make():
 
 
 @pytest.fixture
-def toy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
+def toy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     """A distribution with the embedder `toy` on the path; the settings that switch it on."""
     (tmp_path / "toy_embedder.py").write_text(TOY)
     metadata = tmp_path / "toy_embedder-1.0.dist-info"
@@ -47,8 +45,7 @@ def toy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, A
     (metadata / "METADATA").write_text("Metadata-Version: 2.1\nName: toy-embedder\nVersion: 1.0\n")
     (metadata / "entry_points.txt").write_text("[quartet.gateway.embedders]\ntoy = toy_embedder:make\n")
     monkeypatch.syspath_prepend(str(tmp_path))
-    yield {"semantic": {"embedder": "toy", "threshold": 0.9, "timeout": 10.0}}
-    sys.modules.pop("toy_embedder", None)
+    return {"semantic": {"embedder": "toy", "threshold": 0.9, "timeout": 10.0}}
 
 
 def state_of(answer: Any) -> tuple[str, bool]:
