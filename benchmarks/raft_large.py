@@ -9,7 +9,7 @@ all keys. Beforehand the same is done with a thousand keys for `--floor-seconds`
 - `leader_changes`: elections won after the first.
 - `read_p50_ms`, `read_p99_ms`, `read_max_ms`: linearizable reads while snapshots are written.
 - `small`: the same for a thousand keys.
-- `start_s`: from the start of the processes to a leader. `leader_rss_mb`: the memory of the leader at the end.
+- `start_s`: from the start of the processes until all follow a leader. `leader_rss_mb`: the leader's final memory.
 
 A million keys of 1,000 bytes need some 8 GB of memory and 10 GB of disk. Prints what it does to stderr, and one JSON
 object as the last line of stdout.
@@ -149,6 +149,10 @@ class Load:
             for number, found in self.snapshots.items():
                 status = await trio.to_thread.run_sync(self.group.status, number)
                 if status is not None:
+                    if status["term"] not in self.terms or status["snapshot"] not in found:
+                        say(
+                            f"{time.strftime('%X')} node {number}: term {status['term']}, snapshot {status['snapshot']}"
+                        )
                     self.terms.add(status["term"])
                     found.add(status["snapshot"])
             self._looked.set()
@@ -194,6 +198,18 @@ def rss_mb(pid: int) -> int:
     return pages * os.sysconf("SC_PAGE_SIZE") >> 20
 
 
+def wait_for_all(group: LocalGroup) -> None:
+    """Wait until every node has loaded its keys and caught up. Elections before that belong to the start."""
+    until = time.monotonic() + START_TIMEOUT_S
+    while time.monotonic() < until:
+        group.leader(START_TIMEOUT_S)
+        places = {status and (status["term"], status["commit"]) for status in map(group.status, group.peers)}
+        if len(places) == 1 and None not in places:
+            return
+        time.sleep(LOOK_EVERY_S)
+    raise SystemExit("the nodes did not catch up with their leader")
+
+
 def measure(given: argparse.Namespace, keys: int, snapshots: int, seconds: float) -> dict[str, Any]:
     """Begin a group with a backup of `keys` keys, and load it."""
     options = ("--snapshot-every", str(given.snapshot_every))
@@ -208,9 +224,9 @@ def measure(given: argparse.Namespace, keys: int, snapshots: int, seconds: float
         try:
             for number in group.peers:
                 group.start(number)
-            group.leader(START_TIMEOUT_S)
+            wait_for_all(group)
             start_s = round(time.monotonic() - started, 1)
-            say(f"a leader after {start_s} s")
+            say(f"all nodes follow a leader after {start_s} s")
             return trio.run(run, group, given, keys, snapshots, seconds) | {"start_s": start_s}
         finally:
             for number in group.running:

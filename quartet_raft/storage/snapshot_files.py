@@ -6,12 +6,15 @@ A large one is written in parts while the node goes on, and a part of it is read
 Files of the first release begin with another magic and hold the checksum first; they are read, too.
 """
 
+import fcntl
 import os
 import struct
 import threading
+import time
 import weakref
+from contextlib import suppress
 from pathlib import Path
-from typing import Final
+from typing import BinaryIO, Final
 from zlib import crc32
 
 from quartet_raft.core.codec import Malformed, decode_snapshot
@@ -23,6 +26,8 @@ MAGIC: Final = b"QRAFTSN2"
 OLD_MAGIC: Final = b"QRAFTSNP"
 PART_BYTES: Final = 4 * 1024 * 1024
 """Bytes written between fsyncs. This bounds the wait for the log, which shares the disk."""
+FREE_PAUSE_S: Final = 0.02
+"""The pause after freeing `PART_BYTES` of a deleted snapshot."""
 IN_MEMORY_BYTES: Final = 1024 * 1024
 """Data of at most this size is kept in memory."""
 
@@ -39,7 +44,9 @@ class StoredData:
     def __init__(self, path: Path, start: int, size: int) -> None:
         self.path = path
         self._descriptor = os.open(path, os.O_RDONLY)
-        weakref.finalize(self, _close_aside, self._descriptor).atexit = False
+        weakref.finalize(self, os.close, self._descriptor).atexit = False
+        # `_free_in_steps` waits for this lock.
+        fcntl.flock(self._descriptor, fcntl.LOCK_SH)
         self._start = start
         self._size = size
 
@@ -56,11 +63,6 @@ class StoredData:
             parts.append(data)
             start += len(data)
         return parts[0] if len(parts) == 1 else b"".join(parts)
-
-
-def _close_aside(descriptor: int) -> None:
-    """Close a file in a thread: of one that was deleted the space is freed then, 0.4 s for a gigabyte."""
-    threading.Thread(target=os.close, args=(descriptor,), name="raft-close", daemon=True).start()
 
 
 def path_of(folder: Path, index: int, term: int) -> Path:
@@ -96,6 +98,8 @@ class SnapshotWriter:
             self._unsynced += len(part)
             if self._unsynced >= PART_BYTES:
                 self._files.sync(self._descriptor)
+                # Snapshots are rarely read, so they should not fill the page cache.
+                os.posix_fadvise(self._descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
                 self._unsynced = 0
 
     def finish(self) -> Snapshot:
@@ -188,11 +192,33 @@ def _read_old(data: bytes) -> tuple[Snapshot, int]:
 
 
 def remove_others(folder: Path, kept: tuple[int, int] | None) -> None:
-    """Delete all whole snapshots but one."""
+    """Delete all whole snapshots but one. A thread frees the space of a large one."""
     keep = path_of(folder, *kept).name if kept is not None else ""
     for path in folder.glob("*.snapshot"):
-        if path.name != keep:
-            path.unlink(missing_ok=True)
+        if path.name == keep:
+            continue
+        if path.stat().st_size <= PART_BYTES:
+            path.unlink()
+        else:
+            file = path.open("r+b", buffering=0)
+            path.unlink()
+            threading.Thread(target=_free_in_steps, args=(file,), name="raft-free", daemon=True).start()
+
+
+def _free_in_steps(file: BinaryIO) -> None:
+    """Shrink a deleted file after its last reader has left.
+
+    Freeing a gigabyte at once delays every fsync on the disk, which can cost a leader its term. After an error, closing
+    the file frees the rest.
+    """
+    with file, suppress(OSError):
+        fcntl.flock(file, fcntl.LOCK_EX)
+        status = os.fstat(file.fileno())
+        # An operator may have kept the snapshot by a hard link.
+        if status.st_nlink == 0:
+            for size in range(status.st_size - PART_BYTES, 0, -PART_BYTES):
+                file.truncate(size)
+                time.sleep(FREE_PAUSE_S)
 
 
 def remove_unfinished(folder: Path) -> None:
