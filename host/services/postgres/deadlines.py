@@ -1,4 +1,4 @@
-"""Response timeouts, at a fraction of the cost of one `trio.CancelScope` per response.
+"""Timeouts for answers and free connections, at a fraction of the cost of one `trio.CancelScope` per wait.
 
 That is a quarter of the time that a short statement takes in this process. Nearly all answers come in time, so one task
 looks after all who wait. It wakes when the earliest limit passes, finds as a rule that this answer came long ago, and
@@ -15,7 +15,7 @@ RETRY_S: Final = 0.05
 
 
 class Waiter(Protocol):
-    """Somebody who waits for an answer."""
+    """Somebody who waits for an answer or a connection."""
 
     def wake_overdue(self) -> None:
         """End the wait: its limit has passed."""

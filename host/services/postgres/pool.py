@@ -23,6 +23,7 @@ from psycopg.rows import TupleRow, tuple_row
 
 from host.errors import HostError, ServiceUnavailable
 from host.services.postgres.connection import TrioConnection
+from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.exchange import SETTLE_TIMEOUT_S
 from host.services.postgres.transaction_mode import TransactionMode
 from host.services.postgres.unavailable import IS_READ_ONLY
@@ -103,6 +104,26 @@ class PooledConnection(TrioConnection[TupleRow]):
         )
 
 
+class _Waiter:
+    """A task in the pool's queue. It leaves the queue when it is cancelled or overdue."""
+
+    __slots__ = ("_queue", "task")
+
+    def __init__(self, queue: "OrderedDict[_Waiter, None]") -> None:
+        self.task = trio.lowlevel.current_task()
+        self._queue = queue
+        queue[self] = None
+
+    def leave(self, _: object = None) -> trio.lowlevel.Abort:
+        del self._queue[self]
+        return trio.lowlevel.Abort.SUCCEEDED
+
+    def wake_overdue(self) -> None:
+        if self in self._queue:
+            self.leave()
+            trio.lowlevel.reschedule(self.task, outcome.Error(trio.TooSlowError()))
+
+
 class ConnectionPool:
     """At most `connections_max` connections to one server. `Postgres` explains the parameters."""
 
@@ -131,7 +152,7 @@ class ConnectionPool:
         self._prepare_threshold = prepare_threshold
         self._idle: list[PooledConnection] = []
         # Insertion order is the order of the queue; a cancelled waiter leaves it in O(1).
-        self._waiting: OrderedDict[trio.lowlevel.Task, None] = OrderedDict()
+        self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
         self._size = 0
         self._generation = 0
         self._is_closed = False
@@ -155,21 +176,26 @@ class ConnectionPool:
         """A connection, waited for or opened. There is no checkpoint between having it and returning it."""
         if self._is_closed:
             raise self._closed_error()
+        deadline_s = trio.current_time() + self._acquire_timeout_s
+        connection = None
         try:
-            with trio.CancelScope(deadline=trio.current_time() + self._acquire_timeout_s):
-                connection = await self._checked_idle() if self._idle else None
-                if connection is None and self._size < self._connections_max:
-                    self._size += 1
+            if self._idle:
+                with trio.fail_at(deadline_s):
+                    connection = await self._checked_idle()
+            if connection is None and self._size < self._connections_max:
+                self._size += 1
+            elif connection is None:
+                connection = await self._queue(deadline_s)
+            if connection is None:
+                with trio.fail_at(deadline_s):
                     connection = await self._open()
-                elif connection is None:
-                    # What comes is a connection, or None: the slot of one that was closed.
-                    connection = await self._queue() or await self._open()
-                self._acquired += 1
-                return connection
+            self._acquired += 1
+            return connection
         except trio.Cancelled:
             self.cancelled_total += 1
             raise
-        self._timeouts += 1
+        except trio.TooSlowError:
+            self._timeouts += 1
         raise ServiceUnavailable(
             f"postgres {self.name!r}: no connection within {self._acquire_timeout_s:g} s (acquire_timeout); "
             f"{self._size - len(self._idle)} of {self._connections_max} in use, {len(self._waiting)} callers waiting"
@@ -203,22 +229,20 @@ class ConnectionPool:
                 self.restore(connection)
         return True
 
-    async def _queue(self) -> PooledConnection | None:
-        """Wait in line for a connection, or for a free slot (None)."""
+    async def _queue(self, deadline_s: float) -> PooledConnection | None:
+        """Wait in line for a connection, or for a free slot (None). Raises `trio.TooSlowError` at the deadline."""
         if len(self._waiting) >= self._waiters_max:
             self._refused += 1
             raise ServiceUnavailable(
                 f"postgres {self.name!r}: {len(self._waiting)} callers wait for a connection already (waiters_max)"
             )
-        task = trio.lowlevel.current_task()
-        self._waiting[task] = None
+        waiter, deadlines = _Waiter(self._waiting), Deadlines.of_this_run()
         self._waiting_peak = max(self._waiting_peak, len(self._waiting))
-
-        def leave(_: object) -> trio.lowlevel.Abort:
-            del self._waiting[task]
-            return trio.lowlevel.Abort.SUCCEEDED
-
-        given: PooledConnection | None = await trio.lowlevel.wait_task_rescheduled(leave)
+        deadlines.begin(waiter, deadline_s - trio.current_time())
+        try:
+            given: PooledConnection | None = await trio.lowlevel.wait_task_rescheduled(waiter.leave)
+        finally:
+            deadlines.end(waiter)
         return given
 
     async def _open(self) -> PooledConnection:
@@ -258,8 +282,8 @@ class ConnectionPool:
         if not is_usable or now >= connection.expires_at_s or self._is_closed:
             self._discard(connection)
         elif self._waiting:
-            task, _ = self._waiting.popitem(last=False)
-            trio.lowlevel.reschedule(task, outcome.Value(connection))
+            waiter, _ = self._waiting.popitem(last=False)
+            trio.lowlevel.reschedule(waiter.task, outcome.Value(connection))
         else:
             connection.quiet_until_s = now + QUIET_S
             connection.check_at_s = min(now + self._idle_check_s, connection.expires_at_s)
@@ -273,8 +297,8 @@ class ConnectionPool:
 
     def _pass_on_slot(self) -> None:
         if self._waiting:
-            task, _ = self._waiting.popitem(last=False)
-            trio.lowlevel.reschedule(task, outcome.Value(None))
+            waiter, _ = self._waiting.popitem(last=False)
+            trio.lowlevel.reschedule(waiter.task, outcome.Value(None))
         else:
             self._size -= 1
 
@@ -325,8 +349,8 @@ class ConnectionPool:
         while self._idle:
             self._discard(self._idle.pop())
         while self._waiting:
-            task, _ = self._waiting.popitem(last=False)
-            trio.lowlevel.reschedule(task, outcome.Error(self._closed_error()))
+            waiter, _ = self._waiting.popitem(last=False)
+            trio.lowlevel.reschedule(waiter.task, outcome.Error(self._closed_error()))
 
     def statistics(self) -> PostgresStatistics:
         """The pool's current statistics."""
