@@ -82,7 +82,6 @@ export class Tiles {
       const tile = layer.tiles.get(name);
       if (!tile?.image) continue;
       tile.usedAt = this.#frame;
-      context.clearRect(left, top, SIDE, SIDE);
       context.drawImage(tile.image, left, top);
     }
     this.isWhole = wanted.length === 0;
@@ -125,11 +124,12 @@ export class Tiles {
     context.beginPath();
     for (const { left, top } of missing) context.rect(left, top, SIDE, SIDE);
     context.clip();
-    context.imageSmoothingQuality = "low";
+    // These tiles show only until the sharp ones arrive. Without a graphics processor, smoothing them drops frames.
+    context.imageSmoothingEnabled = false;
     for (const { layer, name, left, top, factor } of nearest ?? places.flat()) {
       const image = layer.tiles.get(name)?.image;
       if (!image) continue;
-      context.clearRect(left * factor, top * factor, SIDE * factor, SIDE * factor);
+      if (!nearest) context.clearRect(left * factor, top * factor, SIDE * factor, SIDE * factor);
       context.drawImage(image, left * factor, top * factor, SIDE * factor, SIDE * factor);
     }
     context.restore();
