@@ -7,6 +7,8 @@ other Ctrl-C, with no traceback.
 import sys
 
 INTERRUPTED = 130
+GC_THRESHOLD_OBJECTS = 50_000
+"""New container objects between two collections during the start (CPython's default: 700 to 2,000)."""
 
 
 def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
@@ -15,11 +17,19 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
     try:
         if "run" in words[:1]:
             _hold_back_signals()
+        _collect_rarely()
         from host.commands.command_line import carry_out
 
         return carry_out(words)
     except KeyboardInterrupt:
         return INTERRUPTED
+
+
+def _collect_rarely() -> None:
+    """Run the garbage collector rarely: the imports make many objects and hardly any garbage."""
+    import gc
+
+    gc.set_threshold(GC_THRESHOLD_OBJECTS)
 
 
 def _hold_back_signals() -> None:

@@ -5,9 +5,16 @@ import sys
 import pytest
 from hypothesis import HealthCheck, settings
 
+from host.process import spare_the_collector
+
 # A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
 settings.register_profile("quartet", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("quartet")
+
+
+def pytest_collection_finish():
+    """Keep the garbage collector from scanning thousands of tests and their modules again and again."""
+    spare_the_collector()
 
 
 @pytest.fixture

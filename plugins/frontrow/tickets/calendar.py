@@ -3,8 +3,6 @@
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from icalendar import Calendar, Event
-
 from plugins.frontrow.sale.performances import Performance
 
 LENGTH: Final = timedelta(hours=2)
@@ -15,6 +13,9 @@ def calendar_file(performance: Performance, url: str = "") -> bytes | None:
     """The file, None while the performance has no date. A later one with the same event replaces it."""
     if performance.starts_at is None:
         return None
+    # Imported here to keep the start of the host short.
+    from icalendar import Calendar, Event
+
     event = Event()
     event.add("uid", f"frontrow-event-{performance.event_id}")
     now = datetime.now(UTC)
