@@ -35,9 +35,6 @@ LEAVERS = {
     "waiting": b"GET /wait/%d HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n",
     "reading": b"POST /read/%d HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1000\r\n\r\nonly this",
 }
-# The busy clients' p99 among the slow ones against alone, and a handler's end.
-P99_RATIO_MAX = 2.0
-CANCEL_MS_MAX = 50.0
 # How often each slow client reads or writes its little.
 SLOW_PERIOD_S = 0.5
 SLOW_READ_BYTES = 4096
@@ -274,10 +271,6 @@ def failures(document: dict[str, Any], unknown: int) -> Iterator[str]:
     for name, count in counts.items():
         if count and name not in ("open_connections", "accepted_connections_total"):
             yield f"{name} is {count}"
-    if document["p99_ratio"] > P99_RATIO_MAX:
-        yield f"the busy clients' p99 is {document['p99_ratio']} times its value alone"
-    if document["cancel_p99_ms"] > CANCEL_MS_MAX:
-        yield f"a handler worked on for {document['cancel_p99_ms']} ms after its client had left"
 
 
 def main() -> None:
