@@ -51,7 +51,7 @@ soak: setup
 autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
-## bench: run every benchmark (about twenty minutes on an idle machine), report in docs/benchmarks.md and on /benchmarks
+## bench: run every benchmark (about half an hour on an idle machine), report in docs/benchmarks.md and on /benchmarks
 bench: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks
 

@@ -57,7 +57,7 @@ def _busy(found: Measurements) -> str:
     noisy = [each.title for each in found.benchmarks if each.is_noisy]
     unknown = sum(each.busy_share is None for each in found.benchmarks)
     words = f"at most {worst:.0%} of all cores{f', not kept for {unknown} of them' if unknown else ''}"
-    return f"{words}; **noisy: others were at work before {len(noisy)} of them**" if noisy else words
+    return f"{words}; **noisy: other programs ran before {len(noisy)} of them**" if noisy else words
 
 
 def _verdict(found: Measurements) -> str:

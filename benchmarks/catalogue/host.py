@@ -63,7 +63,7 @@ HOST: Final = (
                 Measure(
                     label,
                     f"native{case}_rps",
-                    "a second",
+                    "per second",
                     beside=(
                         Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps"),
                         Beside("granian", f"granian{case}_rps"),
@@ -116,7 +116,7 @@ HOST: Final = (
             Measure(
                 f"deliveries to {clients} clients",
                 f"native_deliveries_per_s.{number}",
-                "a second",
+                "per second",
                 beside=(Beside("Node's ws", f"node_ws_deliveries_per_s.{number}"),),
                 times=2,
             )
@@ -159,7 +159,7 @@ HOST: Final = (
                 floor_times=2,
             ),
             Measure(
-                "from a client's leaving to the end of its handler, p99",
+                "from a disconnect to the end of its handler, p99",
                 "cancel_p99_ms",
                 "ms",
                 is_less_better=True,
@@ -179,7 +179,7 @@ HOST: Final = (
             Measure(
                 "calls, 1,000 at once",
                 "clients.quartet.calls_per_s",
-                "a second",
+                "per second",
                 beside=(
                     Beside("redis-py on asyncio", "clients.redis_py.calls_per_s"),
                     Beside("redis-py on uvloop", "clients.redis_py_uvloop.calls_per_s"),
@@ -221,7 +221,7 @@ HOST: Final = (
             Measure(
                 "conditional UPDATEs, 64 tasks",
                 "concurrent.update.quartet_per_s",
-                "a second",
+                "per second",
                 beside=(Beside("psycopg on asyncio", "concurrent.update.psycopg_asyncio_per_s"),),
                 times=1.3,
             ),

@@ -45,7 +45,7 @@ FRONTROW: Final = (
         "20,000 seats, 100,000 buyers with three tries each, all in flight, through holds and claims.",
         (
             Measure("until it is sold out", "seconds", "s", is_less_better=True, most=5),
-            Measure("attempts", "attempts_per_s", "a second", least=50_000),
+            Measure("attempts", "attempts_per_s", "per second", least=50_000),
             Measure("memory at its peak", "peak_rss_mb", "MB", is_less_better=True, most=800),
             count("seats sold twice", "oversold", 0),
         ),
@@ -57,7 +57,7 @@ FRONTROW: Final = (
         "Whole purchases",
         "96 clients hold, order and pay named tickets over HTTP. They share the machine with the host and its servers.",
         (
-            Measure("purchases", "journeys_per_s", "a second", least=1000),
+            Measure("purchases", "journeys_per_s", "per second", least=1000),
             Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True),
         ),
         quick=("--seconds", "1"),
@@ -82,11 +82,11 @@ FRONTROW: Final = (
             Measure(
                 "purchases while 1,000 watch",
                 "watched.journeys_per_s",
-                "a second",
-                beside=(Beside("they listen elsewhere", "control.journeys_per_s", is_floor=True),),
+                "per second",
+                beside=(Beside("watchers on another process", "control.journeys_per_s", is_floor=True),),
             ),
-            Measure("of the rate is kept", "rate_kept", "", least=0.95),
-            Measure("of a core for watching", "watching_host_cpu_share", "", is_less_better=True),
+            Measure("share of the rate without watchers", "rate_kept", "", least=0.95),
+            Measure("share of a core spent on watchers", "watching_host_cpu_share", "", is_less_better=True),
             Measure("p99 from a hold to the map", "watched.map_p99_ms", "ms", is_less_better=True),
         ),
         quick=("--seconds", "1", "--watchers", "100", "--rounds", "1"),
@@ -109,15 +109,15 @@ RAFT: Final = (
             Measure(
                 "durable commits of 64 bytes",
                 "commits_per_s",
-                "a second",
+                "per second",
                 beside=(Beside("PySyncObj, in memory", "pysyncobj_commits_per_s"),),
                 least=22_000,
                 times=2,
             ),
-            Measure("one commit, one client in turn", "commit_p50_ms", "ms", is_less_better=True, most=3),
+            Measure("one commit at a time", "commit_p50_ms", "ms", is_less_better=True, most=3),
             Measure("fail-over, median", "failover_p50_ms", "ms", is_less_better=True, most=250),
             Measure("fail-over, p99", "failover_p99_ms", "ms", is_less_better=True, most=600),
-            Measure("events of the checked simulation", "sim_events_per_s", "a second", least=60_000),
+            Measure("events of the checked simulation", "sim_events_per_s", "per second", least=60_000),
         ),
         ("--seconds", "4"),
         quick=("--seconds", "1", "--rounds", "1", "--kills", "5"),
@@ -154,7 +154,7 @@ LIVEBOARD: Final = (
                 Measure(
                     f"durable deliveries, {clients} clients",
                     f"clients.{number}.deliveries_per_s",
-                    "a second",
+                    "per second",
                     beside=(Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s"),),
                     times=times,
                 )
@@ -181,11 +181,11 @@ LIVEBOARD: Final = (
         "liveboard_canvas",
         "liveboard",
         "Ten thousand strokes on screen",
-        "Chromium without a graphics processor, 1440 by 900, one gesture a frame.",
+        "Chromium without a graphics processor, 1440 by 900, one gesture per frame.",
         (
             *(
-                Measure(f"frames while {doing}", f"{name}.fps", "a second", least=59)
-                for doing, name in (("moving about", "pan"), ("zooming", "zoom"), ("drawing", "draw"))
+                Measure(f"frames while {doing}", f"{name}.fps", "per second", least=59)
+                for doing, name in (("panning", "pan"), ("zooming", "zoom"), ("drawing", "draw"))
             ),
             Measure("opening and painting a board of 50,000 strokes", "large.open_ms", "ms", is_less_better=True),
         ),
@@ -205,27 +205,32 @@ GATEWAY: Final = (
     Entry(
         "gateway",
         "gateway",
-        "Passing requests on",
+        "Forwarding requests",
         "An upstream that answers at once, behind each gateway; ours with a virtual key, limits, a budget and prices.",
         (
             Measure(
-                "requests passed on, 32 at once",
+                "requests forwarded, 32 at once",
                 "pass_rps",
-                "a second",
-                beside=(*_gateway("pass_rps"), Beside("smallest app that calls on", "floors.call_rps", is_floor=True)),
+                "per second",
+                beside=(*_gateway("pass_rps"), Beside("smallest forwarding app", "floors.call_rps", is_floor=True)),
                 least=5000,
                 times=3,
             ),
-            Measure("share of the rate of the smallest app that calls on", "ratio_floor", least=0.67),
-            Measure("cost of a translated request, in passed ones", "translated.ratio", is_less_better=True, most=1.5),
+            Measure("share of the rate of the smallest forwarding app", "ratio_floor", least=0.67),
             Measure(
-                "cost of a translated stream, in passed ones", "translated_stream.ratio", is_less_better=True, most=1.5
+                "cost of a translated request, in forwarded ones", "translated.ratio", is_less_better=True, most=1.5
             ),
             Measure(
-                "hits of the cache",
+                "cost of a translated stream, in forwarded ones",
+                "translated_stream.ratio",
+                is_less_better=True,
+                most=1.5,
+            ),
+            Measure(
+                "cache hits",
                 "hit_rps",
-                "a second",
-                beside=(Beside("smallest app that answers", "floors.answer_rps", is_floor=True),),
+                "per second",
+                beside=(Beside("smallest answering app", "floors.answer_rps", is_floor=True),),
                 least=15_000,
             ),
             Measure(
@@ -243,9 +248,9 @@ GATEWAY: Final = (
                 is_less_better=True,
                 beside=_gateway("ttft_overhead_p50_us"),
             ),
-            Measure("streams of 50 chunks", "streams_per_s", "a second", beside=_gateway("streams_per_s")),
+            Measure("streams of 50 chunks", "streams_per_s", "per second", beside=_gateway("streams_per_s")),
             Measure(
-                "of 500 streams of 50 chunks a second, on time",
+                "streams on time, of 500 at 50 chunks per second",
                 "paced.on_time",
                 beside=(
                     *_gateway("paced.on_time"),
@@ -263,7 +268,7 @@ GATEWAY: Final = (
         "gateway_kill",
         "gateway",
         "The primary provider killed",
-        "200 requests a second for 30 s, one in four a stream; SIGKILL for the primary after 10 s.",
+        "200 requests per second for 30 s, one in four a stream; SIGKILL for the primary after 10 s.",
         (
             count("requests failed", "failed", 0),
             count("streams cut that looked whole", "streams_silent", 0),
@@ -274,7 +279,7 @@ GATEWAY: Final = (
     Entry(
         "gateway_cancel",
         "gateway",
-        "Clients that leave",
+        "Clients that disconnect",
         "Every phase of a request, endpoint and kind of stream; until the upstream sees the connection closed.",
         (Measure("p99", "upstream_p99_ms", "ms", is_less_better=True, most=50),),
         ("--rounds", "5"),

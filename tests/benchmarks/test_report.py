@@ -47,7 +47,7 @@ def test_report_has_figures_peers_targets_and_the_command() -> None:
 def test_report_says_when_others_were_at_work_and_what_failed_or_was_not_measured() -> None:
     output = printed() | {"theirs": "not installed"}
     text = markdown(measured(output, error="it took longer than 2 s", busy_share=0.5))
-    assert "**noisy: others were at work before 1 of them**" in text
+    assert "**noisy: other programs ran before 1 of them**" in text
     assert "**FAILED**: it took longer than 2 s" in text
     assert "a peer: not measured" in text
     assert "1 not measured" in text

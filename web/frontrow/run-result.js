@@ -103,7 +103,7 @@ export class RunResult extends HTMLElement {
  */
 function sentence(run) {
   if (typeof run.booked !== "number" && run.state !== "running") return "What the buyers heard died with the host that ran it.";
-  const told = `${count(run.booked)} booked, ${count(run.rejected)} turned away, ${count(run.oversold)} oversold.`;
+  const told = `${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold.`;
   if (run.state === "running") return "Still running.";
   if (run.verdict === "broke") return `${told} The promise is broken; what is marked says how.`;
   if (run.verdict === "holds") return told;

@@ -94,7 +94,7 @@ export class StampedePicture extends HTMLElement {
     this.#offerReplay(this.#points.length > 1);
     this.#canvas.setAttribute(
       "aria-label",
-      `${count(run.buyers)} buyers, ${count(run.seats)} seats: ${count(run.booked)} booked and took a seat, ${count(run.rejected)} were turned away.`,
+      `${count(run.buyers)} buyers, ${count(run.seats)} seats: ${count(run.booked)} booked and took a seat, ${count(run.rejected)} were rejected.`,
     );
     if (play && !matchMedia("(prefers-reduced-motion: reduce)").matches) this.#play();
     else this.#show(this.#end_ms);

@@ -5,6 +5,7 @@ import { CopyText } from "/assets/components/copy-text.js";
 import "/assets/components/percentile-strip.js";
 import "/assets/components/tab-set.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
+import { WORDS } from "/assets/components/verdict-mark.js";
 import { Problem } from "/assets/fetch.js";
 import { count, shortMoment, span } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
@@ -97,7 +98,7 @@ async function fire(wish) {
 function showRun(run) {
   picture.show(run, { play: true });
   outcome.show(run, { ticking: true });
-  setPhase("done", `Verdict: ${run.verdict ?? "unknown"}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}.`);
+  setPhase("done", `${WORDS[run.verdict ?? "unknown"]}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}.`);
   const list = /** @type {HTMLElement} */ (document.getElementById("run-list"));
   list.prepend(runRow(run));
   while (list.children.length > RUNS_SHOWN_MAX) list.lastElementChild?.remove();

@@ -15,7 +15,7 @@ export function proofWords(result) {
   ];
   return [
     `${count(result?.answered)} of ${count(result?.requests)} answered${by.length > 0 ? `, ${by.join(", ")}` : ""}.`,
-    ...(cut > 0 ? [`${counted(cut, "stream")} had begun when the provider died, and ended with an error, not as if whole.`] : []),
+    ...(cut > 0 ? [`${counted(cut, "stream")} had begun when the provider died, and ended with an error.`] : []),
     `${count(result?.failed)} failed.`,
     ...(times.length > 0 ? [`${times.join(", ")}.`] : []),
   ].join(" ");

@@ -54,7 +54,7 @@ async def test_a_file_without_benchmarks_is_as_none(web: Path) -> None:
 async def test_figures_stand_beside_their_peers_dated_with_what_was_missed(web: Path) -> None:
     page = await shown(web, measured(printed()))
     assert "Measured 22 November 2026, not live" in page
-    assert "Every number here comes off the running process." not in page
+    assert "Every number here comes from the running host." not in page
     assert 'A relay: p99</a> <b class="figure">2.50×</b> <span class="soft">at most 2.00× the floor (target)' in page
     assert 'href="#fanout-p99"' in page
     assert 'id="fanout-p99"' in page
@@ -65,7 +65,7 @@ async def test_figures_stand_beside_their_peers_dated_with_what_was_missed(web: 
 async def test_what_failed_or_was_disturbed_is_told(web: Path) -> None:
     page = await shown(web, measured({}, error="it took <longer> than 2 s", busy_share=0.9))
     assert "<b>Failed.</b> it took &lt;longer&gt; than 2 s" in page
-    assert "<b>Noisy:</b> others were at work on the machine before 1 of the benchmarks began." in page
+    assert "<b>Noisy:</b> other programs were using the machine before 1 of the benchmarks began." in page
     assert "Compared with other software" not in page
 
 

@@ -1,6 +1,6 @@
 // <verdict-mark verdict="holds|broke|unknown|running|none">: a verdict as shape, word and colour together.
 
-const WORDS = /** @type {Record<string, string>} */ ({
+export const WORDS = /** @type {Record<string, string>} */ ({
   holds: "Passed",
   broke: "Failed",
   unknown: "Unknown",

@@ -23,7 +23,7 @@ export class RunTimeline extends HTMLElement {
     const labels = course.faults.map(({ name, at_ms }) => html("p", { class: "course-label" }, html("span", { "aria-hidden": "true" }, "▼ "), `${name} at ${span(at_ms)}`));
     const struck = course.faults.map(({ name, at_ms, inTime }) => ` ${name} struck at ${span(at_ms)}${inTime ? "" : ", after the last verdict"}.`).join("");
     const stage = html("div", { class: "course", role: "img", "aria-label": `From the start to the last verdict in ${span(course.elapsed_ms)}.${struck}` }, picture, ...marks);
-    const key = html("span", { class: "course-key" }, html("i", { class: "key-booked" }), "seats sold ", html("i", { class: "key-rejected" }), "turned away");
+    const key = html("span", { class: "course-key" }, html("i", { class: "key-booked" }), "seats sold ", html("i", { class: "key-rejected" }), "rejected");
     this.replaceChildren(
       ...labels,
       stage,

@@ -20,7 +20,7 @@ export function struckWords({ struck, run }) {
 export function figuresOf({ run, recovered_ms }) {
   return [
     ["booked", count(run?.booked)],
-    ["turned away", count(run?.rejected)],
+    ["rejected", count(run?.rejected)],
     ["sold twice", count(run?.oversold)],
     ["left over", count(run?.undersold)],
     ["holds lost", count(run?.holds_lost)],
