@@ -14,6 +14,7 @@ import re
 import traceback
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
 from importlib.metadata import Distribution, EntryPoint, entry_points, version
 from pathlib import Path
@@ -41,7 +42,7 @@ _NAME = re.compile(r"[a-z][a-z0-9_]*")
 _HOOK_PREFIX = "quartet_"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Candidate:
     """A plugin that could be enabled, known by its metadata alone. `distribution` is None for a built-in."""
 
@@ -49,12 +50,13 @@ class Candidate:
     module: str
     distribution: Distribution | None = None
 
-    @property
+    # Every page lists the plugins, and each read of metadata parses a file.
+    @cached_property
     def version(self) -> str:
         """The version of its distribution; a built-in has that of the host."""
         return self.distribution.version if self.distribution else version(HOST_DISTRIBUTION)
 
-    @property
+    @cached_property
     def origin(self) -> str:
         """Where it comes from, for people: `built-in`, or distribution and version."""
         return f"{self.distribution.name} {self.distribution.version}" if self.distribution else "built-in"

@@ -200,3 +200,12 @@ def test_start_order_leaves_out_what_misses_its_requirement_and_all_that_require
 
 def test_hookimpl_is_pluggys_marker_for_this_host() -> None:
     assert hookimpl.project_name == "quartet"
+
+
+def test_a_plugin_keeps_its_version_when_its_package_is_removed_from_a_running_host(tmp_path, monkeypatch):
+    install(tmp_path, "weather", "")
+    monkeypatch.syspath_prepend(tmp_path)
+    candidate = find_candidates()[0]["weather"]
+    assert (candidate.version, candidate.origin) == ("1.2.3", "weather-dist 1.2.3")
+    next(tmp_path.glob("*.dist-info/METADATA")).unlink()
+    assert (candidate.version, candidate.origin) == ("1.2.3", "weather-dist 1.2.3")
