@@ -93,8 +93,8 @@ def parse_json(body: bytes, model: type[BaseModel] | None = None) -> Any:
     try:
         return model.model_validate_json(body)
     except ValidationError as error:
-        first = error.errors(include_url=False, include_input=False)[0]
-        if first["type"] == "json_invalid":
+        # Malformed JSON is always the only fault. Listing thousands of faults would block the other threads.
+        if error.error_count() == 1 and (first := error.errors(include_input=False)[0])["type"] == "json_invalid":
             raise _malformed(first["ctx"]["error"]) from None
         raise invalid(error, "body") from None
 
