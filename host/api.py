@@ -88,6 +88,7 @@ if TYPE_CHECKING:
     from host.http.client.transport import open_client as open_client
     from host.http.client_limiter import ClientLimiter as ClientLimiter
     from host.http.serve import serve as serve
+    from host.http.template_cache import TemplateCache as TemplateCache
     from host.services.postgres import Postgres as Postgres
     from host.services.redis import Redis as Redis
     from host.services.redis.pubsub import Missed as Missed
@@ -112,6 +113,7 @@ _LATE = {
     "TrioTransport": ".http.client.transport",
     "clock_of": ".http.client.clocks",
     "open_client": ".http.client.transport",
+    "TemplateCache": ".http.template_cache",
     "serve": ".http.serve",
 }
 

@@ -18,6 +18,7 @@ from host.descriptors import ASGIApp, Page
 from host.errors import HostError
 from host.http.compression import compressed
 from host.http.static import StaticFolder
+from host.http.template_cache import TemplateCache
 
 SiteContext = Callable[[], Mapping[str, Any]]
 
@@ -69,7 +70,8 @@ class Pages:
         environment = self._environments.get(folder)
         if environment is None:
             loader = ChoiceLoader([FileSystemLoader(folder), FileSystemLoader(self._web)])
-            environment = self._environments[folder] = Environment(loader=loader, autoescape=True)
+            environment = Environment(loader=loader, autoescape=True, bytecode_cache=TemplateCache())
+            self._environments[folder] = environment
         return environment
 
     def _handler(self, page: Page) -> Handler:

@@ -7,7 +7,7 @@ from quart import render_template
 from quart.typing import ResponseReturnValue
 from quart_trio import QuartTrio
 
-from host.api import HttpProblem, OutcomeUnknown, PluginContext, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, PluginContext, ServiceUnavailable, TemplateCache
 from plugins.frontrow.office.app.guard import Guard, OfficeOf, refusal
 from plugins.frontrow.office.app.guest_pages import GuestPages
 from plugins.frontrow.office.app.money_pages import MoneyPages
@@ -36,6 +36,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     # What nobody here expects is answered, logged and counted by the host.
     app.config["PROPAGATE_EXCEPTIONS"] = True
     app.jinja_env.trim_blocks = app.jinja_env.lstrip_blocks = True
+    app.jinja_env.bytecode_cache = TemplateCache()
     guard = Guard(app, office)
     SignInPages(guard, ctx)
     SettingsPages(guard)
