@@ -24,6 +24,7 @@ class Part:
     amount: int
     tax_rate: Decimal
     at: datetime | None = None
+    places: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +35,7 @@ class Entry:
     order_id: str
     gross: int
     tax_rate: Decimal
+    places: str = ""
 
     @property
     def tax(self) -> int:
@@ -56,14 +58,15 @@ def entries_of(
     paid_at = next(times[name] for name in (*_PAID, *times) if name in times)
     parts = [*kept, *given_back]
     for tax_rate, amount in by_tax(captured, parts):
-        yield Entry(paid_at, order_id, amount, tax_rate)
+        yield Entry(paid_at, order_id, amount, tax_rate, _places(parts, tax_rate))
     for part in given_back:
         if part.at is not None and part.amount:
-            yield Entry(part.at, order_id, -part.amount, part.tax_rate)
+            yield Entry(part.at, order_id, -part.amount, part.tax_rate, part.places or _places(kept, part.tax_rate))
     rest = refunded - sum(part.amount for part in given_back if part.at is not None)
     if rest > 0:
+        refunded_at = times.get("refunded", times.get("refunding", paid_at))
         for tax_rate, amount in by_tax(rest, kept):
-            yield Entry(times.get("refunded", times.get("refunding", paid_at)), order_id, -amount, tax_rate)
+            yield Entry(refunded_at, order_id, -amount, tax_rate, _places(kept, tax_rate))
 
 
 def by_tax(total: int, parts: Iterable[Part]) -> list[tuple[Decimal, int]]:
@@ -84,3 +87,7 @@ def times_of(steps: str) -> dict[str, datetime]:
         name, _, at_ms = step.partition("@")
         times.setdefault(name, datetime.fromtimestamp(int(at_ms) / 1000, UTC))
     return times
+
+
+def _places(parts: Iterable[Part], tax_rate: Decimal) -> str:
+    return ", ".join(part.places for part in parts if part.places and part.tax_rate == tax_rate)

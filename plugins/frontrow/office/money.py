@@ -4,7 +4,7 @@ Everything is worked out from the orders, so it agrees with them at any time.
 """
 
 from collections import defaultdict
-from collections.abc import AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of
-from plugins.frontrow.sale.order_lines import Line, lines_of
+from plugins.frontrow.sale.order_lines import lines_of
 from plugins.frontrow.sale.performances import zone_of
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ SELECT known.id::text, known.event_id, event.name, coalesce(performance.time_zon
  ORDER BY known.id LIMIT %(limit)s
 """
 _PARTS: Final = """
-SELECT order_id::text, amount, tax_rate, done_at FROM frontrow.partial_refunds
+SELECT order_id::text, amount, tax_rate, done_at, places FROM frontrow.partial_refunds
  WHERE order_id = ANY(%s::uuid[]) ORDER BY id
 """
 _BEFORE_ALL: Final = "00000000-0000-0000-0000-000000000000"
@@ -114,8 +114,8 @@ async def journal(
         ids = [row[0] for row in rows]
         lines = await lines_of(postgres, ids)
         parts: dict[str, list[Part]] = defaultdict(list)
-        for order_id, amount, tax_rate, done_at in await postgres.fetch_all(_PARTS, [ids]):
-            parts[order_id].append(Part(amount, tax_rate, done_at))
+        for order_id, amount, tax_rate, done_at, places in await postgres.fetch_all(_PARTS, [ids]):
+            parts[order_id].append(Part(amount, tax_rate, done_at, places))
         booked = []
         for (
             order_id,
@@ -132,13 +132,12 @@ async def journal(
             _,
         ) in rows:
             zone = zone_of(zone_name)
-            kept = [Part(line.price, line.tax_rate) for line in lines.get(order_id, ())]
+            kept = [Part(line.price, line.tax_rate, places=line.places) for line in lines.get(order_id, ())]
             for entry in entries_of(order_id, captured, refunded, steps, kept, parts[order_id]):
                 at = entry.at.astimezone(zone)
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
-                    places = in_words(lines.get(order_id, ()))
-                    booked.append(JournalRow(at, entry, of_event, event, starts, buyer, places, method, currency))
+                    booked.append(JournalRow(at, entry, of_event, event, starts, buyer, entry.places, method, currency))
         yield booked
 
 
@@ -157,11 +156,6 @@ def add_to(found: dict[str, Summary], booked: Iterable[JournalRow]) -> None:
         sums = (summary.total, summary.methods[each.method], summary.taxes[each.entry.tax_rate], summary.events[event])
         for one in sums:
             one.add(each.entry)
-
-
-def in_words(lines: Sequence[Line]) -> str:
-    """The places of an order as on its ticket: "Parterre B 12, Parterre B 13" or "3 × Floor"."""
-    return ", ".join(f"{line.quantity} × {line.name}" if line.area else line.name for line in lines)
 
 
 async def categories(postgres: "Postgres", event_id: int) -> list[Category]:

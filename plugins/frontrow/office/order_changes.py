@@ -5,6 +5,7 @@ too much by then is written down in it, and given back by `run`: as often as it 
 """
 
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 import structlog
@@ -75,9 +76,10 @@ UPDATE frontrow.orders AS known
  WHERE id = %(order)s
 """
 _OWE: Final = """
-INSERT INTO frontrow.partial_refunds (order_id, amount, until, tax_rate, reason)
-SELECT id, amount, captured - price, tax_rate, %(reason)s
-  FROM frontrow.orders, unnest(%(amounts)s::bigint[], %(rates)s::numeric[]) AS owed (amount, tax_rate)
+INSERT INTO frontrow.partial_refunds (order_id, amount, until, tax_rate, places, reason)
+SELECT id, amount, captured - price, tax_rate, owed.places, %(reason)s
+  FROM frontrow.orders,
+       unnest(%(amounts)s::bigint[], %(rates)s::numeric[], %(names)s::text[]) AS owed (amount, tax_rate, places)
  WHERE id = %(order)s AND amount > 0
 """
 _TELL: Final = """
@@ -150,6 +152,7 @@ class OrderChanges:
                 "price": price - back,
                 "amounts": [amount for amount, _ in owed],
                 "rates": [line.tax_rate for _, line in owed],
+                "names": [replace(line, quantity=places).places for _, line in owed],
                 "reason": reason,
             }
             await connection.execute(KEEP_LINES_OF_ORDER, values)
@@ -209,6 +212,7 @@ class OrderChanges:
             values |= {"seats": seats, "came_from": [came_from[seat] for seat in seats], "area_places": 0}
             values |= {"price": price - back, "amounts": amounts, "reason": "exchanged for cheaper seats"}
             values |= {"rates": [lines[before].tax_rate for before in pairs]}
+            values |= {"names": [lines[before].places for before in pairs]}
             for sql in (*_FREE_SEATS, *_TAKE_SEATS, _CHANGE, _OWE):
                 await connection.execute(sql, values)
             told = {"buyer": buyer, "given_back": sorted(pairs), "taken": sorted(pairs.values()), "refunded": back}

@@ -69,6 +69,11 @@ class Line:
         """The place in short: "Parterre B 12", or the name of the area."""
         return self.area or " ".join(part for part in (self.section, self.row, self.number) if part) or self.label
 
+    @property
+    def places(self) -> str:
+        """The name with the quantity: "Parterre B 12" or "3 × Floor"."""
+        return f"{self.quantity} × {self.name}" if self.area else self.name
+
 
 async def lines_of(postgres: "Postgres", order_ids: Collection[str]) -> dict[str, list[Line]]:
     """The lines of orders by their ids, seats in the order of the plan. Their prices add up to the order's."""

@@ -4,6 +4,7 @@ import re
 import zipfile
 from io import BytesIO
 
+from plugins.frontrow.office.money import journal
 from tests.plugins.frontrow.office.app.test_desk import holds_all, sell
 
 
@@ -63,9 +64,22 @@ async def test_export_has_dates_sums_and_no_formulas(organiser, shop):
         sheet = book.read("xl/worksheets/sheet1.xml").decode()
         texts = book.read("xl/sharedStrings.xml").decode()
     assert "<f>" not in sheet
-    assert {"<t>=1+1</t>", "<t>Zoë</t>", "<t>Main A 1</t>"} <= set(re.findall(r"<t>[^<]*</t>", texts))
+    assert {"<t>=1+1</t>", "<t>Zoë</t>", "<t>Main A 1, Main A 2</t>"} <= set(re.findall(r"<t>[^<]*</t>", texts))
     # Paid, a part given back; two tax rates paid, and given back.
     assert sheet.count("<row ") == 1 + 2 + 4
+
+
+async def test_each_entry_names_the_seats_that_its_money_is_for(organiser, shop):
+    await paid_and_refunded(organiser, shop)
+    rows = [row async for page in journal(shop.front_row.ctx.postgres, event_id=shop.event_id) for row in page]
+    assert sorted((row.places, row.entry.gross) for row in rows) == [
+        ("Main A 1, Main A 2", 10000),
+        ("Main A 2", -5000),
+        ("Main A 3", -5000),
+        ("Main A 3", 5000),
+        ("Main B 1", -1500),
+        ("Main B 1", 1500),
+    ]
 
 
 async def test_payouts_say_what_is_still_to_come(organiser, shop):
