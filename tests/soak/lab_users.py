@@ -1,6 +1,8 @@
 """Users of the Raft lab's store: they write and read, and what they saw must make sense, key by key."""
 
+import json
 import time
+from collections.abc import AsyncIterator
 from random import Random
 
 import httpx
@@ -13,6 +15,7 @@ from tests.soak.house import House
 from tests.soak.visitors import AWAY, Tally, Visitor
 
 STORE = "/api/raft/kv"
+JSON = {"content-type": "application/json"}
 KEYS = 16
 KEYS_LAST_S = 20.0
 """After so long other keys are used: the shorter a key's history, the surer the judge comes to an end."""
@@ -47,8 +50,8 @@ class LabUser(Visitor):
     async def _do(self, operation: Operation, method: str, key: str, value: str | None = None) -> None:
         called_us, lab_life = _now_us(), self.house.lab_life
         try:
-            body = {"json": {"value": value}} if value is not None else {}
-            answer = await self.http.request(method, f"{STORE}/{key}", **body)  # type: ignore[arg-type]
+            body = None if method == "GET" else _unrepeatable({"value": value})
+            answer = await self.http.request(method, f"{STORE}/{key}", content=body, headers=JSON)
         except (trio.Cancelled, *AWAY):
             self._leave_open(operation, called_us)
             raise
@@ -74,6 +77,14 @@ class LabUser(Visitor):
         self._became += 1
 
 
+def _unrepeatable(document: object) -> AsyncIterator[bytes]:
+    """A streamed body. The client repeats any other PUT or DELETE whose worker dies, and the lab applies it twice."""
+    send, receive = trio.open_memory_channel[bytes](1)
+    with send:
+        send.send_nowait(json.dumps(document).encode())
+    return receive
+
+
 def _seen(client: int, operation: Operation, called_us: int, returned_us: int, answer: httpx.Response) -> Seen:
     document = answer.json()
     is_read = operation.kind == "get"
@@ -88,7 +99,8 @@ async def settle(house: House, tally: Tally, history: list[Seen]) -> dict[str, o
     verdicts = await trio.to_thread.run_sync(judge, history)
     for key, verdict in verdicts.items():
         if verdict == "illegal":
-            tally.breach(f"lab: what was seen of the key {key.decode()} is not linearizable")
+            seen = [one for one in history if one.operation.key == key]
+            tally.breach(f"lab: the history of the key {key.decode()} is not linearizable: {seen}")
     checks = (await house.http.get("/api/raft/state")).json()["checks"]
     if checks["verdict"] != "holds":
         tally.breach(f"lab: its own checks say {checks['verdict']}: {checks}")

@@ -6,20 +6,21 @@ import time
 
 from tests.soak.health import Sample
 from tests.soak.run import FILES_SLACK, SLOPE_MIB_PER_MIN_MAX, Outcome
+from tests.soak.visitors import SAMPLES_MAX
 
 CHECKED = """\
 | promise | how it is checked | found |
 | --- | --- | --- |
 | no seat has two owners, and every confirmed order owns its seats | {orders:,} orders that buyers were told of; \
-{invariants} invariants counted in the database | {audit} |
+{invariants} invariants counted in the database | {sale} |
 | every stampede holds | {runs:,} of them, judged as they ended and again at the end; \
-without a verdict: {runs_unknown} | holds |
+without a verdict: {runs_unknown} | {stampedes} |
 | what clients of the Raft lab saw is linearizable, no invariant was broken | {commands:,} commands on {keys:,} keys, \
-{undecided} undecided; the lab's own checks | {checks} |
+{undecided} undecided; the lab's own checks | {lab} |
 | every screen shows the same picture, nothing acknowledged is lost | {boards} boards with {strokes:,} strokes, \
-their roots compared with a newcomer's | equal |
+their roots compared with a newcomer's | {pictures} |
 | no stream of the gateway is cut silently | {whole:,} whole streams compared with what they should say; {told:,} \
-ended with an error event, {broken:,} by a broken connection | 0 cut silently |
+ended with an error event, {broken:,} by a broken connection | {streams} |
 """
 HEAD = """\
 # All four plugins under load and faults
@@ -49,10 +50,15 @@ def page_of(outcome: Outcome) -> str:
         whole=counts.get("streams whole", 0),
         told=counts.get("streams ended with an error event", 0),
         broken=counts.get("streams whose connection broke", 0),
+        sale=_verdict(outcome, "buyers:", "frontrow:"),
+        stampedes=_verdict(outcome, "crowds:"),
+        lab=_verdict(outcome, "lab:"),
+        pictures=_verdict(outcome, "drawers:"),
+        streams=_verdict(outcome, "gateway:"),
         **promises["frontrow"],
         **promises["raft"],
     )
-    verdict = "every promise held" if not outcome.problems else "**not all was well**"
+    verdict = "every promise held" if not outcome.problems else "**a check failed**"
     struck = {"the host killed with SIGKILL": outcome.kills, **dict(sorted(outcome.struck.items()))}
     head = HEAD.format(
         command=f"python -m tests.soak --minutes {outcome.seconds / 60:g} --workers {outcome.workers}"
@@ -92,6 +98,13 @@ def page_of(outcome: Outcome) -> str:
             "",
         ]
     )
+
+
+def _verdict(outcome: Outcome, *sources: str) -> str:
+    if any(problem.startswith(sources) for problem in outcome.problems):
+        return "**failed**"
+    # Only the first breaches are kept.
+    return "unknown" if outcome.counts.get("breaches", 0) > SAMPLES_MAX else "passed"
 
 
 def _memory(outcome: Outcome) -> str:
