@@ -1,10 +1,13 @@
 """Four Chromium pages use all tools at random while the host is killed twice, and end with equal pixels."""
 
 import re
+from base64 import b64decode
 from collections.abc import Iterator
+from io import BytesIO
 from random import Random
 
 import pytest
+from PIL import Image, ImageChops
 from playwright.sync_api import Page, WebSocketRoute, expect
 
 from host.testing import host_process
@@ -101,6 +104,27 @@ def is_settled(page: Page) -> None:
         expect(page.locator(f"[data-light={light}]").first).to_have_text("0", timeout=PATIENCE_MS)
 
 
+def differences(pages: list[Page]) -> dict[int, str]:
+    """Describe how each page's pixels differ from those of the first page."""
+    first, *others = (Image.open(BytesIO(b64decode(picture(page).partition(",")[2]))) for page in pages)
+    found = {}
+    for number, other in enumerate(others, 1):
+        difference = ImageChops.difference(first, other)
+        if (box := difference.getbbox(alpha_only=False)) or other.size != first.size:
+            found[number] = f"sizes {first.size} and {other.size}, within {box}, by {difference.getextrema()}"
+    return found
+
+
+def test_a_font_that_arrived_before_it_was_asked_for_counts_as_new_once(open_page: Open) -> None:
+    """Measuring a text starts the download. Until it ends, the widths are those of another font."""
+    script = """async () => {
+      const { loadFonts } = await import("/liveboard/render/fonts.js");
+      await document.fonts.load('16px "Quartet Board"', "a");
+      return [await loadFonts("a"), await loadFonts("b")];
+    }"""
+    assert open_page("/-/plugins").page.evaluate(script) == [True, False]
+
+
 KEPT = """async (wanted) => {
   const opening = indexedDB.open("liveboard");
   await new Promise((resolve) => (opening.onsuccess = resolve));
@@ -174,8 +198,7 @@ def test_four_pages_draw_through_kills_of_the_host_and_end_pixel_equal(
         expect(board).to_have_attribute("data-painted", answer["digest"], timeout=PATIENCE_MS)
         # Nobody's pointer hangs over the board's edge, and no tool is held.
         page.mouse.move(5, 5)
-    pictures = [page.evaluate("document.getElementById('marks').toDataURL()") for page in pages]
-    assert [picture == pictures[0] for picture in pictures] == [True] * PAGES
+    assert differences(pages) == {}
     newcomer = open_page("/liveboard/storm").page
     expect(newcomer.locator(".board")).to_have_attribute("data-painted", answer["digest"], timeout=PATIENCE_MS)
-    assert newcomer.evaluate("document.getElementById('marks').toDataURL()") == pictures[0]
+    assert differences([pages[0], newcomer]) == {}

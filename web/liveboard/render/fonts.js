@@ -19,16 +19,20 @@ const FILES = {
 };
 
 const fonts = /** @type {FontFaceSet} */ (globalThis.document?.fonts ?? /** @type {any} */ (globalThis).fonts);
-for (const [file, unicodeRange] of Object.entries(FILES)) fonts.add(new FontFace(FAMILY, `url(${file})`, { unicodeRange }));
+const faces = Object.entries(FILES).map(([file, unicodeRange]) => new FontFace(FAMILY, `url(${file})`, { unicodeRange }));
+for (const face of faces) fonts.add(face);
+let loaded = 0;
 
 /**
- * Waits for the letters of a text, and says whether any were missing. Those that cannot be had, because the host is away,
- * are the visitor's own.
+ * Waits for a text's fonts, and says whether texts must be measured again. Measuring also loads fonts, so one may have
+ * arrived since the last call. Without the host, the visitor's fonts stand in.
  * @param {string} text
  */
 export async function loadFonts(text) {
-  if (fonts.check(FONT, text)) return false;
+  const isMissing = !fonts.check(FONT, text);
   // One file that fails ends the waiting for all.
-  await fonts.load(FONT, text).catch(() => fonts.ready);
-  return true;
+  if (isMissing) await fonts.load(FONT, text).catch(() => fonts.ready);
+  const before = loaded;
+  loaded = faces.filter((face) => face.status === "loaded").length;
+  return isMissing || loaded > before;
 }

@@ -29,7 +29,7 @@ export class Renderer {
     this.#ask({ type: "theme", theme });
   }
 
-  /** Waits until the worker has the letters of a text; whether any were missing. @param {string} text @returns {Promise<boolean>} */
+  /** Waits until the worker has the letters of a text; whether any are new. @param {string} text @returns {Promise<boolean>} */
   letters(text) {
     return new Promise((resolve) => this.#ask({ type: "letters", id: this.#job(resolve), text }));
   }
