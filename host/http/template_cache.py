@@ -4,6 +4,7 @@ import os
 import pickle
 from contextlib import suppress
 from importlib.metadata import version
+from pathlib import Path
 
 from jinja2 import Environment, FileSystemBytecodeCache
 from jinja2.bccache import Bucket
@@ -18,7 +19,11 @@ class TemplateCache(FileSystemBytecodeCache):
     """A `bytecode_cache` for a Jinja environment. Without a usable folder, Jinja compiles the template as usual."""
 
     def __init__(self) -> None:
-        self._folder = user_cache_path("quartet-templates")
+        try:
+            self._folder = user_cache_path("quartet-templates")
+        except RuntimeError:
+            # The user has no home folder. No folder can be made at this path, so nothing is cached.
+            self._folder = Path(os.devnull, "quartet-templates")
         super().__init__(str(self._folder))
 
     def get_bucket(self, environment: Environment, name: str, filename: str | None, source: str) -> Bucket:

@@ -49,3 +49,10 @@ def test_a_folder_that_others_can_write_is_not_read(folder):
     render()
     folder.chmod(0o777)
     assert render() == ("<", 1)
+
+
+def test_a_user_without_a_home_folder_gets_pages(monkeypatch):
+    monkeypatch.delenv("XDG_CACHE_HOME")
+    monkeypatch.delenv("HOME", raising=False)
+    monkeypatch.setattr("pwd.getpwuid", {}.__getitem__)
+    assert [render(), render()] == [("<", 1)] * 2
