@@ -262,3 +262,11 @@ def test_the_command_line_starts_light() -> None:
 def test_a_mistake_is_told_once(config: Path, capsys: Capture) -> None:
     code, _, err = outcome(capsys, "check-config", "--set", 'plugins.frontrow={enabled="yes"}')
     assert (code, err.count("plugins.frontrow.enabled")) == (Exit.CONFIG, 1)
+
+
+def test_the_host_loads_for_a_user_without_a_home_folder(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("HOME", "XDG_CACHE_HOME"):
+        monkeypatch.delenv(name, raising=False)
+    script = "import os, pwd; pwd.getpwuid = {}.__getitem__; os.geteuid = lambda: 54321; import host.application"
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=False, timeout=60)
+    assert done.returncode == 0, done.stderr

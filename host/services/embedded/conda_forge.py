@@ -22,7 +22,11 @@ LOCK = Path(__file__).with_name("servers.lock")
 # Up to 50 MB, over a slow line too.
 DOWNLOAD_TIMEOUT_S = 1800.0
 # Under root, the user of the servers must be able to read it.
-PROGRAMS = (SYSTEM_HOME if os.geteuid() == 0 else platformdirs.user_cache_path("quartet")) / "programs"
+try:
+    PROGRAMS = (SYSTEM_HOME if os.geteuid() == 0 else platformdirs.user_cache_path("quartet")) / "programs"
+except RuntimeError:
+    # The user has no home folder. The host must still load, because it may use external servers.
+    PROGRAMS = SYSTEM_HOME / "programs"
 
 
 def install(program: str, major: int) -> Path:
