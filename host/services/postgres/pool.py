@@ -26,7 +26,7 @@ from host.services.postgres.connection import TrioConnection
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.exchange import SETTLE_TIMEOUT_S
 from host.services.postgres.transaction_mode import TransactionMode
-from host.services.postgres.unavailable import IS_READ_ONLY
+from host.services.postgres.unavailable import IS_READ_ONLY, READ_ONLY_PARAMETERS
 
 IDLE_CHECK_S = 30.0
 """A connection idle for longer is asked for a sign of life first: a firewall may have dropped it in silence."""
@@ -87,6 +87,7 @@ class PooledConnection(TrioConnection[TupleRow]):
     check_at_s: float = inf
     expires_at_s: float = inf
     generation: int = 0
+    began_read_only: bool = False
 
     def is_quiet(self) -> bool:
         """Whether the server has said nothing since the last answer; a goodbye or a broken link is something."""
@@ -272,6 +273,7 @@ class ConnectionPool:
             raise
         connection.expires_at_s = trio.current_time() + self._lifetime_max_s * random.uniform(0.9, 1.0)
         connection.generation = generation
+        connection.began_read_only = b"on" in map(connection.pgconn.parameter_status, READ_ONLY_PARAMETERS)
         self._opened += 1
         return connection
 
@@ -316,7 +318,7 @@ class ConnectionPool:
         async def ask() -> bool:
             if connection.pgconn.transaction_status != _IDLE:
                 await connection.command(b"ROLLBACK")
-            row = await (await connection.run(IS_READ_ONLY)).fetchone()
+            row = await (await connection.run(IS_READ_ONLY, [connection.began_read_only])).fetchone()
             return row == (True,)
 
         try:

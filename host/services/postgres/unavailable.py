@@ -13,14 +13,19 @@ READ_ONLY: Final = "25006"
 
 IS_READ_ONLY: Final = """
     SELECT pg_is_in_recovery() OR (
-        SELECT reset_val = 'on' AND source <> 'client' FROM pg_settings WHERE name = 'default_transaction_read_only'
+        SELECT (reset_val = 'on' OR %s) AND source <> 'client'
+        FROM pg_settings WHERE name = 'default_transaction_read_only'
     )
 """
 """Whether the server takes no writes: a replica, or one whose operator (or a full disk's guard) has made it read-only.
 
 `reset_val` is what the server began the session with; SET and SET TRANSACTION change nothing in it. The source "client"
-is the connection's own URL.
+is the connection's own URL. The parameter says whether the session began read-only: the server may have become writable
+between its refusal and this query.
 """
+
+READ_ONLY_PARAMETERS: Final = (b"default_transaction_read_only", b"in_hot_standby")
+"""The server reports one of these as "on" when a session begins read-only."""
 
 ENDED_WITHOUT_EFFECT: Final = frozenset({"57P01", "57P04", "57P05", "25P03", "25P04"})
 """The server ended the session without executing the statement: a shutdown, a dropped database, or an idle-session

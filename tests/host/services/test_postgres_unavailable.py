@@ -41,11 +41,14 @@ async def operate(url: str, *statements: str) -> None:
 async def switch_writes(url: str, *, off: bool) -> None:
     """Make the server read-only, as the guard of a full disk does, or writable again; returns once it is."""
     setting = "on" if off else "off"
-    async with connected(url) as watcher:
-        await operate(url, f"ALTER SYSTEM SET default_transaction_read_only = {setting}", "SELECT pg_reload_conf()")
-        with trio.fail_after(10):
-            while await value(watcher, "SHOW default_transaction_read_only") != setting:  # noqa: ASYNC110
-                await trio.sleep(0.001)
+    await operate(url, f"ALTER SYSTEM SET default_transaction_read_only = {setting}", "SELECT pg_reload_conf()")
+    with trio.fail_after(30):
+        while True:
+            async with connected(url) as watcher:
+                if await value(watcher, "SHOW default_transaction_read_only") == setting:
+                    break
+    # The server signals its sessions one by one, and accepts a new connection only after the last.
+    await operate(url)
 
 
 async def until_done(postgres: Postgres) -> None:
@@ -77,6 +80,21 @@ async def test_full_server_that_takes_no_writes_is_unavailable_until_it_does() -
                 await connection.execute(INSERT)
         assert await postgres.fetch_value("SELECT count(*) FROM t") == 1, "one can read meanwhile"
         await switch_writes(full.endpoint.url, off=False)
+        await postgres.execute(INSERT)
+
+
+async def test_refusal_means_unavailable_although_the_server_takes_writes_again() -> None:
+    async with server() as full, Postgres(full.endpoint.url, name="test") as postgres:
+        await switch_writes(full.endpoint.url, off=True)
+
+        async def insert_after_the_switch() -> None:
+            async with postgres.transaction() as connection:
+                await connection.execute("SELECT 1")
+                await switch_writes(full.endpoint.url, off=False)
+                await connection.execute(INSERT)
+
+        with pytest.raises(ServiceUnavailable, match=READ_ONLY):
+            await insert_after_the_switch()
         await postgres.execute(INSERT)
 
 
