@@ -13,7 +13,7 @@ from playwright.sync_api import Page, WebSocketRoute, expect
 from host.testing import host_process
 from tests.browser.conftest import Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
-from tests.browser.liveboard import draw, picture, settle, wait_until
+from tests.browser.liveboard import draw, enter, expect_revision, picture, settle, wait_until
 from tests.browser.test_liveboard_files import PNG
 
 pytestmark = pytest.mark.browser
@@ -125,6 +125,21 @@ def test_a_font_that_arrived_before_it_was_asked_for_counts_as_new_once(open_pag
     assert open_page("/-/plugins").page.evaluate(script) == [True, False]
 
 
+def test_an_arrow_ends_at_its_text_on_a_page_that_gets_the_font_late(open_page: Open) -> None:
+    page = enter(open_page, "late-font")
+    page.keyboard.press("t")
+    page.mouse.click(400, 300)
+    page.keyboard.insert_text("Широкие буквы меняют ширину строки")
+    page.keyboard.press("Escape")
+    picture(page)
+    page.keyboard.press("a")
+    draw(page, (900, 500), (600, 305))
+    revision = settle(page)
+    newcomer = enter(open_page, "late-font")
+    expect_revision(newcomer, revision)
+    assert differences([page, newcomer]) == {}
+
+
 KEPT = """async (wanted) => {
   const opening = indexedDB.open("liveboard");
   await new Promise((resolve) => (opening.onsuccess = resolve));
@@ -179,7 +194,7 @@ def test_four_pages_draw_through_kills_of_the_host_and_end_pixel_equal(
     for number in range(ROUNDS):
         if number == min(KILLED_AT):
             settle(*pages)
-            assert len({picture(page) for page in pages}) == 1
+            assert differences(pages) == {}
         for at, page in enumerate(pages):
             act(page, next(actions), random)
             if number in KILLED_AT and at == 1:

@@ -32,6 +32,11 @@ export class Bindings {
     return new Map([...all].map((key) => [key, this.look(marks.get(key), marks)]));
   }
 
+  /** The keys of the lines that were ever tied. */
+  get lines() {
+    return [...this.#lines.values()].flatMap((lines) => [...lines]);
+  }
+
   /** A mark as it is to be drawn. @template {Shown | undefined} T @param {T} shown @param {Marks} marks @returns {T} */
   look(shown, marks) {
     if (!shown?.features || shown.operation.kind !== "shape") return shown;

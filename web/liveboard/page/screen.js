@@ -76,6 +76,8 @@ export function createScreen(frame, board, room) {
   });
   for (const name of ["moves", "people", "change"]) board.addEventListener(name, () => draw(false));
   for (const name of ["tool", "moved"]) editor.addEventListener(name, () => (presence.tell(), draw(false)));
+  // A font changes the size of texts, and so the ends of their lines.
+  stage.addEventListener("fonts", () => frame.dataset.travel || stage.put(stage.bindings.looks(stage.bindings.lines, board.replica.picture)));
   stage.addEventListener("tiles", () => draw());
   editor.addEventListener("draw", () => draw(false));
   editor.addEventListener("view", () => look(true));

@@ -39,7 +39,7 @@ export class Stage extends EventTarget {
   #view;
   #measure = measureIn("sans-serif");
 
-  /** Dispatches `tiles` when tiles have come. @param {HTMLCanvasElement} marks @param {HTMLCanvasElement} above @param {View} view */
+  /** Dispatches `tiles` and `fonts` when they arrive. @param {HTMLCanvasElement} marks @param {HTMLCanvasElement} above @param {View} view */
   constructor(marks, above, view) {
     super();
     this.#marks = marks;
@@ -110,6 +110,7 @@ export class Stage extends EventTarget {
     if (areNew.includes(true)) {
       this.#fontsLoaded += 1;
       this.retheme();
+      this.dispatchEvent(new Event("fonts"));
     }
     this.dispatchEvent(new Event("tiles"));
   }
