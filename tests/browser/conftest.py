@@ -98,6 +98,8 @@ def open_page(browser: Browser, host_url: str) -> Iterator[Open]:
         visit = Visit(context.new_page())
         visits.append((visit, allowed))
         watch(visit)
+        # The first listener switches the interception of file dialogs on, without waiting. A key press can be faster.
+        visit.page.on("filechooser", lambda _: None)
         visit.page.goto(path)
         return visit
 
