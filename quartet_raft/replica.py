@@ -16,6 +16,7 @@ from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, decode_configuration, number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.messages import CONFIGURATION
+from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Machine, Sessions
 from quartet_raft.network.directory import (
     Address,
@@ -224,6 +225,7 @@ class Replica:
             snapshot_every=options.snapshot_every,
             member=directory.member,
             in_background=True,
+            node_class=ResponsiveNode,
         )
         await nursery.start(transport.run)
         await nursery.start(runner.run)

@@ -85,6 +85,7 @@ class NodeRunner:
         threads: trio.CapacityLimiter | None = None,
         member: int = 0,
         in_background: bool = False,
+        node_class: type[Node] = Node,
     ) -> None:
         """A node that starts from `durable`, which is what `storage` holds. `snapshot_every` is in entries.
 
@@ -92,7 +93,7 @@ class NodeRunner:
         while the node goes on, as large ones need; when exactly they are taken is then up to the disk.
         """
         self.clock = clock
-        self.node = Node(member or storage.node, settings, durable, Prng(seed), clock.read())
+        self.node = node_class(member or storage.node, settings, durable, Prng(seed), clock.read())
         self.machine = machine
         self.storage = storage
         self.started = False

@@ -1,0 +1,40 @@
+"""Followers with busy disks keep their leader and its reads, and acknowledge only what is durable."""
+
+import pytest
+
+from plugins.raft.sim import rules
+from plugins.raft.sim.days import LATER, plan_of
+from plugins.raft.sim.world import World
+from quartet_raft.core.responsive_node import ResponsiveNode
+from tests.plugins.raft.scenario import Scenario, Stage
+
+BUSY_DISKS = """group 1 2 3
+campaign 1
+settle
+slow 2
+slow 3
+propose 1 a
+settle
+read 1 r
+settle
+expect answer r ready
+wait 1000
+expect 1 leads
+expect 1 commit 1
+fsync 2
+settle
+expect 1 commit 2"""
+
+
+def test_leader_stays_and_serves_reads_while_both_followers_wait_for_their_disks() -> None:
+    stage = Stage()
+    stage.node_class = ResponsiveNode
+    stage.run(Scenario(__name__, "busy disks", "", tuple(enumerate(BUSY_DISKS.splitlines(), 1))))
+
+
+@pytest.mark.parametrize("first", [2000, LATER])
+def test_no_seed_breaks_a_promise(first: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(rules, "node_class", lambda _: ResponsiveNode)
+    for seed in range(first, first + 15):
+        outcome = World(plan_of(seed)).run()
+        assert outcome.violation == "", f"seed {seed}: {outcome.violation}: {outcome.detail}"
