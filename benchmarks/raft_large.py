@@ -241,7 +241,7 @@ def main() -> None:
     parser.add_argument("--snapshot-every", type=int, default=5000, help="entries")
     parser.add_argument("--writes-per-s", type=float, default=500)
     parser.add_argument("--floor-seconds", type=float, default=15, help="with a thousand keys")
-    parser.add_argument("--seconds-max", type=float, default=120, help="for the snapshots")
+    parser.add_argument("--seconds-max", type=float, default=180, help="for the snapshots")
     given = parser.parse_args()
     small = measure(given, SMALL, 1 << 30, given.floor_seconds)
     large = measure(given, given.keys, given.snapshots, given.seconds_max)

@@ -3,6 +3,7 @@
 Half a second without a heartbeat costs a leader its term, and a store of a gigabyte takes longer than that to write.
 """
 
+import time
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
@@ -15,6 +16,11 @@ from quartet_raft.core.sessions import Sessions
 from quartet_raft.storage import Storage
 
 WRITE_BYTES: Final = 1024 * 1024
+PAUSE_FACTOR: Final = 5
+"""A pause between two parts lasts this many times as long as making the last part did.
+
+Without pauses, each step of a request waits for one part, and the snapshot occupies a whole core.
+"""
 
 
 class Frozen(NamedTuple):
@@ -44,14 +50,15 @@ async def store(frozen: Frozen, storage: Storage, threads: trio.CapacityLimiter 
     try:
         gathered: list[bytes] = []
         size = 0
+        began_s = time.thread_time()
         for part in frozen.parts:
+            await trio.sleep((time.thread_time() - began_s) * PAUSE_FACTOR)
             gathered.append(part)
             size += len(part)
             if size >= WRITE_BYTES:
                 await trio.to_thread.run_sync(storage.write_snapshot_part, writer, gathered, limiter=threads)
                 gathered, size = [], 0
-            else:
-                await trio.lowlevel.checkpoint()
+            began_s = time.thread_time()
         await trio.to_thread.run_sync(storage.write_snapshot_part, writer, gathered, limiter=threads)
         snapshot = await trio.to_thread.run_sync(storage.finish_snapshot, writer, limiter=threads)
     finally:

@@ -131,6 +131,13 @@ RAFT: Final = (
         (
             count("leaders lost", "leader_changes", 0),
             Measure(
+                "read, p99",
+                "read_p99_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("with a thousand keys", "small.read_p99_ms", is_floor=True),),
+            ),
+            Measure(
                 "slowest read",
                 "read_max_ms",
                 "ms",

@@ -6,6 +6,7 @@ nodes remove it at the same place in the log. Nodes of the first release answer 
 """
 
 import struct
+from collections import deque
 from collections.abc import Iterable, Iterator
 from heapq import heappop, heappush
 from typing import Final, NamedTuple, Protocol
@@ -217,7 +218,7 @@ class Store:
     def freeze(self) -> Iterator[bytes]:
         """A point-in-time snapshot, generated lazily in parts while the store keeps running."""
         ends = [(LIFETIMES + key, _TIME.pack(ends_ms)) for key, ends_ms in sorted(self._ends.items())]
-        return _encode_blocks(ends, self._values.freeze())
+        return _encode_blocks(ends, deque(self._values.freeze()))
 
     def restore(self, data: bytes) -> None:
         """Become the store that a snapshot was made of. Raises ValueError for any other bytes."""
@@ -243,14 +244,15 @@ class Store:
             self.listener.replaced()
 
 
-def _encode_blocks(ends: Iterable[tuple[bytes, bytes]], blocks: tuple[Block, ...]) -> Iterator[bytes]:
+def _encode_blocks(ends: Iterable[tuple[bytes, bytes]], blocks: deque[Block]) -> Iterator[bytes]:
     parts: list[bytes] = []
     size = 0
 
     def items() -> Iterator[tuple[bytes, bytes]]:
         yield from ends
-        for block in blocks:
-            yield from sorted(block.items())
+        # Each block is released here. Freeing all overwritten blocks at the end would stall the node.
+        while blocks:
+            yield from sorted(blocks.popleft().items())
 
     for key, value in items():
         parts += (_HEAD.pack(0, len(key), len(value)), key, value)
