@@ -115,12 +115,9 @@ class Stampede:
                     await trio.lowlevel.checkpoint()
             while len(gate) < len(queue):
                 await trio.lowlevel.checkpoint()
-            # What is alive now outlives the run: a collection in the middle need not look at it.
-            gc.freeze()
-            try:
-                await self._fire(gate)
-            finally:
-                gc.unfreeze()
+            # Collecting the young objects now postpones the next collection, which would delay the buyers.
+            gc.collect(0)
+            await self._fire(gate)
 
     async def _fire(self, gate: Gate) -> None:
         if not self.history.gun_ns:
