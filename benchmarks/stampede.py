@@ -3,17 +3,19 @@
     python -m benchmarks.stampede [--runs N] [--buyers N] [--seats N]
 
 Prints one line a run, then one JSON object. Floors are medians, measured in the same process, on the same servers,
-between the runs, and none of them has tasks, a gate or verdicts in it:
+between the runs:
 
 - `redis_floor_ms`: the same SET NX PX, each with an owner's mark of its own as each buyer has, packed by hiredis,
   written as one pipeline to a raw socket, their replies read and parsed. `ratio_to_floor` is the median over it.
 - `redis_wire_ms`: the same with the packing done beforehand.
+- `task_floor_ms`: Trio wakes a task for each buyer twice, as the gun and the reply do. The tasks do nothing else.
 - `commit_floor_ms`: one claim of a free seat through the same pool, alone, until its commit is answered (fsync on).
 
 The buyers are tasks in this process; there is no HTTP in it.
 """
 
 import argparse
+import gc
 import json
 import platform
 import secrets
@@ -33,6 +35,7 @@ from benchmarks.servers import servers
 from plugins.frontrow.core.history import percentile
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.seats.claims import Claim, SeatClaims
+from plugins.frontrow.stampede.gate import Gate
 from plugins.frontrow.stampede.run_store import RunStore
 
 WARM_UP_RUNS = 5
@@ -59,6 +62,32 @@ def redis_floors_ms(url: str, commands: int) -> tuple[float, float]:
     return (ended_ns - began_ns) / 1e6, (ended_ns - packed_ns) / 1e6
 
 
+async def task_floor_ms(buyers: int) -> float:
+    """Milliseconds in which Trio wakes so many waiting tasks twice."""
+    gate = Gate()
+
+    async def buyer() -> None:
+        while True:
+            await gate.wait()
+
+    async def until_all_wait() -> None:
+        while len(gate) < buyers:
+            await trio.lowlevel.checkpoint()
+
+    async with trio.open_nursery() as nursery:
+        for _ in range(buyers):
+            nursery.start_soon(buyer)
+        await until_all_wait()
+        gc.collect(0)
+        began_ns = time.perf_counter_ns()
+        for _ in range(2):
+            gate.release(buyers)
+            await until_all_wait()
+        ended_ns = time.perf_counter_ns()
+        nursery.cancel_scope.cancel()
+    return (ended_ns - began_ns) / 1e6
+
+
 async def commit_floor_ms(store: RunStore, desk: SeatClaims) -> float:
     """One claim of a free seat and its commit, nothing else going on."""
     new_run = await store.begin(secrets.token_hex(6), seed=0, buyers=1, seats=1, timeout_s=60)
@@ -73,6 +102,7 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
     results: list[dict[str, Any]] = []
     redis_floors: list[tuple[float, float]] = []
     commit_floors: list[float] = []
+    task_floors: list[float] = []
     async with front_row(urls, data_dir) as (plugin, postgres):
         durable = [await postgres.fetch_value(f"SHOW {name}") for name in ("fsync", "synchronous_commit")]
         if durable != ["on", "on"]:
@@ -87,6 +117,7 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
             results.append(live.document)
             redis_floors.append(redis_floors_ms(urls["redis_url"], arguments.buyers))
             commit_floors.append(await commit_floor_ms(plugin.stampede.store, desk))
+            task_floors.append(await task_floor_ms(arguments.buyers))
             shown = ("booked", "rejected", "oversold", "verdict", "elapsed_ms")
             print(number - WARM_UP_RUNS + 1, *(f"{name}={live.document[name]}" for name in shown))
         version = await postgres.fetch_value("SHOW server_version")
@@ -108,6 +139,7 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
         "redis_floor_ms": round(floor_ms, 3),
         "redis_wire_ms": round(wire_ms, 3),
         "ratio_to_floor": round(median(elapsed) / floor_ms, 2),
+        "task_floor_ms": round(median(task_floors), 3),
         "commit_floor_ms": round(median(commit_floors), 3),
         "host": {
             "python": platform.python_version(),
