@@ -46,8 +46,8 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
 
     Never raises for a plugin: one that is broken is in `errors`, and the others are looked at all the same.
     """
-    everything, _ = find_candidates()
     candidates, errors = find_candidates(safe_mode=safe_mode)
+    everything = find_candidates()[0] if safe_mode else candidates
     inventory = Inventory(candidates, errors={error.plugin: error for error in errors})
     # In safe mode the sections of plugins that are left out are no mistakes.
     inventory.problems += unknown_plugins(settings, everything)
