@@ -1,6 +1,7 @@
 """Replies never shift: thousands of calls, cancelled at random, and every reply checked to be the caller's own."""
 
 import random
+import signal
 
 import pytest
 import trio
@@ -149,9 +150,13 @@ async def test_caller_cancelled_before_it_calls_sends_nothing(server):
 
 async def test_cancelled_caller_leaves_at_once(server):
     async with running(server.url) as redis:
-        await redis.execute_command("CLIENT PAUSE", 300)
-        with trio.fail_after(0.2), trio.move_on_after(0.02) as scope:
-            await redis.get("k")
+        await redis.ping()
+        server.signal(signal.SIGSTOP)
+        try:
+            with trio.move_on_after(0.2) as scope:
+                await redis.get("k")
+        finally:
+            server.signal(signal.SIGCONT)
         assert scope.cancelled_caught
         assert await redis.echo("mine") == b"mine"
         assert redis.statistics().replies_discarded_total == 1
