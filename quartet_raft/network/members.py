@@ -23,6 +23,8 @@ POLL_S: Final = 0.1
 """How often a node looks whom it must be connected to, and a leader whether a member can be promoted."""
 CHANGE_TIMEOUT_S: Final = 10.0
 ANSWER_TIMEOUT_S: Final = 5.0
+NON_MEMBER_S: Final = 10.0
+"""How long a node keeps a connection that it opened to answer a node outside its list of members."""
 REJOIN_HINT: Final = "To add it again, delete its folder and start it with --join"
 CAUGHT_UP: Final = 256
 """A learner that lacks no more entries is up to date: the rest arrives while the change is made."""
@@ -75,9 +77,16 @@ class Members:
         return directory.was_member and not is_member
 
     def _connect(self) -> None:
-        """Keep connections to all members; a node that has no group yet, to everybody that it knows."""
-        directory, transport = self._directory, self._transport
-        wanted = set(numbers_in(self._runner.node.configuration)) | self._invited or set(directory.peers)
+        """Keep connections to all members; a node that has no group yet, to everybody that it knows.
+
+        A node that is behind has an old list of members. It must still answer a new leader or candidate (thesis §4.1).
+        """
+        directory, transport, node = self._directory, self._transport, self._runner.node
+        wanted = set(numbers_in(node.configuration)) | self._invited or set(directory.peers)
+        since_s = trio.current_time() - NON_MEMBER_S
+        wanted |= {number for number, at_s in transport.unknown_at_s.items() if at_s > since_s}
+        if node.leader:
+            wanted.add(number_of(node.leader))
         for number in transport.numbers:
             if number not in wanted:
                 transport.drop(number)

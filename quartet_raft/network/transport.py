@@ -86,11 +86,15 @@ class TcpTransport:
         self._nursery: trio.Nursery | None = None
         self.lost = 0
         """Messages that did not leave."""
+        self.unknown_at_s: dict[int, float] = {}
+        """By node number, when a message was last dropped because no connection to that node is kept."""
 
     def send(self, message: Message) -> None:
         """Queue a message without blocking. Drop it if the queue is full or the peer is unknown."""
         peer = self._peers.get(number_of(message.to))
         if peer is None or not peer.is_connected or peer.member != message.to:
+            if peer is None:
+                self.unknown_at_s[number_of(message.to)] = trio.current_time()
             self.lost += 1
             return
         if peer.size > BUFFER_BYTES_MAX:

@@ -58,6 +58,23 @@ async def test_members_are_added_and_removed_while_the_group_runs(tmp_path: Path
         assert await nodes.get(other, "colour") == "red"
 
 
+async def test_node_elects_and_follows_a_member_that_joined_while_it_was_away(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 4) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.put(1, "colour", "red")
+        await nodes.settled(1, 2, 3)
+        await nodes.stop(3)
+        await nodes.start(4, among=(1, 4), joins=True)
+        assert (await nodes.insist(1, "POST", "/members", {"id": 4, "address": str(nodes.peers[4])}))[0] == 202
+        await nodes.until(4, lambda members: members.get(4, {}).get("role") == "voter")
+        await nodes.remove(4, 1)
+        await nodes.put(4, "shape", "round")
+        await nodes.stop(1, 2)
+        await nodes.until(4, lambda members: not any(member["is_leader"] for member in members.values()))
+        await nodes.start(3, among=(1, 2, 3))
+        assert await nodes.get(3, "shape") == "round"
+
+
 async def test_removed_follower_hears_of_it_and_ends(tmp_path: Path) -> None:
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
