@@ -71,15 +71,23 @@ def query(url: str, statement: str):
         return cursor.fetchone()[0] if cursor.description else None
 
 
+async def until_ended(*pids: int) -> None:
+    """Wait for the end of processes. It polls, because conda-forge's Python has no `os.pidfd_open`."""
+    with trio.fail_after(120):
+        while any(map(is_running, pids)):  # noqa: ASYNC110
+            await trio.sleep(0.002)
+
+
 def is_running(pid: int) -> bool:
-    """Whether that process runs; a zombie does not."""
+    """Whether that process runs; a zombie does not, once its other threads have ended."""
     try:
-        state = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
-    except FileNotFoundError:
+        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except (FileNotFoundError, ProcessLookupError):
         if Path("/proc/self/stat").exists():
             return False
     else:
-        return state != "Z"
+        state, threads = fields[0], int(fields[17])
+        return state not in "ZX" or threads > 1
     try:
         os.kill(pid, 0)
     except ProcessLookupError:

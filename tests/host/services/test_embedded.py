@@ -5,7 +5,6 @@
 import contextlib
 import os
 import re
-import select
 import signal
 import socket
 import stat
@@ -32,6 +31,7 @@ from tests.host.services.embedded_kit import (
     public_directory,
     query,
     running,
+    until_ended,
 )
 
 linux_only = pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
@@ -347,17 +347,10 @@ async def test_host_killed_takes_its_servers_along_and_the_next_start_finds_the_
 def test_host_killed_takes_its_servers_along_even_when_nobody_starts_again():
     with public_directory() as directory, contextlib.ExitStack() as stack:
         host, ready = stack.enter_context(module_running("--data-dir", str(directory)))
-        pidfds = []
-        for pid in descendants(ready["postgres_pid"]) | descendants(ready["redis_pid"]):
-            with contextlib.suppress(
-                ProcessLookupError
-            ):  # A short-lived one, such as the backend that was logged in to.
-                pidfds.append(os.pidfd_open(pid))
-                stack.callback(os.close, pidfds[-1])
-        assert len(pidfds) > 3
+        pids = descendants(ready["postgres_pid"]) | descendants(ready["redis_pid"])
+        assert len(pids) > 3
         host.kill()
-        for pidfd in pidfds:
-            assert select.select([pidfd], [], [], PATIENCE_S)[0]
+        trio.run(until_ended, *pids)
 
 
 def test_module_ends_with_its_standard_input_and_takes_its_temporary_data_along():

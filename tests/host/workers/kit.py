@@ -12,6 +12,7 @@ import trio
 
 from host.api import PoolLimits, TrioTransport
 from host.testing import HostProcess
+from tests.host.services.embedded_kit import until_ended
 
 PATIENCE_S = 120
 UP = {"ready", "degraded"}
@@ -62,12 +63,8 @@ async def client_of(host: HostProcess, pid: int, pids: dict[int, int]) -> AsyncI
 
 async def kill(pid: int) -> None:
     """Kill a process, and wait for its end."""
-    ended = os.pidfd_open(pid)
-    try:
-        os.kill(pid, signal.SIGKILL)
-        await trio.lowlevel.wait_readable(ended)
-    finally:
-        os.close(ended)
+    os.kill(pid, signal.SIGKILL)
+    await until_ended(pid)
 
 
 async def logged(host: HostProcess, text: str, since: int) -> None:

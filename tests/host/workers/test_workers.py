@@ -20,6 +20,7 @@ from aiosmtpd.controller import Controller
 
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
+from tests.host.services.embedded_kit import until_ended
 from tests.host.workers.kit import PATIENCE_S, client_of, kill, new_client, only, whole
 from tests.plugins.liveboard.conftest import Client, stroke
 
@@ -276,9 +277,6 @@ async def test_workers_end_with_their_host(tmp_path: Path, postgres_url: str, re
         data_dir=tmp_path,
         sets=("server.workers=2",),
     ) as host:
-        ends = [os.pidfd_open(pid) for pid in (await whole(host)).values()]
+        pids = (await whole(host)).values()
         host.process.kill()
-        with trio.fail_after(PATIENCE_S):
-            for ended in ends:
-                await trio.lowlevel.wait_readable(ended)
-                os.close(ended)
+        await until_ended(*pids)
