@@ -107,9 +107,10 @@ async def left_of(pids: Iterable[int]) -> list[int]:
 def descendants(pid: int) -> set[int]:
     """`pid` and the processes below it, as far as they have not lost their parent. Linux only."""
     found = {pid}
-    for path in Path(f"/proc/{pid}/task").glob("*/children"):
-        for child in path.read_text().split():
-            found |= descendants(int(child))
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        for path in Path(f"/proc/{pid}/task").glob("*/children"):
+            for child in path.read_text().split():
+                found |= descendants(int(child))
     return found
 
 
