@@ -8,6 +8,7 @@ import contextlib
 import errno
 import ipaddress
 import socket
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import import_module
@@ -39,6 +40,9 @@ FULL_ANSWER = (
     b"HTTP/1.1 503 Service Unavailable\r\ncontent-type: application/problem+json\r\ncontent-length: %d\r\n"
     b"retry-after: 1\r\nconnection: close\r\n\r\n%b"
 ) % (len(_FULL_BODY), _FULL_BODY)
+
+# conda-forge's Python lacks this constant of Linux.
+TCP_NOTSENT_LOWAT: int | None = getattr(socket, "TCP_NOTSENT_LOWAT", 25 if sys.platform == "linux" else None)
 
 
 class AnswerAborted(HostError):
@@ -208,8 +212,8 @@ def tune_tcp(sock: socket.socket) -> None:
     # Answers are written in few large parts; waiting for more only adds delay.
     sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     # Without this, the kernel takes megabytes ahead for each slow reader.
-    if hasattr(socket, "TCP_NOTSENT_LOWAT"):
-        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX)
+    if TCP_NOTSENT_LOWAT is not None:
+        sock.setsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX)
 
 
 def _bind_tcp(family: int, kind: int, protocol: int, address: Any, backlog_connections: int) -> socket.socket:

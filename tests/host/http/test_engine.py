@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import socket
+import sys
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -10,7 +11,7 @@ import pytest
 
 from host.errors import HostError
 from host.http.certificates import TLS
-from host.http.engine import UNSENT_BYTES_MAX, bind, engine_named, is_loopback, socket_files, urls
+from host.http.engine import TCP_NOTSENT_LOWAT, UNSENT_BYTES_MAX, bind, engine_named, is_loopback, socket_files, urls
 from host.http.limits import KIB, MIB, ConnectionGate, Limits
 
 
@@ -93,7 +94,7 @@ def test_urls_are_addresses_at_which_the_sockets_answer(host: str, scheme: str, 
             assert peer[1] == client.getsockname()[1]
 
 
-@pytest.mark.skipif(not hasattr(socket, "TCP_NOTSENT_LOWAT"), reason="the kernel has no such limit")
+@pytest.mark.skipif(sys.platform not in ("linux", "darwin"), reason="the kernel has no such limit")
 def test_the_kernel_holds_little_for_a_slow_reader() -> None:
     [listener] = bind("127.0.0.1", 0)
     with listener, socket.socket() as peer:
@@ -102,7 +103,7 @@ def test_the_kernel_holds_little_for_a_slow_reader() -> None:
         listener.setblocking(True)
         connection, _ = listener.accept()
         with connection:
-            assert connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT) == UNSENT_BYTES_MAX
+            assert connection.getsockopt(socket.IPPROTO_TCP, TCP_NOTSENT_LOWAT) == UNSENT_BYTES_MAX
             connection.setblocking(False)
             given = 0
             with contextlib.suppress(BlockingIOError):
