@@ -16,7 +16,10 @@ FRONTROW: Final = (
                 "median_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True),),
+                beside=(
+                    Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True),
+                    Beside("Trio wakes 1,000 idle tasks twice", "task_floor_ms", is_floor=True),
+                ),
                 most=10,
                 floor_times=5,
             ),

@@ -59,7 +59,7 @@ def soak_page(run: SoakRun) -> str:
         "",
         "| what | how many |",
         "| --- | --- |",
-        f"| runs: seeds {run.first:,} to {last:,}, and a quarter as many of the kinds of days added later |"
+        f"| runs: seeds {run.first:,} to {last:,}, and a quarter as many with member and disk faults |"
         f" {total.runs:,} |",
         f"| **violations** | **{len(total.failures):,}** |",
         f"| simulated events, the invariants checked after each | {total.events:,} |",
@@ -73,7 +73,7 @@ def soak_page(run: SoakRun) -> str:
     if run.has_spec:
         lines += [
             "The specification is the transcription of the published `raft.tla` in `plugins/raft/sim/spec.py`. It was",
-            "not checked against the original by TLC: that both allow the same rests on reading them side by side.",
+            "not checked against the original by TLC, only by reading both.",
         ]
     lines += [
         f"- `{encode_link(plan)}` {outcome.violation}: {outcome.detail}" for plan, outcome in total.failures[:SHOWN_MAX]
