@@ -1,5 +1,6 @@
 """The stampede through both real layers."""
 
+import gc
 import gzip
 import json
 
@@ -29,6 +30,12 @@ async def test_stampede_books_exactly_the_lesser_of_buyers_and_seats(front_row, 
         "booked": sold,
         "rejected": buyers - sold,
     }
+
+
+async def test_stampede_leaves_the_objects_of_the_start_frozen(front_row):
+    gc.freeze()
+    await run_stampede(front_row, 2, 1)
+    assert gc.get_freeze_count() > 0
 
 
 async def test_one_seat_costs_each_buyer_one_command(front_row):
