@@ -294,7 +294,8 @@ def stalled_disks(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
     while at < 1000 * MS:
         faults += [Fault(at, K.SLOW_DISK, 0, 200 + prng.below(3000))]
         at += (600 + prng.below(600)) * MS
-    return plan, faults
+    # A write that began just before the healing still takes its whole time.
+    return plan._replace(settle_ms=plan.settle_ms + max(fault.b for fault in faults)), faults
 
 
 Day = Callable[[Plan, Prng], tuple[Plan, list[Fault]]]

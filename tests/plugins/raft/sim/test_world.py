@@ -40,6 +40,10 @@ def test_no_seed_breaks_a_promise(first: int) -> None:
         assert outcome.violation == "", f"seed {seed}: {outcome.violation}: {outcome.detail}"
 
 
+def test_recovery_is_judged_after_the_last_stalled_write() -> None:
+    assert World(plan_of(LATER + 976)).run().violation == ""
+
+
 def test_calm_group_elects_once_and_serves() -> None:
     outcome = World(Plan(seed=1, duration_ms=3000)).run()
     assert outcome.violation == ""
