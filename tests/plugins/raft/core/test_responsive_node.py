@@ -5,7 +5,13 @@ import pytest
 from plugins.raft.sim import rules
 from plugins.raft.sim.days import LATER, plan_of
 from plugins.raft.sim.world import World
+from quartet_raft.core.base import Durable
+from quartet_raft.core.configuration import Configuration
+from quartet_raft.core.inputs import Persisted
+from quartet_raft.core.messages import NOOP, AppendEntries, Entry
+from quartet_raft.core.prng import Prng
 from quartet_raft.core.responsive_node import ResponsiveNode
+from quartet_raft.core.settings import Settings
 from tests.plugins.raft.scenario import Scenario, Stage
 
 BUSY_DISKS = """group 1 2 3
@@ -30,6 +36,17 @@ def test_leader_stays_and_serves_reads_while_both_followers_wait_for_their_disks
     stage = Stage()
     stage.node_class = ResponsiveNode
     stage.run(Scenario(__name__, "busy disks", "", tuple(enumerate(BUSY_DISKS.splitlines(), 1))))
+
+
+def test_follower_does_not_acknowledge_an_old_leaders_entry_to_a_new_leader() -> None:
+    node = ResponsiveNode(2, Settings(), Durable.first(Configuration((1, 2, 3))), Prng(1), 0)
+    node.handle(0, AppendEntries(1, 1, 2, 0, 0, 0, 1, (Entry(1, 1, NOOP, b""),)))
+    node.handle(0, Persisted(node.token))
+    assert node.log.durable == 1
+    # Node 3 has an entry of term 2 at the same index. Its second heartbeat arrives while node 2 writes the new term.
+    for round_ in (1, 2):
+        assert node.handle(0, AppendEntries(2, 3, 2, 1, 2, 0, round_, ())).send == ()
+    assert [answer.success for answer in node.handle(0, Persisted(node.token)).send] == [False, False]
 
 
 @pytest.mark.parametrize("first", [2000, LATER])
