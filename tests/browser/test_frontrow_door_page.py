@@ -16,6 +16,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 from plugins.frontrow.door.pictures import code_in
 from plugins.frontrow.tickets.qr import runs
 from tests.browser.conftest import ARGUMENTS, TIMEOUT_MS, Open, find_chromium
+from tests.browser.liveboard import wait_until
 from tests.browser.tour import ACCOUNT
 
 pytestmark = pytest.mark.browser
@@ -111,7 +112,7 @@ def test_camera_lets_a_ticket_in_once_and_the_phone_goes_on_without_a_network(
     expect(verdict).to_contain_text("Let in")
     expect(verdict).to_contain_text("Zoë Ångström")
     expect(state).to_contain_text("1 of 2 are in. Connected.")
-    page.wait_for_function("caches.match('/frontrow/door').then(Boolean)")
+    wait_until(page, "caches.match('/frontrow/door').then(Boolean)")
 
     page.context.set_offline(True)
     page.reload()

@@ -1,9 +1,9 @@
-"""Visitors who press a button before its script has loaded."""
+"""Pages whose scripts arrive late, or only at the second attempt."""
 
 import pytest
-from playwright.sync_api import Browser, Route
+from playwright.sync_api import Browser, Route, expect
 
-from tests.browser.conftest import TIMEOUT_MS
+from tests.browser.conftest import TIMEOUT_MS, Open
 from tests.browser.tour import STOPS, Stop, ready
 
 pytestmark = pytest.mark.browser
@@ -49,3 +49,26 @@ def test_no_button_leads_astray_before_its_script_is_there(browser: Browser, hos
     ready(page)
     assert page.url == host_url + path
     context.close()
+
+
+@pytest.mark.parametrize(
+    ("name", "script", "part"),
+    [
+        ("frontrow-theatre", "sale-panel.js", "#sale[data-live=yes]"),
+        ("frontrow", "lab.js", "#faults [data-fault]"),
+        ("raft-lab", "controls.js", ".experiment"),
+        ("raft-lab", "below.js", "#logs td.entry"),
+        ("gateway", "below.js", "steady-stream button:enabled"),
+    ],
+)
+def test_a_part_arrives_after_its_first_download_failed(
+    open_page: Open, host_url: str, name: str, script: str, part: str
+) -> None:
+    page = open_page("/livez", allowed=("ERR_FAILED",)).page
+    page.route(f"**/{script}", lambda route: route.abort(), times=1)
+    with page.expect_event("requestfailed", lambda request: request.url.endswith(script)):
+        page.goto(next(stop for stop in STOPS if stop.name == name).at(host_url))
+        if name == "frontrow-theatre":
+            expect(page.locator("#event")).to_have_attribute("data-ready", "yes")
+        page.keyboard.press("Tab")
+    expect(page.locator(part).first).to_be_attached()

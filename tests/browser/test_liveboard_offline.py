@@ -99,3 +99,13 @@ def test_every_tool_can_be_pressed_beside_the_banner(open_page: Open, width: int
     page.keyboard.press("n")
     for button in page.locator(":is(.board-tools, .board-style) button:visible").all():
         button.click(trial=True)
+
+
+def test_a_board_that_loses_its_host_before_it_has_a_copy_takes_strokes(open_page: Open) -> None:
+    page = open_page("/livez", allowed=CUT_OFF).page
+    page.route_web_socket("**/socket", lambda socket: socket.close())
+    page.route("**/{offline,editing_tools}.js", lambda route: route.abort())
+    with page.expect_event("requestfailed", lambda request: request.url.endswith("/offline.js")):
+        page.goto("/liveboard/uncached")
+    draw(page, (300, 300), (400, 350))
+    expect(page.locator("[data-light=local]").first).to_have_text("1")

@@ -21,7 +21,7 @@ def make_room(host_url: str, **wish: object) -> Any:
 
 def test_view_link_shows_the_board_and_changes_nothing(open_page: Open, host_url: str) -> None:
     room = make_room(host_url, title="Plans")
-    author = open_page(room["edit_url"]).page
+    author = enter(open_page, room["edit_url"].removeprefix("/liveboard/"))
     draw(author, (300, 300), (400, 350))
     expect_revision(author, 1)
     viewer = open_page(room["view_url"]).page
@@ -43,7 +43,7 @@ def test_view_link_shows_the_board_and_changes_nothing(open_page: Open, host_url
     draw(author, (300, 400), (400, 450))
     expect_revision(viewer, 2)
     expect(viewer.locator("[data-light=local]")).to_have_text("0")
-    assert open_page(f"/liveboard/{room['room']}").page.locator("#trouble").inner_text() != ""
+    expect(open_page(f"/liveboard/{room['room']}").page.locator("#trouble")).to_be_visible()
 
 
 def test_password_is_asked_for_until_it_is_right_and_kept_for_the_tab(open_page: Open, host_url: str) -> None:
@@ -81,7 +81,7 @@ def test_board_is_made_and_listed(open_page: Open) -> None:
 
 def test_what_others_drew_is_theirs_where_the_room_says_so(open_page: Open, host_url: str) -> None:
     room = make_room(host_url, others=False)
-    author, other = (open_page(room["edit_url"]).page for _ in range(2))
+    author, other = (enter(open_page, room["edit_url"].removeprefix("/liveboard/")) for _ in range(2))
     draw(author, (300, 300), (400, 350))
     expect_revision(other, 1)
     shown = picture(other)
@@ -176,9 +176,9 @@ def test_killed_server_loses_nothing_and_the_page_comes_back(open_page: Open, ho
     digest = expect_revision(page, 1)
     page.get_by_role("button", name="Proof").click()
     note = page.locator("#break-note")
-    page.get_by_role("button", name=re.compile("^Kill the server")).click()
-    expect(note).to_have_text(re.compile("^Killed"))
-    expect(page.locator(BOARD)).not_to_have_attribute("data-state", "live")
+    with page.expect_websocket(lambda socket: "/liveboard/" in socket.url):
+        page.get_by_role("button", name=re.compile("^Kill the server")).click()
+        expect(note).to_have_text(re.compile("^Killed"))
     expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
     assert expect_revision(page, 1) == digest
     draw(page, (300, 400), (400, 450))

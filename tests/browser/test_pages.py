@@ -146,7 +146,8 @@ def test_it_comes_back_after_a_reload_and_by_the_back_button(arrival: Arrival) -
 @of_its_own
 def test_it_says_that_it_is_offline_and_comes_back(arrival: Arrival) -> None:
     page = arrival.page
-    with faults_allowed(arrival.visit, "ERR_INTERNET_DISCONNECTED"):
+    # A request that passes through a service worker fails with ERR_FAILED, any other with ERR_INTERNET_DISCONNECTED.
+    with faults_allowed(arrival.visit, "net::ERR_"):
         page.context.set_offline(True)
         expect(page.locator(".gone-banner")).to_contain_text("The host does not answer")
         page.context.set_offline(False)

@@ -161,7 +161,7 @@ def test_open_pages_survive_a_host_that_is_killed_and_comes_back(
         for banner in banners:
             expect(banner).to_contain_text("The host does not answer")
         # The first does not come back by itself from here on, so that it is the button that brings it back.
-        told.clock.pause_at(told.evaluate("Date.now()") / 1000 + 1)
+        told.clock.pause_at(told.evaluate("Date.now()") / 1000 + PATIENCE_MS / 1000)
         host.start_again()
         banners[0].get_by_role("button", name="Try now").click()
         told.clock.resume()

@@ -9,7 +9,7 @@ import { WORDS } from "/assets/components/verdict-mark.js";
 import { Problem } from "/assets/fetch.js";
 import { count, shortMoment, span } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
-import { wanted } from "/assets/wanted.js";
+import { retryImport, wanted } from "/assets/wanted.js";
 import { followPicture } from "./clock.js";
 import { RunResult, stamp } from "./run-result.js";
 import { runStampede } from "./runner.js";
@@ -36,7 +36,7 @@ let shownProblem = null;
 
 followPicture(stage);
 const lab = /** @type {HTMLElement} */ (document.getElementById("lab"));
-void wanted([lab]).then(() => import("./lab/lab.js"));
+void wanted([lab]).then(() => retryImport(() => import("./lab/lab.js")));
 for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (document.querySelectorAll(".quick-faults button"))) {
   button.addEventListener("click", async () => (await import("./lab/lab.js")).strike(button.value));
   button.disabled = false;

@@ -9,7 +9,7 @@ import { Problem, requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
 import { Stream } from "/assets/stream.js";
-import { wanted } from "/assets/wanted.js";
+import { retryImport, wanted } from "/assets/wanted.js";
 import { LanePicture } from "./lane-picture.js";
 import { GatewayProof } from "./proof.js";
 import { RequestList, ROWS_MAX } from "./request-list.js";
@@ -60,7 +60,7 @@ const stream = new Stream(`${API}/events`, { onEvent: heard, onState: showLink }
 setInterval(() => showLink(stream.state), 1000);
 
 void wanted([".break", "gateway-playground", "#client-code"].map((selector) => element(selector, HTMLElement))).then(async () => {
-  below = await import("./below.js");
+  below = await retryImport(() => import("./below.js"));
   below.enable(RUNNING.has(pluginState));
   if (lastStatus !== null) below.show(lastStatus);
 });

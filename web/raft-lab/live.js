@@ -4,7 +4,7 @@ import "/assets/components/tab-set.js";
 import { one, write } from "/assets/dom.js";
 import { ago, counted } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
-import { wanted } from "/assets/wanted.js";
+import { retryImport, wanted } from "/assets/wanted.js";
 import { API, act, whileBusy } from "./lab.js";
 import { Meter } from "./meter.js";
 import { RaftProof } from "./proof.js";
@@ -56,7 +56,7 @@ export class Lab {
       if (this.#stream !== null) this.#link(this.#stream.state);
     }, METER_EVERY_MS);
     void wanted([one("tab-set", HTMLElement), one("#below", HTMLElement)])
-      .then(() => import("./controls.js"))
+      .then(() => retryImport(() => import("./controls.js")))
       .then(({ Controls }) => {
         const controls = new Controls(this.#model, ring, this.#heard.showProblem);
         this.#controls = controls;

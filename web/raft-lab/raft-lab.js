@@ -6,7 +6,7 @@ import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { follow } from "/assets/overview.js";
-import { wanted } from "/assets/wanted.js";
+import { retryImport, wanted } from "/assets/wanted.js";
 import { TimelineData } from "./timeline-data.js";
 import { Lab } from "./live.js";
 import { Model } from "./model.js";
@@ -49,7 +49,7 @@ const recording = new URLSearchParams(location.search).get("recording");
 const lab = recording === null ? new Lab(model, { onDelta: heard, onState: began, onLink: linked, showProblem }) : null;
 if (recording !== null) void replay(recording);
 requestAnimationFrame(frame);
-void wanted([one("#logs", HTMLElement), one("#below", HTMLElement)]).then(() => import("./below.js")).then(({ Below }) => {
+void wanted([one("#logs", HTMLElement), one("#below", HTMLElement)]).then(() => retryImport(() => import("./below.js"))).then(({ Below }) => {
   below = new Below();
   isDirty = true;
 }, showProblem);

@@ -6,7 +6,7 @@ import { explain } from "/assets/fetch.js";
 import "/assets/host-figures.js";
 import { fromPlugin } from "/assets/from-plugin.js";
 import { follow } from "/assets/overview.js";
-import { wanted } from "/assets/wanted.js";
+import { retryImport, wanted } from "/assets/wanted.js";
 
 /**
  * A part of a page, set up once its plugin runs and somebody is about to look.
@@ -29,7 +29,7 @@ const DEMOS = {
 };
 const RUNNING = new Set(["ready", "degraded"]);
 
-if (document.querySelector("host-score") !== null) void import("/assets/components/host-score.js");
+if (document.querySelector("host-score") !== null) void retryImport(() => import("/assets/components/host-score.js"));
 
 /** Those that are wanted and not set up yet. @type {Set<HTMLElement>} */
 const waiting = new Set();

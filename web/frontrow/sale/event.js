@@ -4,7 +4,7 @@ import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { count } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
-import { wanted } from "/assets/wanted.js";
+import { retryImport, wanted } from "/assets/wanted.js";
 import { money } from "./money.js";
 import { Plan } from "./plan.js";
 import { SeatMap } from "./seat-map.js";
@@ -39,7 +39,7 @@ async function start() {
   map.open(plan, seats, data.name);
 
   const sale = once(async () => {
-    const [{ BoxOffice }, { SalePanel }] = await Promise.all([import("./box-office.js"), import("./sale-panel.js")]);
+    const [{ BoxOffice }, { SalePanel }] = await retryImport(() => Promise.all([import("./box-office.js"), import("./sale-panel.js")]));
     const office = new BoxOffice(eventId, localStorage, (now, before) => made.show(now, before));
     const made = new SalePanel(saleRoot, plan, seats, office, { onShow: (positions) => map.frame(positions), onChange: redraw });
     made.begin();
@@ -53,7 +53,7 @@ async function start() {
     return made;
   });
   const listed = once(async () => {
-    const { SeatList } = await import("./seat-list.js");
+    const { SeatList } = await retryImport(() => import("./seat-list.js"));
     list = new SeatList(one("#seat-list", HTMLElement), plan, seats, { onChoose: choose, onPoint: (position) => map.point(position) });
   });
   one("#as-list", HTMLDetailsElement).addEventListener("toggle", () => void listed());
@@ -152,7 +152,7 @@ async function start() {
 
 /** @param {unknown} error */
 async function fail(error) {
-  const { ProblemNote } = await import("/assets/components/problem-note.js");
+  const { ProblemNote } = await retryImport(() => import("/assets/components/problem-note.js"));
   one("problem-note", ProblemNote).show(error);
 }
 
@@ -163,7 +163,7 @@ async function fail(error) {
  */
 async function enterBy(office, panel) {
   panel.close();
-  const { WaitingRoom } = await import("./waiting-room.js");
+  const { WaitingRoom } = await retryImport(() => import("./waiting-room.js"));
   const room = new WaitingRoom(one("#room", HTMLElement), eventId, office.buyer, localStorage, (ticket) => {
     office.ticket = ticket;
     panel.open();

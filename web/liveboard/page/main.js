@@ -104,7 +104,7 @@ function showState({ state, words }) {
   // A first visitor who only looks does not download the offline copy.
   if (state === "live" && hasTwoScreens()) addEventListener("click", cacheSoon, { once: true });
   else if (state === "live") cacheSoon();
-  else if (["offline", "off"].includes(state) && board.replica.rev === 0) void import("./offline.js").then(({ showCopy }) => showCopy(board, place));
+  else if (["offline", "off"].includes(state) && board.replica.rev === 0) void import("./offline.js").then(({ showCopy }) => showCopy(board, place), () => {});
   showCounts();
 }
 
@@ -204,7 +204,7 @@ editor.addEventListener("theme", () => (toolbar.retheme(), people.list()));
 editor.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
-above.addEventListener("pointerdown", () => void editing(), { once: true });
+above.addEventListener("pointerdown", () => editing().catch(() => {}), { once: true });
 addEventListener("hashchange", () => location.reload());
 addEventListener("beforeunload", (event) => {
   // What the browser keeps is sent by the next page.
