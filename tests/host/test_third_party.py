@@ -4,8 +4,8 @@ Throughout, another plugin (`moon`) must not notice.
 """
 
 import json
-import os
 import re
+import shutil
 import signal
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -59,17 +59,21 @@ def configure(scratch: Scratch, *, tide: bool = True, greeting: str = "Hello") -
 
 @contextmanager
 def edited(path: Path, change: Callable[[str], str]) -> Iterator[None]:
-    """The file with a change for the block. Compiled code may be as old as the file to the second, so it goes too."""
+    """The file with a change for the block."""
     before = path.read_text()
     after = change(before)
     assert after != before
-    path.write_text(after)
-    os.utime(path, ns=(0, 0))
+    rewrite(path, after)
     try:
         yield
     finally:
-        path.write_text(before)
-        os.utime(path, ns=(1, 1))
+        rewrite(path, before)
+
+
+def rewrite(path: Path, text: str) -> None:
+    """Also delete the bytecode: Python reuses it for a file of the same size and the same second."""
+    path.write_text(text)
+    shutil.rmtree(path.parent / "__pycache__", ignore_errors=True)
 
 
 def plugin(client: httpx.Client, name: str) -> dict[str, Any]:
