@@ -26,9 +26,9 @@ def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield host.url
 
 
-def live(open_page: Open, tab: str = "", **options: object) -> Page:
-    """The page with a whole cluster, and one of its tabs."""
-    page = open_page("/raft-lab", **options).page
+def live(open_page: Open, tab: str = "", reduced_motion: str = "reduce", **options: object) -> Page:
+    """The page with a whole cluster, and one of its tabs. Without a GPU, the ring's motion takes most of a core."""
+    page = open_page("/raft-lab", reduced_motion=reduced_motion, **options).page
     expect(page.locator("#phase")).to_have_text("Live.")
     heal(page)
     if tab:
@@ -77,7 +77,7 @@ def test_the_page_is_useful_before_its_script_runs(open_page: Open) -> None:
 
 
 def test_another_leads_on_a_higher_term_after_the_leader_was_killed(open_page: Open) -> None:
-    page = live(open_page, allowed=REFUSED)
+    page = live(open_page, reduced_motion="no-preference", allowed=REFUSED)
     before = term(page)
 
     mark = page.locator("[data-outcome] verdict-mark")
@@ -157,7 +157,7 @@ def test_a_member_is_added_and_removed(open_page: Open) -> None:
 
 
 def test_a_link_is_cut_and_mended_by_a_press_on_it(open_page: Open) -> None:
-    page = live(open_page, "Network")
+    page = live(open_page, "Network", reduced_motion="no-preference")
     expect(page.locator("#links")).to_have_text("All links pass.")
 
     page.locator("[data-link='1-2'] .link-hit").click()
@@ -274,7 +274,7 @@ def test_a_key_is_read_by_lease_once_the_nodes_run_with_it(open_page: Open) -> N
 
 
 def test_the_last_seconds_are_exported_replayed_stepped_through_and_branched(open_page: Open) -> None:
-    page = live(open_page)
+    page = live(open_page, reduced_motion="no-preference")
     page.get_by_role("button", name="Export the last 30 s").click()
     expect(page.locator("#exported")).to_contain_text("The replay came to the same hash", timeout=LONG_MS)
     with page.expect_download() as download:
@@ -373,7 +373,10 @@ def test_each_panel_fits_a_phone(open_page: Open) -> None:
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth"), tab.inner_text()
 
 
-def test_nothing_flies_for_who_wants_no_motion(open_page: Open) -> None:
-    page = live(open_page, reduced_motion="reduce")
+def test_messages_fly_until_the_visitor_asks_for_no_motion(open_page: Open) -> None:
+    page = live(open_page, reduced_motion="no-preference")
+    expect(page.locator(".ring-flights .flight").first).to_be_attached()
+
+    page.emulate_media(reduced_motion="reduce")
 
     expect(page.locator(".ring-flights .flight")).to_have_count(0)

@@ -149,7 +149,7 @@ def test_open_pages_survive_a_host_that_is_killed_and_comes_back(
     host = KilledHost(lambda sets: host_process(**servers, data_dir=tmp_path, sets=sets))
     try:
         stops = [stop for stop in STOPS if stop.name in ALIVE]
-        visits = [Visit(browser.new_context(base_url=host.host.url).new_page()) for _ in stops]
+        visits = [Visit(browser.new_context(base_url=host.host.url, reduced_motion="reduce").new_page()) for _ in stops]
         told = visits[0].page
         told.clock.install()
         for stop, visit in zip(stops, visits, strict=True):

@@ -21,7 +21,7 @@ def test_twenty_tabs_load_and_stay_live_when_one_closes_and_the_host_restarts(
     host = KilledHost(
         lambda sets: host_process(postgres_url=postgres_url, redis_url=redis_server_url, data_dir=tmp_path, sets=sets)
     )
-    context = browser.new_context(base_url=host.host.url)
+    context = browser.new_context(base_url=host.host.url, reduced_motion="reduce")
     context.set_default_timeout(PATIENCE_MS)
     try:
         tabs = []
