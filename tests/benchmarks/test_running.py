@@ -1,10 +1,11 @@
 """One benchmark as a process: its last object, its failure, its time, and what it leaves behind."""
 
 import os
+import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -16,6 +17,14 @@ from benchmarks.machine import commit, machine, versions
 from benchmarks.running import execute, last_object
 from host.measurements import Benchmark, Machine, parse_measurements
 from tests.benchmarks.cases import ENTRY, measured, printed
+
+
+@pytest.fixture(autouse=True)
+def interruptible() -> Iterator[None]:
+    """A shell starts background jobs with SIGINT ignored. Children inherit that, and would use up their grace time."""
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, before)
 
 
 def python(code: str, tmp_path: Path, limit_s: float = 60) -> running.Ended:
