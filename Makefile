@@ -2,8 +2,10 @@ PYTHON ?= python3
 # `make test PYTHON=python3.13`: another Python has an environment of its own, beside .venv.
 VENV := $(if $(filter command,$(origin PYTHON)),.venv-$(notdir $(PYTHON)),.venv)
 BIN := $(VENV)/bin
-# A worker for each core; the tests of a file stay together, since they share a host.
+# tests/conftest.py sets the number of workers. The tests of a file stay together, since they share a host.
 EVERY_CORE := --numprocesses logical --dist loadfile
+# Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
+unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: run test test-pythons test-hypercorn test-clients test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak
 
@@ -70,9 +72,7 @@ test-newest test-lowest: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@)
 
 ## setup: build .venv with everything that the other targets need
-# Tests start hundreds of hosts. Where PYTHONDONTWRITEBYTECODE is set, each of them would compile the source again.
 setup: $(VENV)/.ready
-	@$(BIN)/python -m compileall -q host plugins quartet quartet_raft
 
 # No step installs anything but the versions of the lock files, whatever was published since; pip is the one of the Python.
 PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet

@@ -1,8 +1,12 @@
 """Settings and clean-up for every test."""
 
+import functools
+import os
 import sys
 
+import httpx
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
 
 from host.process import spare_the_collector
@@ -12,9 +16,46 @@ settings.register_profile("quartet", settings(), deadline=None, suppress_health_
 settings.load_profile("quartet")
 
 
+@pytest.hookimpl(wrapper=True, optionalhook=True)
+def pytest_xdist_auto_num_workers():
+    """Start one more worker than there are cores, because many tests wait for a lease, an election or a restart."""
+    count = yield
+    return count if "PYTEST_XDIST_AUTO_NUM_WORKERS" in os.environ else count + 1
+
+
 def pytest_collection_finish():
     """Keep the garbage collector from scanning thousands of tests and their modules again and again."""
     spare_the_collector()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def plain_tracebacks():
+    """Log crashes as the host does. By default structlog draws them with rich, which takes up to a second each."""
+    *processors, _ = structlog.get_config()["processors"]
+    renderer = structlog.dev.ConsoleRenderer(exception_formatter=structlog.dev.plain_traceback)
+    structlog.configure(processors=[*processors, renderer])
+
+
+@pytest.fixture(scope="session", autouse=True)
+def shared_trust_store():
+    """Let httpx's own transports share one TLS context. Each would read the trust store, even for plain HTTP."""
+
+    @functools.cache
+    def context_for(trust_env, *variables):
+        return httpx.create_ssl_context(trust_env=trust_env)
+
+    def sharing(init):
+        def init_shared(transport, verify=True, cert=None, trust_env=True, **options):
+            if verify is True and cert is None:
+                verify = context_for(trust_env, os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR"))
+            init(transport, verify, cert, trust_env, **options)
+
+        return init_shared
+
+    with pytest.MonkeyPatch.context() as patch:
+        for transport in (httpx.HTTPTransport, httpx.AsyncHTTPTransport):
+            patch.setattr(transport, "__init__", sharing(transport.__init__))
+        yield
 
 
 @pytest.fixture

@@ -131,12 +131,12 @@ def test_other_paths_are_shown_whole(path: str) -> None:
 @pytest.fixture
 def restored_logging() -> Iterator[None]:
     root = logging.getLogger()
-    before = (root.handlers[:], root.level)
+    before, config = (root.handlers[:], root.level), structlog.get_config()
     yield
     for handler in root.handlers:
         handler.close()
     root.handlers[:], root.level = before
-    structlog.reset_defaults()
+    structlog.configure(**config)
 
 
 @pytest.mark.usefixtures("restored_logging")
