@@ -14,6 +14,7 @@ Source: libpq 17, "Asynchronous Command Processing" and "Canceling Queries in Pr
 import contextlib
 from collections.abc import Awaitable, Callable
 from functools import partial
+from time import perf_counter
 from typing import Any, Final, TypeVar
 
 import psycopg
@@ -40,6 +41,12 @@ CANCEL_PATIENCE_S: Final = 0.02
 """The first wait for the answer to a cancel request before the request is repeated; doubles each time.
 
 A request that overtakes the statement which it is meant for is dropped by the server, so one is not enough.
+"""
+
+POLL_S: Final = 0.0002
+"""How long a task polls for a result before it sleeps, if the connection's previous result came within this time.
+
+A server on the same machine answers a short statement in less time than a virtual processor takes to sleep and wake up.
 """
 
 _ACTIVE = pq.TransactionStatus.ACTIVE
@@ -78,6 +85,7 @@ class Exchange:
         self._is_shut = False
         self._is_finishing = False
         self._is_overdue = False
+        self._was_quick = False
         self._deadlines = Deadlines.of_this_run()
 
     @property
@@ -171,9 +179,8 @@ class Exchange:
             await self.flush()
         while True:
             try:
-                while pgconn.is_busy():
-                    await trio.lowlevel.wait_readable(self._socket.fd)
-                    pgconn.consume_input()
+                if pgconn.is_busy():
+                    await self._read_result()
             except psycopg.OperationalError:
                 # The server said why before it closed the connection: that is the answer.
                 if found and found[-1].status in _FAILED:
@@ -189,9 +196,8 @@ class Exchange:
     async def next_result(self, found: list[PGresult | None]) -> None:
         """Add the next result of one statement, None at its end. A step for `receive`."""
         await self.flush()
-        while self.pgconn.is_busy():
-            await trio.lowlevel.wait_readable(self._socket.fd)
-            self.pgconn.consume_input()
+        if self.pgconn.is_busy():
+            await self._read_result()
         found.append(self.pgconn.get_result())
 
     async def end_copy(self, found: list[PGresult]) -> None:
@@ -268,6 +274,20 @@ class Exchange:
             self._is_finishing = False
         self.shut()
         raise self._no_answer(self.settle_timeout_s, "settle_timeout_s")
+
+    async def _read_result(self) -> None:
+        """Read until libpq has a whole result. Other tasks run between two polls; see `POLL_S`."""
+        pgconn = self.pgconn
+        # The real clock, because a test's clock may stand still.
+        quick_until_s = perf_counter() + POLL_S
+        while pgconn.is_busy():
+            if self._was_quick and perf_counter() < quick_until_s:
+                await trio.lowlevel.checkpoint()
+            else:
+                await trio.lowlevel.wait_readable(self._socket.fd)
+            # Raises when another task has closed the connection, so we never wait for a closed descriptor.
+            pgconn.consume_input()
+        self._was_quick = perf_counter() < quick_until_s
 
     async def _settle(
         self, step: Callable[[list[T]], Awaitable[None]], found: list[T], interruption: BaseException | None
