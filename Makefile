@@ -7,7 +7,7 @@ EVERY_CORE := --numprocesses logical --dist loadfile
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-pythons test-hypercorn test-clients test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak
+.PHONY: run test test-quick test-pythons test-hypercorn test-clients test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -16,6 +16,10 @@ run: $(VENV)/.run
 ## test: set everything up and pass the tests
 test: setup
 	@$(BIN)/python -m pytest $(EVERY_CORE)
+
+## test-quick: the tests without a browser and without killed processes
+test-quick: setup
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not browser and not chaos"
 
 ## test-pythons: the tests on every Python that is supported, each in an environment of its own
 test-pythons:

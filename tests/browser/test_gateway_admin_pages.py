@@ -9,6 +9,8 @@ from playwright.sync_api import expect
 from host.testing import host_process
 from tests.browser.conftest import Visit
 
+pytestmark = pytest.mark.browser
+
 Open = Callable[..., Visit]
 
 
