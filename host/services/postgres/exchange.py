@@ -283,9 +283,10 @@ class Exchange:
         while pgconn.is_busy():
             if self._was_quick and perf_counter() < quick_until_s:
                 await trio.lowlevel.checkpoint()
+                if self._is_shut:
+                    raise trio.ClosedResourceError
             else:
                 await trio.lowlevel.wait_readable(self._socket.fd)
-            # Raises when another task has closed the connection, so we never wait for a closed descriptor.
             pgconn.consume_input()
         self._was_quick = perf_counter() < quick_until_s
 

@@ -61,7 +61,7 @@ async def test_closing_ends_the_task_that_polls(connection, postgres_url) -> Non
             await until_running(postgres_url, FOREVER)
             await connection.close()
 
-        with trio.fail_after(30), pytest.raises(psycopg.OperationalError, match="closed"):
+        with trio.fail_after(30), pytest.raises(psycopg.OperationalError, match="closed while a statement was running"):
             await connection.execute(FOREVER)
 
 
