@@ -28,6 +28,8 @@ def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool,
     if known and not is_same_place(known, report):
         say("the machine, or a version, is another than in the last run: what that has measured is left out")
         found = {}
+    elif known:
+        report = report.model_copy(update={"versions": known.versions | report.versions})
     went_well = True
     for entry in entries:
         print(f"{entry.name} ... ", end="", flush=True)

@@ -114,9 +114,11 @@ def test_what_is_not_measured_again_stays_unless_the_machine_is_another(
     known = here.model_copy(
         update={"benchmarks": (here.benchmarks[0].model_copy(update={"name": first.name, "title": "kept"}),)}
     )
+    known = known.model_copy(update={"versions": here.versions | {"a peer that is gone": "1"}})
     path = tmp_path / "web/benchmarks/latest.json"
     assert command.measure([second], known, is_quick=False, folder=tmp_path) is True
     assert [each.title for each in parse_measurements(path.read_text(), path).benchmarks] == ["kept", ENTRY.title]
+    assert parse_measurements(path.read_text(), path).versions == known.versions
     elsewhere = known.model_copy(update={"machine": Machine(cpu="other", cores=64, memory_gib=1, kernel="x")})
     command.measure([second], elsewhere, is_quick=False, folder=tmp_path)
     assert [each.name for each in parse_measurements(path.read_text(), path).benchmarks] == [second.name]
