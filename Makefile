@@ -17,7 +17,7 @@ run: $(VENV)/.run
 test: setup
 	@$(BIN)/python -m pytest $(EVERY_CORE)
 
-## test-quick: the tests without a browser and without killed processes
+## test-quick: the tests that need no browser and are not marked `chaos`
 test-quick: setup
 	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not browser and not chaos"
 
