@@ -8,6 +8,7 @@ Files of the first release begin with another magic and hold the checksum first;
 
 import fcntl
 import os
+import secrets
 import struct
 import threading
 import time
@@ -79,7 +80,8 @@ class SnapshotWriter:
         self._configuration = configuration
         self._files = files
         self._path = path_of(folder, index, term)
-        self._temporary = self._path.with_suffix(".part")
+        # The node's own snapshot and one from the leader may have the same index and term.
+        self._temporary = self._path.with_suffix(f".{secrets.token_hex(8)}.part")
         self._descriptor = os.open(self._temporary, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
         self._end = self._crc = self._unsynced = 0
         self._write(encode_head(index, term, configuration))
@@ -108,9 +110,10 @@ class SnapshotWriter:
         self._files.write(self._descriptor, encode_crc(self._crc), self._end)
         self._files.sync(self._descriptor)
         self.close()
-        self._temporary.rename(self._path)
+        # Opened first, because a batch in another thread may delete the file as soon as it has its name.
+        stored = StoredData(self._temporary, self._start, size)
+        stored.path = self._temporary.rename(self._path)
         self._files.sync_folder(self._folder)
-        stored = StoredData(self._path, self._start, size)
         return Snapshot(*self._place, self._configuration, stored)
 
     def close(self) -> None:
@@ -121,8 +124,9 @@ class SnapshotWriter:
 
 
 def write_snapshot(folder: Path, snapshot: Snapshot, files: Files) -> None:
-    """Write a snapshot that is not on the disk yet. Raises OSError; blocks."""
-    if isinstance(snapshot.data, StoredData) and snapshot.data.path == path_of(folder, snapshot.index, snapshot.term):
+    """Write a snapshot unless its file is there; an earlier batch may have deleted it. Raises OSError; blocks."""
+    path = path_of(folder, snapshot.index, snapshot.term)
+    if isinstance(snapshot.data, StoredData) and snapshot.data.path == path and path.exists():
         return
     writer = SnapshotWriter(folder, snapshot.index, snapshot.term, snapshot.configuration, files)
     try:
