@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import shutil
 import subprocess
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
@@ -14,6 +13,7 @@ from psycopg import sql
 from host.commands import Exit
 from host.commands.database import Database, use_database
 from host.commands.options import add_config_options
+from host.commands.portable_script import portable
 from host.commands.terminal import Terminal
 from host.errors import HostError
 from host.services.embedded.binaries import find_postgres
@@ -26,9 +26,6 @@ _SCHEMAS: Final = "SELECT DISTINCT plugin FROM quartet.migrations UNION SELECT '
 _OTHER_SESSIONS: Final = """
     SELECT count(*) FROM pg_stat_activity
      WHERE datname = current_database() AND usename IS NOT NULL AND pid <> pg_backend_pid()"""
-# What pg_restore of 17 and later sets to its default, and servers before 17 do not know.
-_UNKNOWN_BEFORE_17: Final = b"SET transaction_timeout = 0;\n"
-_HEAD_BYTES: Final = 4096
 
 
 def add_arguments(parser: ArgumentParser) -> None:
@@ -46,7 +43,10 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
 
     # Before a server starts, and makes an empty database if there is none.
     pg_restore = find_postgres(server_user(), None).folder / "pg_restore"
-    if subprocess.run([pg_restore, "--list", file], capture_output=True, check=False).returncode != 0:
+    listed = subprocess.run([pg_restore, "--list", file], capture_output=True, check=False)
+    if b"unsupported version" in listed.stderr:
+        raise HostError(f"{file} was written by a newer PostgreSQL than {pg_restore}: restore it with a newer Quartet")
+    if listed.returncode != 0:
         raise HostError(f"{file} is not a dump of quartet dump or pg_dump -Fc")
 
     def restore(database: Database) -> int:
@@ -105,8 +105,7 @@ def _feed(reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes]
     psql.write(b"SET client_min_messages = error;\nBEGIN;\n")
     for schema in schemas:
         psql.write(f"DROP SCHEMA IF EXISTS {sql.Identifier(schema).as_string(None)} CASCADE;\n".encode())
-    psql.write(script.read(_HEAD_BYTES).replace(_UNKNOWN_BEFORE_17, b""))
-    shutil.copyfileobj(script, psql)
+    psql.writelines(portable(script))
     if reading.wait() == 0:
         # The script has set the level again, and ANALYZE warns of the tables that only a superuser may analyse.
         psql.write(b"COMMIT;\nSET client_min_messages = error;\nANALYZE;\n")

@@ -11,7 +11,7 @@ import pytest
 
 from host.commands.database import Database
 from host.testing import host_process
-from tests.host.services.embedded_kit import only_postgres, public_directory, running
+from tests.host.services.embedded_kit import only_postgres, public_directory, query, running
 
 ORDERS = "SELECT count(*) FROM frontrow.orders"
 RELEASED = Path(__file__).parents[1] / "released" / "format_1" / "format-1.dump"
@@ -130,3 +130,76 @@ async def test_data_of_an_older_version_are_dumped_as_they_are(directory: Path) 
             pass
     assert quartet("dump", directory / "quartet.dump", data_dir=directory).returncode == 0
     assert (directory / "postgres" / "pgdata" / "PG_VERSION").read_text() == "16\n"
+
+
+async def dump_of(major: int, directory: Path, statements: str) -> Path:
+    """Run the statements as the superuser in new data of that major version, and dump them with `quartet dump`."""
+    with only_postgres(major):
+        async with running("postgres", directory / "old", settings={"fsync": "off"}) as pg:
+            with psycopg.connect(pg.endpoint.url, user="postgres", autocommit=True) as superuser:
+                superuser.execute("SET allow_in_place_tablespaces = on")
+                superuser.execute("CREATE TABLESPACE fast OWNER quartet LOCATION ''")
+                superuser.execute(statements)
+    dumped = quartet("dump", directory / "quartet.dump", data_dir=directory / "old")
+    assert dumped.returncode == 0, dumped.stderr
+    return directory / "quartet.dump"
+
+
+@pytest.mark.parametrize("major", [15, 18])
+async def test_dump_of_a_server_with_other_roles_and_extensions_opens_in_a_new_folder(directory: Path, major) -> None:
+    lookalike = "ALTER TABLE ONLY t ALTER COLUMN c SET (pg_attver=1);"
+    statements = f"""
+        CREATE ROLE reports;
+        CREATE EXTENSION pg_stat_statements;
+        SET ROLE quartet;
+        CREATE EXTENSION citext;
+        CREATE TABLE notes (text citext PRIMARY KEY) TABLESPACE fast;
+        ALTER TABLE notes ALTER text SET (n_distinct = 5);
+        INSERT INTO notes VALUES ('{lookalike}'), ('SET default_tablespace = x;');
+        CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM notes;
+        GRANT SELECT ON notes TO reports, pg_monitor;
+        ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO reports;
+    """
+    dump = await dump_of(major, directory, statements)
+    restored = quartet("restore", dump, data_dir=directory / "new")
+    assert restored.returncode == 0, restored.stderr
+    for skipped in ('role "reports"', '"pg_stat_statements"', '"fast"'):
+        assert skipped in restored.stderr
+    async with running("postgres", directory / "new") as pg:
+        url = pg.endpoint.url
+        assert query(url, "SELECT array_agg(text::text ORDER BY text) FROM notes") == [
+            lookalike,
+            "SET default_tablespace = x;",
+        ]
+        assert query(url, "SELECT count FROM counted") == 2
+        assert query(
+            url, "SELECT attoptions FROM pg_attribute WHERE attname = 'text' AND attrelid = 'notes'::regclass"
+        ) == ["n_distinct=5"]
+        assert query(url, "SELECT has_table_privilege('pg_monitor', 'notes', 'SELECT')") is True
+
+
+async def test_column_marks_of_a_newer_minor_release_do_not_fail_a_restore(directory: Path) -> None:
+    """The catalog is edited to look like that of 15.20, so that this test does not depend on the system's release."""
+    statements = """
+        SET ROLE quartet;
+        CREATE TABLE kept AS SELECT 7 AS n;
+        RESET ROLE;
+        UPDATE pg_attribute SET attoptions = '{pg_attver=22158952}' WHERE attrelid = 'kept'::regclass AND attnum > 0;
+    """
+    restored = quartet("restore", await dump_of(18, directory, statements), data_dir=directory / "new")
+    assert (restored.returncode, "WARNING" in restored.stderr) == (0, False), restored.stderr
+    assert quartet("psql", "-c", "SELECT n FROM kept", "--", "-tA", data_dir=directory / "new").stdout == "7\n"
+
+
+async def test_table_that_needs_a_skipped_extension_fails_the_restore(directory: Path) -> None:
+    statements = "CREATE EXTENSION earthdistance CASCADE; SET ROLE quartet; CREATE TABLE places (at earth)"
+    failed = quartet("restore", await dump_of(18, directory, statements), data_dir=directory / "new")
+    assert failed.returncode == 1
+    assert 'type "public.earth" does not exist' in failed.stderr
+    assert "nothing was changed" in failed.stderr
+
+
+def test_dump_of_a_newer_format_is_named_as_such(directory: Path) -> None:
+    newer = directory / "newer.dump"
+    newer.write_bytes(b"PGDMP\x01\x63" + RELEASED.read_bytes()[7:])
+    assert "written by a newer PostgreSQL" in quartet("restore", newer, data_dir=directory).stderr

@@ -7,7 +7,8 @@
 A file each: `binaries` finds the programs, which `conda_forge` installs with `download`, `installing` says how to get
 one that is missing, `directories` decides where and as whom they run, `launch` and `child` run them, `leftovers` ends
 what an earlier host left, `wire` asks whether they answer, `supervise` restarts them. `redis` is one server;
-`postgres` is `postgres_server` on the folders of `cluster`, which `upgrade` moves to a newer major version.
+`postgres` is `postgres_server` on the folders of `cluster`, which `upgrade` and `sql_copy` move to a newer major
+version.
 """
 
 from host.services.embedded.directories import TakenByAnotherHost

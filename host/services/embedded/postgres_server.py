@@ -10,8 +10,9 @@ import math
 import os
 import re
 import signal
+import sys
 import threading
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
 
 import trio
@@ -38,6 +39,8 @@ _IMMEDIATE = (signal.SIGQUIT, IMMEDIATE_STOP_TIMEOUT_S)
 SETTINGS: Mapping[str, str] = {
     "fsync": "on",
     "synchronous_commit": "on",
+    # The default of macOS leaves commits in the drive's cache (postgresql.org/docs/current/wal-reliability.html).
+    **({"wal_sync_method": "fsync_writethrough"} if sys.platform == "darwin" else {}),
     "max_connections": "100",
     "shared_buffers": "128MB",
     "max_wal_size": "512MB",
@@ -122,6 +125,15 @@ class PostgresServer:
         if how is not signal.SIGINT:
             with trio.CancelScope(shield=True):
                 await clear_leftovers(self.directories)
+
+    @contextlib.asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Run the server for the length of the block, without restarts."""
+        child = await self.start()
+        try:
+            yield
+        finally:
+            await self.stop(child)
 
     def _command(self) -> list[str | Path]:
         settings = dict(self._settings) | {

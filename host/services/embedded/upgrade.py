@@ -1,14 +1,16 @@
 """Moving the embedded data to a newer major version of PostgreSQL, while the version that made them is still there.
 
-pg_upgrade copies the data into a new cluster beside them. The copy is opened once, and only then takes their place by
-renames (see `cluster`): whatever fails before that, and a kill at any moment, leaves the data as they were.
+pg_upgrade copies the data into a new cluster beside them; if it fails, `sql_copy` tries. The copy is opened once, and
+only then takes their place by renames (see `cluster`): whatever fails before that, and a kill at any moment, leaves the
+data as they were.
 """
 
 import contextlib
 import os
 import shutil
 import signal
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 from pathlib import Path
 
 import trio
@@ -19,6 +21,7 @@ from host.services.embedded.binaries import PostgresBinaries
 from host.services.embedded.child import Child
 from host.services.embedded.directories import ServerDirectories, log, make_private
 from host.services.embedded.postgres_server import DATABASE, PostgresServer, clear_leftovers
+from host.services.embedded.sql_copy import copy_as_sql
 
 # What the new cluster needs beside the copied data: its own catalogs, and its write-ahead log while it is filled.
 NEW_CLUSTER_BYTES = 256 << 20
@@ -44,19 +47,14 @@ async def upgrade(
             f"pg_upgrade cannot work in {directories.home}, whose name has {' '.join(sorted(unsafe))} in it"
         )
     size = await trio.to_thread.run_sync(_bytes_in, data)
-    free = shutil.disk_usage(directories.home).free
-    if free < size + NEW_CLUSTER_BYTES:
-        raise HostError(
-            f"this needs {(size + NEW_CLUSTER_BYTES) // _MB} MB free in {directories.home}, "
-            f"and there are {free // _MB} MB"
-        )
+    _check_room(directories.home, size + NEW_CLUSTER_BYTES)
     log.info("upgrading the embedded database, %d MB, from PostgreSQL %s to %s", size // _MB, old.version, new.version)
     # Its end is a clean one, which pg_upgrade asks for, and after a crash recovers the data first.
     await _open_once(PostgresServer(directories, old, settings))
     cluster.discard_replaced(directories.home)
     try:
-        unfinished = await cluster.initdb(directories, new)
-        await _run_pg_upgrade(directories, settings, old, new, unfinished, size)
+        unfinished = cluster.unfinished_folder(directories.home)
+        await _with_progress(partial(_copy, directories, settings, old, new, size), unfinished, size)
         await _open_once(PostgresServer(directories, new, settings, unfinished), "ANALYZE")
         cluster.replace(directories.home, unfinished)
     except OSError as error:
@@ -66,15 +64,56 @@ async def upgrade(
     log.info("the embedded database is upgraded to PostgreSQL %s", new.version)
 
 
+def _check_room(home: Path, needed_bytes: int) -> None:
+    free = shutil.disk_usage(home).free
+    if free < needed_bytes:
+        raise HostError(f"this needs {needed_bytes // _MB} MB free in {home}, and there are {free // _MB} MB")
+
+
+async def _copy(
+    directories: ServerDirectories, settings: Mapping[str, str], old: PostgresBinaries, new: PostgresBinaries, size: int
+) -> None:
+    """Copy the data, which have `size` bytes, into a new cluster in the unfinished folder."""
+    unfinished = await cluster.initdb(directories, new)
+    # pg_upgrade writes a script into its directory, which deletes the old data.
+    scratch = unfinished.with_name(f"{unfinished.name}-scratch")
+    make_private(scratch, directories.owner)
+    try:
+        await _run_pg_upgrade(directories, settings, old, new, unfinished, scratch)
+    except HostError as first:
+        log.info("pg_upgrade cannot copy these data, so they are copied as SQL")
+        try:
+            await trio.to_thread.run_sync(shutil.rmtree, unfinished)
+            # The script needs about as much room as the data.
+            _check_room(directories.home, 2 * size + NEW_CLUSTER_BYTES)
+            await cluster.initdb(directories, new)
+            await copy_as_sql(directories, settings, old, new, unfinished, scratch)
+        except HostError as second:
+            raise HostError(f"{first}; the copy as SQL failed too: {second}") from second
+    shutil.rmtree(directories.home / _REPORTS, ignore_errors=True)
+
+
+async def _with_progress(copy: Callable[[], Awaitable[None]], unfinished: Path, size: int) -> None:
+    """Run `copy`, and log how far it is. Its errors are raised as they are, outside any exception group."""
+    failure = None
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(_tell_progress, unfinished, size)
+        try:
+            await copy()
+        except (HostError, OSError) as error:
+            failure = error
+        nursery.cancel_scope.cancel("the copy has ended")
+    if failure is not None:
+        raise failure
+
+
 async def _open_once(server: PostgresServer, *statements: str) -> None:
     """Start the server, run the statements in the database as its superuser, and stop it cleanly."""
-    child = await server.start()
-    try:
-        await wire.postgres_session(server.socket, cluster.SUPERUSER, DATABASE, statements)
-    except (OSError, trio.BrokenResourceError, wire.Refused) as error:
-        raise HostError(f"postgres was lost while it was tried: {error}") from error
-    finally:
-        await server.stop(child)
+    async with server.running():
+        try:
+            await wire.postgres_session(server.socket, cluster.SUPERUSER, DATABASE, statements)
+        except (OSError, trio.BrokenResourceError, wire.Refused) as error:
+            raise HostError(f"postgres was lost while it was tried: {error}") from error
 
 
 async def _run_pg_upgrade(
@@ -83,11 +122,8 @@ async def _run_pg_upgrade(
     old: PostgresBinaries,
     new: PostgresBinaries,
     unfinished: Path,
-    size: int,
+    scratch: Path,
 ) -> None:
-    # pg_upgrade writes a script into its directory, which deletes the old data.
-    scratch = unfinished.with_name(f"{unfinished.name}-scratch")
-    make_private(scratch, directories.owner)
     named = f"-c cluster_name={directories.token}"
     command: list[str | Path] = [
         new.folder / "pg_upgrade", "--old-bindir", old.folder, "--new-bindir", new.folder,
@@ -101,10 +137,7 @@ async def _run_pg_upgrade(
         command, owner=directories.owner, directory=scratch, log=directories.log, death_signal=signal.SIGKILL
     )
     try:
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(_tell_progress, unfinished, size)
-            status = await child.wait()
-            nursery.cancel_scope.cancel("pg_upgrade has ended")
+        status = await child.wait()
     finally:
         await child.stop()
         # What it started has sessions of its own.

@@ -13,7 +13,7 @@ import pytest
 import trio
 
 from host.errors import HostError
-from host.services.embedded import TakenByAnotherHost, binaries, cluster, conda_forge, upgrade
+from host.services.embedded import TakenByAnotherHost, binaries, cluster, conda_forge, run_embedded_postgres, upgrade
 from host.services.embedded.owner import server_user
 from tests.host.services.embedded_kit import (
     PATIENCE_S,
@@ -86,6 +86,50 @@ async def test_host_killed_anywhere_in_an_upgrade_leaves_the_data_for_the_next_s
         assert (home / "pgdata" / "PG_VERSION").read_text() == "16\n"
     async with running("postgres", directory, settings=FAST) as pg:
         assert pg.endpoint.version.startswith("18.")
+        assert_whole(pg.endpoint.url)
+
+
+def break_pg_upgrade(monkeypatch):
+    async def fail(*arguments):
+        raise HostError("pg_upgrade failed")
+
+    monkeypatch.setattr(upgrade, "_run_pg_upgrade", fail)
+
+
+async def test_data_that_pg_upgrade_refuses_are_copied_as_sql_with_all_roles_and_databases(directory, monkeypatch):
+    home = await make_data(directory, 15)
+    with only_postgres(15):
+        async with running("postgres", directory, settings=FAST) as pg:
+            with psycopg.connect(pg.endpoint.url, user=cluster.SUPERUSER, autocommit=True) as superuser:
+                superuser.execute("CREATE ROLE reports; GRANT SELECT ON kept TO reports")
+            query(pg.endpoint.url, "CREATE SEQUENCE numbers; SELECT setval('numbers', 41)")
+            query(pg.endpoint.url, "CREATE DATABASE other")
+            query(f"{pg.endpoint.url}&dbname=other", "CREATE TABLE notes AS SELECT E'\\nCREATE ROLE postgres;\\n' AS t")
+    break_pg_upgrade(monkeypatch)
+    async with running("postgres", directory) as pg:
+        url = pg.endpoint.url
+        assert pg.endpoint.version.startswith("18.")
+        assert_whole(url)
+        assert query(url, "SELECT nextval('numbers')") == 42
+        assert query(url, "SELECT has_table_privilege('reports', 'kept', 'SELECT')") is True
+        assert query(url, "SELECT pg_has_role('pg_monitor', 'member')") is True
+        assert query(url, "SHOW fsync") == "on"
+        assert query(f"{url}&dbname=other", "SELECT t FROM notes") == "\nCREATE ROLE postgres;\n"
+    assert not (home / "pg_upgrade_failed").exists()
+
+
+async def test_copy_as_sql_that_is_cancelled_leaves_the_old_data(directory, monkeypatch):
+    home = await make_data(directory, 16)
+    break_pg_upgrade(monkeypatch)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(run_embedded_postgres, directory)
+        with trio.fail_after(PATIENCE_S):
+            while not any(home.glob("pgdata.new-*/postmaster.pid")):  # noqa: ASYNC110
+                await trio.sleep(0.001)
+        nursery.cancel_scope.cancel()
+    assert [path.name for path in home.glob("pgdata*")] == ["pgdata"]
+    async with running("postgres", directory, settings=FAST, upgrades=False) as pg:
+        assert pg.endpoint.version.startswith("16.")
         assert_whole(pg.endpoint.url)
 
 
