@@ -9,7 +9,7 @@ from pydantic import BaseModel
 
 from host.asgi.body import parse_json
 from host.errors import HostError, HttpProblem
-from host.text_files import decode_text, stray_character
+from host.text_files import decode_text, editor_flaw, with_plain_line_ends
 
 Model = TypeVar("Model", bound=BaseModel)
 
@@ -24,13 +24,16 @@ async def read_json_file(path: Path, model: type[Model]) -> Model:
         data = await trio.Path(path).read_bytes()
     except OSError as error:
         raise HostError(f"{path}: {error.strerror or error}") from None
-    text = decode_text(data, str(path))
+    # JSON allows every kind of line end, but its parser counts only LF for the place of a mistake.
+    text = with_plain_line_ends(decode_text(data, str(path)))
     try:
         return parse_json(text.encode(), model)
     except HttpProblem as problem:
         reason = problem.detail
         if place := re.search(r" at line (\d+) column (\d+)$", reason):
-            line, column = int(place[1]), int(place[2])
-            cause = stray_character(text.split("\n")[line - 1], column)
-            reason = f"{cause} (line {line})" if cause else reason.replace("the body", "the file")
+            line = int(place[1])
+            # The parser counts bytes.
+            before = text.split("\n")[line - 1].encode()[: max(int(place[2]) - 1, 0)]
+            flaw = editor_flaw(text, line, len(before.decode(errors="ignore")) + 1)
+            reason = f"{flaw.cause} (line {flaw.line})" if flaw else reason.replace("the body", "the file")
         raise HostError(f"{path}: {reason}") from None

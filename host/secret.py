@@ -14,7 +14,7 @@ from pydantic_core import core_schema
 
 from host.errors import HostError
 from host.redaction import REDACTED, redact_url
-from host.text_files import decode_text
+from host.text_files import code_fence, decode_text, invisible_character
 from host.units import unusable
 
 # A secret file larger than this is a wrong path, not a secret.
@@ -153,16 +153,23 @@ def _read_secret_file(path: Path) -> str:
     try:
         with path.expanduser().open("rb") as file:
             data = file.read(SECRET_FILE_BYTES_MAX + 1)
-        text = decode_text(data, str(path)).strip()
+        whole = decode_text(data, str(path))
     except (OSError, RuntimeError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         raise unusable(f"a readable file {str(path)!r}", reason.lower()) from None
     except HostError:
-        raise unusable(f"text in UTF-8 in the file {str(path)!r}", "other bytes") from None
+        # The decoder's message shows a byte of the secret.
+        found = "other bytes — save the file as plain text in UTF-8"
+        raise unusable(f"text in UTF-8 in the file {str(path)!r}", found) from None
     if len(data) > SECRET_FILE_BYTES_MAX:
         raise unusable(f"at most {SECRET_FILE_BYTES_MAX} bytes in the file {str(path)!r}", "more")
+    text = whole.strip()
     if not text:
         raise unusable(f"a secret in the file {str(path)!r}", "it empty")
+    if fence := code_fence(whole):
+        raise unusable(f"only a secret in line {fence.line} of the file {str(path)!r}", fence.cause)
+    if invisible := invisible_character(text[0] + text[-1]):
+        raise unusable(f"only a secret in the file {str(path)!r}", f"{invisible} before or after it — delete it")
     return text
 
 

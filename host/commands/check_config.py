@@ -7,6 +7,7 @@ from typing import Any
 from host.commands import Exit
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Terminal
+from host.config.errors import invisible_in_values
 from host.config.loading import effective
 from host.config.settings import ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
@@ -41,6 +42,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if problems or inventory.missing:
         return _report(arguments, terminal, problems, broken)
     notes = [f"{error} (the host runs without it: it is not required)" for error in broken]
+    notes += invisible_in_values(settings.raw)
     notes += [
         f"plugins.{plugin.name}: {note}"
         for plugin in inventory.ordered

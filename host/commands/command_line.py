@@ -1,6 +1,7 @@
 """Parses the command line, runs the command, and reports errors."""
 
 import difflib
+import io
 import os
 import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
@@ -29,6 +30,7 @@ example:
 
 def carry_out(words: Sequence[str]) -> int:
     """Carry out a command line and return the exit code, as in `Exit`. A usage error raises SystemExit(2)."""
+    _write_utf_8()
     terminal = Terminal()
     try:
         code = _dispatch(list(words), terminal)
@@ -72,6 +74,13 @@ def build_parser(chosen: str | None) -> ArgumentParser:
             module.add_arguments(own)
             own.set_defaults(run=module.run)
     return parser
+
+
+def _write_utf_8() -> None:
+    """Write results in UTF-8 under every locale. JSON and TOML require it, and ASCII lacks the marks of findings."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        # A file name that is not UTF-8 goes out as it came in.
+        sys.stdout.reconfigure(encoding="utf-8", errors="surrogateescape")
 
 
 def _dispatch(words: list[str], terminal: Terminal) -> int:

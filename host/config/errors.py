@@ -18,6 +18,7 @@ from host.config.sources import Keys, RawConfig
 from host.config.toml_text import dotted
 from host.expected import EXPECTED, complaint, phrase
 from host.redaction import redact_document
+from host.text_files import invisible_character, made_visible
 
 FOUND_CHARS_MAX: Final = 60
 _SOUNDS_SECRET: Final = re.compile(r"token|secret|passw|credential|api_?key|private_?key", re.IGNORECASE)
@@ -68,6 +69,19 @@ def place(keys: Sequence[str | int], raw: RawConfig) -> str:
     return f"{dotted(keys)} ({source})" if source else dotted(keys)
 
 
+def invisible_in_values(raw: RawConfig) -> Iterator[str]:
+    """A line for each text with an invisible character. Such a value may be meant, so these are not mistakes."""
+
+    def walk(keys: tuple[str | int, ...], value: object) -> Iterator[str]:
+        if isinstance(value, str) and (found := invisible_character(value)):
+            yield f"{place(keys, raw)}: the value has {found} — if you pasted it by accident, type the value again"
+        elif isinstance(value, (Mapping, list)):
+            for key, inner in value.items() if isinstance(value, Mapping) else enumerate(value):
+                yield from walk((*keys, key), inner)
+
+    return walk((), raw.data)
+
+
 def hint(name: str, known: Iterable[str]) -> str:
     """` — did you mean "x"?`, or the whole list when nothing is near."""
     names = sorted(set(known))
@@ -84,7 +98,7 @@ def show(value: object) -> str:
     if isinstance(value, (list, tuple)):
         return "an array"
     if value is None or isinstance(value, (str, bool, int, float)):
-        text = json.dumps(redact_document(value), ensure_ascii=False)
+        text = made_visible(json.dumps(redact_document(value), ensure_ascii=False))
         return text if len(text) <= FOUND_CHARS_MAX else f"{text[: FOUND_CHARS_MAX - 1]}…"
     return type(value).__name__
 

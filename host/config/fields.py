@@ -25,10 +25,18 @@ UNIX_PATH_BYTES_MAX: Final = 107
 """The kernel's limit for the path of a unix socket (unix(7))."""
 
 
+def _encoded(path: str) -> bytes:
+    try:
+        return os.fsencode(path)
+    except UnicodeEncodeError as error:
+        raise unusable(f"a path in this locale's encoding, {error.encoding} (or set PYTHONUTF8=1)") from None
+
+
 def _to_path(value: object) -> Path:
     if isinstance(value, Path):
         return value
     if isinstance(value, str) and value and "\0" not in value:
+        _encoded(value)
         return Path(value)
     raise unusable("a path")
 
@@ -61,12 +69,18 @@ def _listener(value: str) -> str:
     """Validate the syntax of a listen address for `host.http.engine.bind`."""
     expected = 'an address or a name of this machine without the port, "*" for all addresses, or "unix:/path"'
     if value.startswith("unix:"):
-        if not 0 < len(os.fsencode(value.removeprefix("unix:"))) <= UNIX_PATH_BYTES_MAX:
+        if not 0 < len(_encoded(value.removeprefix("unix:"))) <= UNIX_PATH_BYTES_MAX:
             raise unusable(f'"unix:" and a path of {UNIX_PATH_BYTES_MAX} bytes or fewer')
     elif not re.fullmatch(r"[^\s:/@*\[\]]+|\*", value):
         try:
             ip_address(value)
         except ValueError:
+            raise unusable(expected) from None
+    else:
+        try:
+            # As the resolver does, which refuses an empty or overlong part of a name.
+            value.encode("idna")
+        except UnicodeError:
             raise unusable(expected) from None
     return value
 

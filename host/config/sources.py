@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from host.config.toml_text import dotted
 from host.errors import ConfigError, HostError
-from host.text_files import decode_text, stray_character
+from host.text_files import Flaw, decode_text, editor_flaw, old_mac_line_end
 
 ENV_PREFIX: Final = "QUARTET__"
 # How the place of a value is told when it came from the environment; the name of the variable follows.
@@ -215,11 +215,19 @@ def _parse(text: str, path: Path) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        line = re.search(r" \(at line (\d+), column (\d+)\)$", str(error))
-        place = f"{path}:{line[1]}:{line[2]}" if line else str(path)
-        reason = str(error)[: line.start()] if line else str(error)
-        if line:
-            reason = stray_character(text.split("\n")[int(line[1]) - 1], int(line[2])) or reason
-        raise ConfigError([f"{place}: expected TOML, found: {reason[:1].lower()}{reason[1:]}"]) from None
+        line, column, cause = _flaw_behind(error, text)
+        raise ConfigError([f"{path}:{line}:{column}: expected TOML, found: {cause}"]) from None
     except RecursionError:
         raise ConfigError([f"{path}: expected TOML, found tables nested too deeply"]) from None
+
+
+def _flaw_behind(error: tomllib.TOMLDecodeError, text: str) -> Flaw:
+    """Why `text` is not TOML: a mistake of saving or pasting if there is one, else the parser's own reason."""
+    reason = str(error)
+    if place := re.search(r" \(at line (\d+), column (\d+)\)$", reason):
+        line, column, reason = int(place[1]), int(place[2]), reason[: place.start()]
+    else:
+        lines = text.rstrip().split("\n")
+        line, column = len(lines), len(lines[-1]) + 1
+    own = Flaw(line, column, f"{reason[:1].lower()}{reason[1:]}".removeprefix("found "))
+    return old_mac_line_end(text) or editor_flaw(text, line, column) or own

@@ -5,6 +5,8 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from host.text_files import made_visible
+
 
 def dotted(keys: Sequence[str | int]) -> str:
     """`keys` as one would write them: `plugins.gateway."gpt-4o".models[2]`."""
@@ -43,5 +45,5 @@ def _is_reference(value: Mapping[str, Any]) -> bool:
 
 
 def quoted(text: str) -> str:
-    """`text` as a TOML string: JSON's, but for DEL, which TOML wants escaped."""
-    return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f")
+    """`text` as a TOML string: JSON's, with escapes for DEL, as TOML requires, and for invisible characters."""
+    return made_visible(json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f"))
