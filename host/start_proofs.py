@@ -53,9 +53,10 @@ class StartProofs:
         while True:
             changed = supervisor.next_change()
             for unit in tuple(supervisor.units.values()):
-                if unit.name not in tried and unit.state in UP and unit.card and unit.card.proves_at_start:
+                card = unit.card
+                if unit.name not in tried and unit.state in UP and card and card.proof_url and card.proves_at_start:
                     tried.add(unit.name)
-                    await self._prove(unit.name, unit.card)
+                    await self._prove(unit.name, card)
             await changed.wait()
 
     async def _prove(self, plugin: str, card: Card) -> None:

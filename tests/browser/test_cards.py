@@ -1,0 +1,69 @@
+"""A card has a proof button only if it has a proof, and that button works."""
+
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import Browser, expect
+from psycopg.conninfo import conninfo_to_dict
+
+from host.testing import host_process
+from tests.browser.conftest import Visit, watch
+from tests.browser.tour import PROOF_TIMEOUT_MS
+from tests.host.fake_plugins import install
+
+pytestmark = pytest.mark.browser
+
+PLAIN = """
+from host.api import Card, Figure, PluginInfo, hookimpl
+
+async def figures():
+    return [Figure("beats", 7)]
+
+@hookimpl
+def quartet_info():
+    return PluginInfo(summary="Has no proof.")
+
+@hookimpl
+def quartet_card():
+    return Card("Plain", "/-/plugins", "Keeping time", "One beat per second.", figures, proves_at_start=True)
+"""
+
+
+def test_card_without_a_proof_has_its_link_and_figures_and_nothing_of_a_proof(
+    browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    install(tmp_path, "plain", PLAIN)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
+    sets = ("overview.prove_at_start=true",)
+    with host_process({"plain": {}}, data_dir=tmp_path, sets=sets) as host, browser.new_page() as page:
+        watch(visit := Visit(page))
+        page.goto(host.url)
+        expect(page.locator(".link-state")).to_have_text("live")
+        card = page.locator('proof-card[plugin="plain"]')
+        expect(card.get_by_role("link", name="Open Plain")).to_be_visible()
+        expect(card.locator("live-number")).to_contain_text("7")
+        assert card.locator("button, verdict-mark, [data-outcome], [data-evidence]").count() == 0
+        assert visit.faults == []
+    assert "did not run" not in "".join(host.output)
+
+
+@pytest.mark.slow
+def test_button_works_on_a_page_that_was_opened_before_its_system_was_up(
+    browser: Browser, tmp_path: Path, postgres_url: str, redis_url: str
+) -> None:
+    # The host reaches Postgres through a link to the folder of its socket, and the link does not exist yet.
+    folder = str(conninfo_to_dict(postgres_url).get("host"))
+    if not folder.startswith("/"):
+        pytest.skip("NOT RUN: TEST_POSTGRES_URL does not name a unix socket")
+    link = tmp_path / "pg"
+    late_url = postgres_url.replace(folder, str(link))
+    with (
+        host_process({"frontrow": {}}, postgres_url=late_url, redis_url=redis_url, data_dir=tmp_path) as host,
+        browser.new_page() as page,
+    ):
+        page.goto(host.url)
+        card = page.locator('proof-card[plugin="frontrow"]')
+        expect(card.get_by_role("button")).to_be_disabled()
+        link.symlink_to(folder)
+        card.get_by_role("button").click(timeout=PROOF_TIMEOUT_MS)
+        expect(card).to_have_attribute("data-verdict", "holds", timeout=PROOF_TIMEOUT_MS)
