@@ -63,6 +63,8 @@ from host.descriptors import Send as Send
 from host.descriptors import Service as Service
 from host.descriptors import Task as Task
 from host.descriptors import WebSocketPolicy as WebSocketPolicy
+from host.durable import sync_file as sync_file
+from host.durable import sync_folder as sync_folder
 from host.errors import HostError as HostError
 from host.errors import HttpProblem as HttpProblem
 from host.errors import OutcomeUnknown as OutcomeUnknown

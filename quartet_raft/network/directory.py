@@ -6,13 +6,13 @@ generation 0; each later one draws its own when its folder is made.
 """
 
 import json
-import os
 import secrets
 from dataclasses import asdict, dataclass, field
 from hashlib import sha256
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from host.api import sync_file, sync_folder
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed
 
@@ -101,13 +101,9 @@ class Directory:
         with temporary.open("w") as file:
             json.dump(asdict(self), file, indent=1)
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
         temporary.rename(folder / FILE)
-        descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        sync_folder(folder)
 
 
 def load_directory(folder: Path) -> Directory | None:

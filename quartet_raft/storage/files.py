@@ -2,6 +2,8 @@
 
 import os
 
+from host.api import sync_file, sync_folder
+
 
 class Files:
     """Plain system calls. All block; they run in the thread that writes a batch."""
@@ -16,16 +18,18 @@ class Files:
 
     def sync(self, descriptor: int) -> None:
         """Make written data durable. Raises OSError."""
-        os.fdatasync(descriptor)
+        sync_file(descriptor)
 
     def allocate(self, descriptor: int, size: int) -> None:
-        """Reserve space, so that an fsync need not change the file's size as well. Raises OSError."""
-        os.posix_fallocate(descriptor, 0, size)
+        """Reserve space, so that an fsync need not change the file's size as well. Raises OSError.
+
+        On macOS the file only gets its size, so a full disk shows at a later write.
+        """
+        if hasattr(os, "posix_fallocate"):
+            os.posix_fallocate(descriptor, 0, size)
+        elif os.fstat(descriptor).st_size < size:
+            os.ftruncate(descriptor, size)
 
     def sync_folder(self, path: str | os.PathLike[str]) -> None:
         """Make the names in a folder durable. Raises OSError."""
-        descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        sync_folder(path)

@@ -10,6 +10,7 @@ import fcntl
 import os
 import secrets
 import struct
+import sys
 import threading
 import time
 import weakref
@@ -100,8 +101,9 @@ class SnapshotWriter:
             self._unsynced += len(part)
             if self._unsynced >= PART_BYTES:
                 self._files.sync(self._descriptor)
-                # Snapshots are rarely read, so they should not fill the page cache.
-                os.posix_fadvise(self._descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
+                if sys.platform == "linux" and hasattr(os, "posix_fadvise"):
+                    # Snapshots are rarely read, so they should not fill the page cache.
+                    os.posix_fadvise(self._descriptor, 0, 0, os.POSIX_FADV_DONTNEED)
                 self._unsynced = 0
 
     def finish(self) -> Snapshot:

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import trio
 
+from host.durable import sync_folder
 from host.errors import HostError
 from host.services.embedded.binaries import PostgresBinaries
 from host.services.embedded.child import Child
@@ -108,11 +109,7 @@ def replace(home: Path, upgraded: Path) -> None:
     """Put the upgraded cluster, which must be on the disk whole, in the place of the data."""
     (home / DATA).rename(home / _REPLACED)
     upgraded.rename(home / DATA)
-    handle = os.open(home, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
+    sync_folder(home)
 
 
 def discard_replaced(home: Path) -> None:

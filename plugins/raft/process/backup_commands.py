@@ -1,7 +1,6 @@
 """`quartet raft backup` and `quartet raft restore`."""
 
 import json
-import os
 import sys
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
@@ -10,7 +9,7 @@ from typing import Final
 import httpx
 import trio
 
-from host.api import Command, PluginContext, open_client
+from host.api import Command, PluginContext, open_client, sync_file
 from plugins.raft.process.command import peers_of
 from plugins.raft.process.member_commands import HOPS_MAX, add_node_options, document_of, number
 
@@ -44,7 +43,7 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
                         async for part in answer.aiter_bytes():
                             await file.write(part)
                         await file.flush()
-                        await trio.to_thread.run_sync(os.fsync, file.fileno())
+                        await trio.to_thread.run_sync(sync_file, file.fileno())
                     break
         snapshot, _ = await trio.to_thread.run_sync(read_file, temporary)
         await trio.Path(temporary).rename(given.file)
