@@ -9,6 +9,7 @@ wait by Trio's means.
 import math
 import select
 import socket
+import sys
 from collections.abc import Awaitable, Callable
 from typing import Any, Final, NoReturn
 
@@ -21,6 +22,11 @@ TICK_S: Final = 0.05
 """How late the deadline of a watched socket may be noticed."""
 # Sockets looked at before others have their turn.
 _LOOKS_PER_TURN: Final = 256
+if sys.platform == "linux":
+    _WATCHED_EVENTS = select.EPOLLIN | select.EPOLLRDHUP | select.EPOLLET
+    _END_EVENTS = select.EPOLLRDHUP | select.EPOLLHUP | select.EPOLLERR
+else:
+    _WATCHED_EVENTS = _END_EVENTS = 0
 
 
 class WatchedSocket:
@@ -107,7 +113,7 @@ class SocketWatch:
         """Watch a socket until `discard`. One that cannot be watched waits by Trio's own means."""
         if self._epoll is not None:
             try:
-                self._epoll.register(sock.number, select.EPOLLIN | select.EPOLLRDHUP | select.EPOLLET)
+                self._epoll.register(sock.number, _WATCHED_EVENTS)
             except OSError:
                 # The kernel limits how many a user may have watched.
                 return
@@ -151,13 +157,12 @@ class SocketWatch:
 
     async def _tell(self) -> NoReturn:
         epoll = self._epoll
-        ends = select.EPOLLRDHUP | select.EPOLLHUP | select.EPOLLERR
         while True:
             await trio.lowlevel.wait_readable(epoll.fileno())
             for number, event in epoll.poll(0):
                 # Of one that was closed a moment ago, news may still be on its way.
                 if (sock := self.sockets.get(number)) is not None:
                     sock.may_have_bytes = True
-                    if event & ends:
+                    if event & _END_EVENTS:
                         sock.note_end()
                     sock.wake()

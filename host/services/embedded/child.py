@@ -83,10 +83,8 @@ class Child:
     async def wait(self) -> int:
         """Wait for the end and return the exit status."""
         while (status := self._popen.poll()) is None:
-            try:
-                # Linux only; not yet reaped, so the pid is still this child.
-                pidfd = os.pidfd_open(self._popen.pid)
-            except (AttributeError, OSError):
+            # Not yet reaped, so the pid is still this child.
+            if (pidfd := _open_pidfd(self._popen.pid)) is None:
                 return await trio.to_thread.run_sync(self._popen.wait, abandon_on_cancel=True)
             try:
                 await trio.lowlevel.wait_readable(pidfd)
@@ -116,3 +114,11 @@ class Child:
                     await self.wait()
                     return number
         raise HostError(f"process {self.pid} does not end even after SIGKILL; it hangs in the kernel")
+
+
+def _open_pidfd(pid: int) -> int | None:
+    """A descriptor that becomes readable when the process ends. None on macOS, and where Linux refuses one."""
+    if hasattr(os, "pidfd_open"):
+        with contextlib.suppress(OSError):
+            return int(os.pidfd_open(pid))
+    return None

@@ -1,7 +1,6 @@
 """The commands that install a given major version of PostgreSQL on this machine."""
 
 import platform
-import sys
 
 # By ID or ID_LIKE in /etc/os-release (freedesktop.org/software/systemd/man/os-release.html).
 _COMMANDS = {
@@ -16,7 +15,7 @@ _ELSEWHERE = "install PostgreSQL {major} from postgresql.org/download"
 
 def how_to_install(major: int) -> str:
     """The command of this system's package manager, or where to find a package."""
-    if sys.platform == "darwin":
+    if platform.system() == "Darwin":
         return _MACOS.format(major=major)
     try:
         release = platform.freedesktop_os_release()
