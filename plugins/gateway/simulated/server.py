@@ -121,14 +121,19 @@ class SimulatedProvider:
     async def _accept(self, listener: trio.socket.SocketType) -> None:
         async with trio.open_nursery() as nursery:
             while True:
-                connection, _ = await listener.accept()
+                try:
+                    connection, _ = await listener.accept()
+                except ConnectionAbortedError:
+                    # macOS reports a client that has left before its turn.
+                    continue
                 nursery.start_soon(self._guard, connection)
 
     async def _guard(self, connection: trio.socket.SocketType) -> None:
         self.tally.open_connections += 1
-        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         try:
             with connection:
+                # On macOS this fails once the client has reset the connection.
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 try:
                     await self._serve(connection)
                 except (Cut, trio.Cancelled):
