@@ -29,6 +29,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from host.platforms import WINDOWS_REFUSAL, is_windows
 from host.testing_servers import module_postgres_url as module_postgres_url
 from host.testing_servers import postgres_server_url as postgres_server_url
 from host.testing_servers import postgres_url as postgres_url
@@ -93,9 +94,12 @@ async def running_host(
     import httpx
     import trio
 
+    from host.errors import HostError
+
+    if is_windows():
+        raise HostError(WINDOWS_REFUSAL)
     from host.application import Application, Options
     from host.config.loading import load_settings
-    from host.errors import HostError
 
     config = _write_config(data_dir, plugins, postgres_url, redis_url)
     application = Application(

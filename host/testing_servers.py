@@ -17,6 +17,8 @@ from urllib.parse import urlsplit, urlunsplit
 
 import pytest
 
+from host.platforms import WINDOWS_REFUSAL, is_windows
+
 _STOP_TIMEOUT_S = 30.0
 _numbers = itertools.count(1)
 # These databases are thrown away, so what a power cut would do to them does not matter, and tests get cheaper.
@@ -44,6 +46,8 @@ def embedded_servers(*arguments: str) -> Iterator[dict[str, Any]]:
     Raises:
         RuntimeError: it did not start; the reason is on stderr.
     """
+    if is_windows():
+        raise RuntimeError(WINDOWS_REFUSAL)
     command = [sys.executable, "-m", f"{__package__}.services.embedded", *arguments]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdin is not None

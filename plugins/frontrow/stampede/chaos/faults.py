@@ -6,6 +6,7 @@ Redis or Postgres elsewhere has others' data there.
 
 import os
 import signal
+import subprocess
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -29,6 +30,7 @@ LEAVING: Final = 50
 """Winners whose connection breaks between the commit and its answer."""
 HUNT_S: Final = 5.0
 """How long a claim is waited for whose session can be ended."""
+PS_TIMEOUT_S: Final = 10.0
 
 _END_A_CLAIM: Final = """
 SELECT count(*) FILTER (WHERE pg_terminate_backend(pid))
@@ -69,7 +71,7 @@ class Fault:
 
 
 def is_ours(pid: int) -> bool:
-    """Whether this very process started it. Always false where there is no /proc."""
+    """Whether this very process started it. Blocks for milliseconds where there is no /proc."""
     return _parent_of(pid) == os.getpid()
 
 
@@ -78,6 +80,15 @@ def _parent_of(pid: int) -> int:
     try:
         return int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1])
     except OSError:
+        return _parent_by_ps(pid)
+
+
+def _parent_by_ps(pid: int) -> int:
+    """Like `_parent_of`, for macOS, which has no /proc."""
+    command = ["/bin/ps", "-o", "ppid=", "-p", str(pid)]
+    try:
+        return int(subprocess.run(command, capture_output=True, timeout=PS_TIMEOUT_S, check=True).stdout)
+    except (OSError, subprocess.SubprocessError, ValueError):
         return 0
 
 
@@ -88,7 +99,7 @@ async def redis_process(targets: Targets) -> int:
         HttpProblem: 409, this host did not start it.
     """
     pid = int((await targets.redis.info("server"))["process_id"])
-    if not is_ours(pid):
+    if not await trio.to_thread.run_sync(is_ours, pid):
         raise _not_ours("Redis")
     return pid
 
@@ -96,8 +107,8 @@ async def redis_process(targets: Targets) -> int:
 async def postmaster(targets: Targets) -> int:
     """The first process of Postgres; raises as `redis_process` does."""
     backend: int = await targets.postgres.fetch_value("SELECT pg_backend_pid()")
-    pid = _parent_of(backend)
-    if not is_ours(pid):
+    pid = await trio.to_thread.run_sync(_parent_of, backend)
+    if not await trio.to_thread.run_sync(is_ours, pid):
         raise _not_ours("Postgres")
     return pid
 
