@@ -5,6 +5,7 @@ nothing of the plugin is left. The supervisor decides when there is another run.
 """
 
 import inspect
+import sys
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager
 from dataclasses import dataclass, field
@@ -264,7 +265,7 @@ class PluginRun:
         """Start a task and wait until it is ready, if it says when it is."""
         running = _RunningTask(task)
         self._tasks.append(running)
-        if "task_status" not in inspect.signature(task.run).parameters:
+        if not _takes_task_status(task.run):
             nursery.start_soon(self._run_task, running, name=f"{self.plugin.name}.{task.name}")
             return
         with trio.move_on_after(task.start_timeout_s) as scope:
@@ -344,3 +345,14 @@ def _lifespans(routes: list[Mount | Page]) -> list[Task]:
 async def lend_nothing(plugin: LoadedPlugin, settings: RunSettings) -> AsyncIterator[Lent]:
     """No services at all: what command-line listings run a plugin's hooks with."""
     yield Lent()
+
+
+def _takes_task_status(run: Callable[..., Any]) -> bool:
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+
+        # Annotations are evaluated on demand (PEP 649), and may name what only a type checker imports.
+        signature = inspect.signature(run, annotation_format=Format.FORWARDREF)
+    else:
+        signature = inspect.signature(run)
+    return "task_status" in signature.parameters

@@ -223,3 +223,17 @@ async def test_metrics_go_with_the_run_and_a_crash_sets_draining(bench: Bench, c
     await bench.until("a", PluginState.FAILED)
     assert b"a_beats_total" not in bench.metrics.render()
     assert contexts[0].draining.is_set()
+
+
+@pytest.mark.skipif(sys.version_info < (3, 14), reason="older Pythons evaluate an annotation at once")
+async def test_a_task_may_be_annotated_with_names_that_only_the_type_checker_imports(
+    bench: Bench, clock: MockClock
+) -> None:
+    async def run(*, task_status: OnlyForTheTypeChecker) -> None:  # noqa: F821
+        task_status.started()
+        await trio.sleep_forever()
+
+    plugin = make_plugin("a", tasks=lambda ctx: [Task("typed", run)])
+    bench.supervisor.add(plugin, SupervisedConfig(on_failure="stop"))
+    await trio.sleep(10)
+    assert bench.state("a") is PluginState.READY
