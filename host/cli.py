@@ -1,12 +1,10 @@
 """The entry of `quartet`: a guard around the command line.
 
-It imports almost nothing by itself, for the imports are most of the start: Ctrl-C among them ends the command like any
+It imports nothing of its own accord, for the imports are most of the start: Ctrl-C among them ends the command like any
 other Ctrl-C, with no traceback.
 """
 
 import sys
-
-from host.platforms import WINDOWS_REFUSAL, is_windows, raise_descriptor_limit
 
 FAILURE = 1
 INTERRUPTED = 130
@@ -16,11 +14,13 @@ GC_THRESHOLD_OBJECTS = 50_000
 
 def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
     """Carry out a command line and return the exit code. A usage error raises SystemExit(2)."""
-    if is_windows():
-        print(WINDOWS_REFUSAL, file=sys.stderr)
-        return FAILURE
     words = sys.argv[1:] if argv is None else argv
     try:
+        from host.platforms import WINDOWS_REFUSAL, is_windows, raise_descriptor_limit
+
+        if is_windows():
+            print(WINDOWS_REFUSAL, file=sys.stderr)
+            return FAILURE
         if "run" in words[:1]:
             _hold_back_signals()
         _collect_rarely()

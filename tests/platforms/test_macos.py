@@ -54,6 +54,7 @@ def data_dir(monkeypatch) -> Iterator[Path]:
 
 def verdicts_of_the_proofs(host: HostProcess) -> list[str]:
     with httpx.Client(base_url=host.url, timeout=30) as http:
+        assert http.get("/readyz").status_code == 200, "".join(host.output)
         while len(proofs := [c["proof"] for c in http.get("/-/overview.json").json()["cards"] if c["proof"]]) < 4:
             assert not re.search("did not run|crashed|Traceback", "".join(host.output)), "".join(host.output)
             time.sleep(0.1)
