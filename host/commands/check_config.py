@@ -11,9 +11,11 @@ from host.config.errors import invisible_in_values
 from host.config.loading import effective
 from host.config.settings import ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
+from host.crashes import crash_in
 from host.errors import ConfigError, HostError
 from host.http.engine import resolve
 from host.inventory import Inventory, take_inventory
+from host.plugins import LoadedPlugin
 
 EXAMPLE = "quartet check-config\nquartet check-config --show-effective --set server.port=80"
 
@@ -43,12 +45,8 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         return _report(arguments, terminal, problems, broken)
     notes = [f"{error} (the host runs without it: it is not required)" for error in broken]
     notes += invisible_in_values(settings.raw)
-    notes += [
-        f"plugins.{plugin.name}: {note}"
-        for plugin in inventory.ordered
-        if plugin.info.notes_of is not None
-        for note in plugin.info.notes_of(inventory.configured[plugin.name][1])
-    ]
+    for plugin in inventory.ordered:
+        notes += _notes_of(plugin, inventory.configured[plugin.name][1])
     if arguments.show_effective:
         _show(arguments, terminal, settings, inventory)
     elif arguments.json:
@@ -59,6 +57,17 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         names = ", ".join(plugin.name for plugin in inventory.ordered) or "none"
         terminal.line(f"{terminal.style('ok', 'green')}: {settings.path} (plugins enabled: {names})")
     return Exit.OK
+
+
+def _notes_of(plugin: LoadedPlugin, config: Any) -> list[str]:
+    """The plugin's remarks about its section, or one that says why it gave none."""
+    try:
+        notes = plugin.info.notes_of(config) if plugin.info.notes_of is not None else ()
+        return [f"plugins.{plugin.name}: {note}" for note in notes]
+    except BaseException as error:
+        if crash_in(error)[0] is None:
+            raise
+        return [str(plugin.error("notes_of", error))]
 
 
 def _listener_problems(server: ServerSettings) -> list[str]:

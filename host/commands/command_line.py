@@ -48,6 +48,11 @@ def carry_out(words: Sequence[str]) -> int:
         # The reader (`| head`) has seen enough; without this the interpreter complains once more at its exit.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return Exit.FAILURE
+    except Exception as error:
+        if not (problems := _damage_behind(error)):
+            raise
+        terminal.problems(problems)
+        return Exit.FAILURE
     return code
 
 
@@ -81,6 +86,16 @@ def _write_utf_8() -> None:
     if isinstance(sys.stdout, io.TextIOWrapper):
         # A file name that is not UTF-8 goes out as it came in.
         sys.stdout.reconfigure(encoding="utf-8", errors="surrogateescape")
+
+
+def _damage_behind(error: Exception) -> list[str]:
+    """What is wrong with the installation and explains an unexpected error; empty for a programmer's mistake."""
+    if isinstance(error, ImportError):
+        reason = str(error).partition("\n")[0]
+        return [f"a module cannot be imported: {reason} — install quartet-host and its plugins again"]
+    from host.commands.doctor.installation import check_metadata, check_working_dir
+
+    return [f"{finding.found} — {finding.mend}" for finding in (*check_working_dir(), *check_metadata())]
 
 
 def _dispatch(words: list[str], terminal: Terminal) -> int:

@@ -32,6 +32,7 @@ from host.config.sources import ENV_SOURCE, RawConfig, read_sources
 from host.config.sources import find_config as find_config
 from host.config.sources import shipped_config as shipped_config
 from host.config.toml_text import dotted
+from host.crashes import crash_in
 from host.errors import ConfigError
 from host.redaction import redact_document
 from host.secret import SECRET_FILE_BYTES_MAX, Secret
@@ -219,6 +220,13 @@ def _section(
         return model.model_validate(given, extra=extra, context={"env": env}), []
     except ValidationError as error:
         return None, problems_of(error, model, raw, keys, also_known=also_known)
+    except BaseException as error:
+        # pydantic passes on whatever a plugin's validator raises, other than ValueError and AssertionError.
+        if crash_in(error)[0] is None:
+            raise
+        # Only the type: the message may quote a secret.
+        kind = type(error).__name__
+        return None, [f"{place(keys, raw)}: the check of this section raised {kind} — check its keys and values"]
 
 
 def _secrets_by_reference(

@@ -6,13 +6,13 @@ import socket
 import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
+from importlib.metadata import PackageNotFoundError
 from pathlib import Path
 from typing import Any
 
 import pytest
 import trustme
 
-from host.commands import doctor
 from host.commands.doctor import (
     check_admin,
     check_certificate,
@@ -27,6 +27,7 @@ from host.commands.doctor import (
     check_quart_pair,
     check_redis,
     check_redis_memory,
+    installation,
     judge_clock,
     judge_redis_memory,
     judge_room,
@@ -57,9 +58,9 @@ def test_quart_pair_of_this_environment_fits_and_a_missing_one_is_a_failure(monk
     assert check_quart_pair().state == "ok"
 
     def missing(name: str) -> str:
-        raise doctor.PackageNotFoundError(name)
+        raise PackageNotFoundError(name)
 
-    monkeypatch.setattr(doctor, "version", missing)
+    monkeypatch.setattr(installation, "version", missing)
     assert check_quart_pair().state == "failure"
 
 

@@ -11,6 +11,8 @@ from host.running_host import open_host_client
 
 PATH: Final = "/-/admin"
 TIMEOUT_S: Final = 5.0
+# What a host answers at PATH. 421: it does not know the name that it was asked by. 429: too many wrong tokens.
+_STATUSES: Final = frozenset({200, 401, 403, 421, 429})
 
 
 class Answers(NamedTuple):
@@ -26,9 +28,30 @@ def ask(settings: Settings, url: str = "") -> Answers | None:
     return trio.run(_ask, settings, url)
 
 
+def is_url(url: str) -> bool:
+    """Whether `url` is an address that `ask` can request."""
+    try:
+        parsed = httpx.URL(url)
+        parsed.host.encode("idna")
+    except (httpx.InvalidURL, ValueError):
+        return False
+    # httpx escapes what cannot be in a name.
+    return (
+        parsed.scheme in ("http", "https")
+        and bool(parsed.host)
+        and "%" not in parsed.host
+        and 0 <= (parsed.port or 0) <= 65535
+    )
+
+
+def is_foreign(answers: Answers) -> bool:
+    """Whether another program answered, or a proxy whose host is down."""
+    return not _STATUSES.issuperset(answers)
+
+
 def fault_in(answers: Answers, *, has_token: bool, is_public: bool) -> str:
     """Describe any fault in the responses. `is_public`: the address alone must not grant admin access."""
-    if 404 in answers:
+    if is_foreign(answers):
         return "it is not this host that answers"
     if 200 in answers[:2] and (is_public or has_token):
         return "everybody is an administrator"
@@ -40,11 +63,16 @@ def fault_in(answers: Answers, *, has_token: bool, is_public: bool) -> str:
 async def _ask(settings: Settings, url: str) -> Answers | None:
     token = settings.admin.token
     shown = ("", "Bearer not-the-token", f"Bearer {token.reveal()}" if token else "")
-    headers = [{"authorization": value} if value else {} for value in shown]
-    # Without headers of its own, which would show the token each time.
-    client = open_client(base_url=url) if url else open_host_client(settings, headers={})
+    headers = [{b"authorization": value.encode()} if value else {} for value in shown]
     try:
-        async with client:
-            return Answers(*[(await client.get(PATH, headers=own, timeout=TIMEOUT_S)).status_code for own in headers])
-    except (httpx.HTTPError, httpx.InvalidURL, OSError):
+        # Without headers of its own, which would show the token each time.
+        async with open_client(base_url=url) if url else open_host_client(settings, headers={}) as client:
+            return Answers(*[await _status(client, own) for own in headers])
+    except (httpx.HTTPError, httpx.InvalidURL, OSError, trio.TooSlowError):
         return None
+
+
+async def _status(client: httpx.AsyncClient, headers: dict[bytes, bytes]) -> int:
+    # One deadline for the whole answer: httpx's own applies to each read, and another program may send without end.
+    with trio.fail_after(TIMEOUT_S):
+        return (await client.get(PATH, headers=headers)).status_code

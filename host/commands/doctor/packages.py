@@ -1,7 +1,10 @@
 """The installed packages, compared with those that the tests of this release ran with."""
 
+import sys
 from collections.abc import Iterator
-from importlib.metadata import PackageNotFoundError, requires, version
+from glob import glob
+from importlib.metadata import Distribution, PackageNotFoundError, requires, version
+from pathlib import Path
 
 from packaging.requirements import Requirement
 
@@ -20,6 +23,20 @@ def differences() -> Iterator[str]:
             continue
         if not pin.specifier.contains(found, prereleases=True):
             yield f"{pin.name} {found} (tested with {exactly.version})"
+
+
+def damaged() -> Iterator[str]:
+    """Each folder of metadata whose entry points cannot be read, or that has some and lacks a name or a version."""
+    # `importlib.metadata.distributions` does not tell where it found a package.
+    places = [Path(entry, name) for entry in dict.fromkeys(sys.path) for name in glob("*-info", root_dir=entry or ".")]
+    for place in places:
+        distribution = Distribution.at(place)
+        try:
+            if distribution.entry_points and not {"Name", "Version"} <= set(distribution.metadata):
+                yield f"the metadata in {place} lack the name or the version of the package"
+        except Exception as error:
+            # The standard library raises whatever its parser runs into.
+            yield f"the metadata in {place} cannot be read ({type(error).__name__})"
 
 
 def tested() -> list[Requirement]:

@@ -12,6 +12,8 @@ import trio
 
 from host.application import Application, Options
 from host.config.settings import Settings
+from host.crashes import leaves
+from host.data_dir import reason
 from host.errors import HostError
 from host.secret import ServiceUrl
 from host.services.logs import configure_logging
@@ -27,9 +29,21 @@ def failed_plugins(settings: Settings, *, safe_mode: bool) -> dict[str, str]:
         HostError: the host itself does not start.
     """
     configure_logging("json", "error", stream=io.StringIO())
-    with tempfile.TemporaryDirectory(prefix="quartet-doctor-") as folder:
+    try:
+        temporary = tempfile.TemporaryDirectory(prefix="quartet-doctor-")
+    except OSError as error:
+        mend = "set TMPDIR to a folder that this user may write to"
+        raise HostError(f"a temporary folder cannot be made: {reason(error)} — {mend}") from error
+    with temporary as folder:
         application = Application(_apart(settings, Path(folder)), Options(safe_mode=safe_mode, owns_process=False))
-        return trio.run(_start, application)
+        try:
+            return trio.run(_start, application)
+        except BaseExceptionGroup as group:
+            # The nursery wraps even a single error.
+            errors = leaves(group)
+            if len(errors) == 1:
+                raise errors[0] from None
+            raise
 
 
 async def _start(application: Application) -> dict[str, str]:
