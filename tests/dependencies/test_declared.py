@@ -30,7 +30,8 @@ def pins(lock_file: str) -> dict[str, set[str]]:
 @pytest.mark.parametrize("name", LOCK_FILES)
 def test_a_lock_file_names_no_address(name: str) -> None:
     """An address would be the one of a mirror that only some machines reach."""
-    assert "://" not in (ROOT / name).read_text()
+    # npm copies a package's link for donations into its lock file, and downloads nothing from it.
+    assert "://" not in re.sub(r'"funding": \{[^}]*\}', "", (ROOT / name).read_text())
 
 
 def test_all_installations_get_the_same_versions() -> None:
