@@ -1,9 +1,7 @@
 """What the first release stored is opened whole by today's version. `format_1/README.md` says what the files are."""
 
 import json
-import os
 import subprocess
-import sys
 import tarfile
 import urllib.request
 from pathlib import Path
@@ -15,6 +13,7 @@ from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
 from host.testing import host_process
 from plugins.raft.process.local import local_group
+from tests.released.reading import CENTURY, quartet
 
 FILES = Path(__file__).parent / "format_1"
 BOARD = "workshop-1-1797573639"
@@ -27,7 +26,8 @@ def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
     pg_restore = find_postgres(server_user(), None).folder / "pg_restore"
     dump = FILES / "format-1.dump"
     subprocess.run([pg_restore, "--no-owner", "--exit-on-error", "-d", module_postgres_url, dump], check=True)
-    plugins = {"frontrow": {}, "liveboard": {}, "gateway": {"use_postgres": True}}
+    # By default a host deletes a board that nobody has opened for 30 days.
+    plugins = {"frontrow": {}, "liveboard": {"room_ttl": CENTURY}, "gateway": {"use_postgres": True}}
     servers = {"postgres_url": module_postgres_url, "redis_url": redis_server_url}
     with host_process(plugins, data_dir=tmp_path_factory.mktemp("host"), **servers) as host:
         yield host.url
@@ -94,14 +94,11 @@ def test_board_has_its_revision_digest_and_certificate(host_url):
 
 
 def test_certificate_is_verified():
-    done = quartet("liveboard", "verify", str(FILES / "certificate.json"))
-    assert done.returncode == 0, done.stderr
-    assert "c43fb8a4da56196f" in done.stdout
+    assert "c43fb8a4da56196f" in quartet("liveboard", "verify", FILES / "certificate.json")
 
 
 def test_configuration_is_accepted():
-    done = quartet("check-config", "--config", str(FILES / "config.toml"))
-    assert done.returncode == 0, done.stderr
+    quartet("check-config", "--config", FILES / "config.toml")
 
 
 def test_raft_group_has_its_keys(tmp_path):
@@ -113,10 +110,3 @@ def test_raft_group_has_its_keys(tmp_path):
             if number % 10:
                 with urllib.request.urlopen(f"{url}/kv/key-{number}", timeout=60) as answer:
                     assert json.load(answer)["value"] == f"value-{number}"
-
-
-def quartet(*words: str) -> subprocess.CompletedProcess[str]:
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
-    return subprocess.run(
-        [sys.executable, "-m", "host.cli", *words], capture_output=True, text=True, check=False, env=environment
-    )
