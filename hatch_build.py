@@ -2,13 +2,18 @@
 
 A project that has folders of these names can then use Quartet, too.
 
-The imports in them are rewritten to match (`from host.api import …` becomes `from quartet.host.api import …`). What was
-documented under the short names is still found under them, after everything else on the module path: a project's own
-`host/` or `plugins/` comes first. An editable installation has the folders as they are.
+The imports in them are rewritten to match (`from host.api import …` becomes `from quartet.host.api import …`). Nothing
+else changes, so a module name in a string must be built from `__package__`.
+
+Every module is still found under its short name, after everything else on the module path: a project's own `host/` or
+`plugins/` comes first. The wheel has a small file for each name with one dot, and `quartet.aliases` does the rest. An
+editable installation has the folders as they are.
 """
 
 import ast
+import pkgutil
 import re
+import runpy
 import tempfile
 from pathlib import Path
 from typing import Any, Final
@@ -16,20 +21,11 @@ from typing import Any, Final
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 MOVED: Final = ("host", "plugins")
-SHORT_NAMES: Final = (
-    "host.api",
-    "host.cli",
-    "host.testing",
-    "plugins.gateway.simulated",
-    "plugins.raft.lab.sameness",
-    "plugins.raft.process.chaos",
-)
 SHORT_NAMES_FOLDER: Final = "quartet/short_names"
 SHORT_NAME: Final = '''\
 """`quartet.{name}`, the same module, under its short name."""
 
 import sys
-from importlib import import_module
 from runpy import run_module
 from typing import TYPE_CHECKING
 
@@ -38,7 +34,9 @@ if TYPE_CHECKING:
 elif __name__ == "__main__":
     run_module("quartet.{name}", run_name="__main__", alter_sys=True)
 else:
-    sys.modules[__name__] = import_module("quartet.{name}")
+    from quartet.aliases import for_short_name
+
+    sys.modules[__name__] = for_short_name(__name__)
 '''
 
 
@@ -51,7 +49,8 @@ class WheelHook(BuildHookInterface[Any]):
             return
         self._folder = tempfile.TemporaryDirectory(prefix="quartet-wheel-")
         added = {
-            f"{SHORT_NAMES_FOLDER}/{name.replace('.', '/')}.py": SHORT_NAME.format(name=name) for name in SHORT_NAMES
+            f"{SHORT_NAMES_FOLDER}/{name.replace('.', '/')}.py": SHORT_NAME.format(name=name)
+            for name in short_names(Path(self.root))
         }
         added[f"{SHORT_NAMES_FOLDER}/host/py.typed"] = ""
         added["quartet_short_names.pth"] = f"{SHORT_NAMES_FOLDER}\n"
@@ -70,6 +69,13 @@ class WheelHook(BuildHookInterface[Any]):
         """Called by hatchling after it has built."""
         if version != "editable":
             self._folder.cleanup()
+
+
+def short_names(root: Path) -> list[str]:
+    """The modules and packages directly in `host` and `plugins`, today and in earlier releases."""
+    today = [module.name for top in MOVED for module in pkgutil.iter_modules([str(root / top)], f"{top}.")]
+    earlier = [name for name in runpy.run_path(str(root / "quartet" / "moved.py"))["MOVED"] if name.count(".") == 1]
+    return sorted([*today, *earlier])
 
 
 def with_long_names(source: str) -> str:

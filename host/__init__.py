@@ -1,0 +1,21 @@
+"""The plugin host. Plugins import `host.api`, and their tests import `host.testing`."""
+
+import sys
+
+_PACKAGES = (f"{__name__}.", f"{__name__.removesuffix('host')}plugins.")
+
+
+class _LastFinder:
+    """Asks `quartet.aliases` for a module that has no file, and loads it only then: `host.cli` must import nothing."""
+
+    def find_spec(self, fullname: str, path: object, target: object = None) -> object:
+        if not fullname.startswith(_PACKAGES):
+            return None
+        from quartet import aliases
+
+        aliases.install()
+        return aliases.find_second_name(fullname)
+
+
+# The precise types would need imports.
+sys.meta_path.append(_LastFinder())  # type: ignore[arg-type]

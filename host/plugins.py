@@ -32,7 +32,7 @@ from host.descriptors import Command, PluginInfo, Service
 from host.errors import PluginError
 
 BUILT_IN_FOLDER = Path(__file__).parents[1] / "plugins"
-BUILT_IN_PACKAGE = __name__.removesuffix("host.plugins") + "plugins"
+BUILT_IN_PACKAGE = __package__.removesuffix("host") + "plugins"
 """`plugins` in a checkout, `quartet.plugins` in an installed distribution."""
 
 ENTRY_POINT_GROUP = "quartet.plugins"

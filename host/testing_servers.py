@@ -48,7 +48,7 @@ def embedded_servers(*arguments: str) -> Iterator[dict[str, Any]]:
     """
     if is_windows():
         raise RuntimeError(WINDOWS_REFUSAL)
-    command = [sys.executable, "-m", f"{__package__}.services.embedded", *arguments]
+    command = [sys.executable, "-P", "-m", f"{__package__}.services.embedded", *arguments]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
         assert process.stdin is not None
         assert process.stdout is not None

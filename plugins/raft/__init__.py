@@ -10,14 +10,12 @@ from pathlib import Path
 from typing import Final
 
 from host.api import Card, Command, HealthCheck, Metric, Mount, Page, PluginContext, PluginInfo, Task, hookimpl
-from plugins.raft import kv_routes, moved
+from plugins.raft import kv_routes
 from plugins.raft.lab import routes, rule_routes
 from plugins.raft.lab.archive import FILE_BYTES_MAX
 from plugins.raft.process.command import NODE
 from plugins.raft.service import RaftLab
 from plugins.raft.settings import Settings
-
-moved.install()
 
 WEB: Final = Path(__file__).parents[2] / "web" / "raft-lab"
 BODY_BYTES_MAX: Final = 16 * 1024

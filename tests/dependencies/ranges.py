@@ -12,7 +12,7 @@ import sys
 from tests.dependencies import uv
 
 RESOLUTIONS = {"lowest": "lowest-direct", "newest": "highest"}
-TESTS = ("tests/host/services", "tests/host/test_distribution.py")
+TESTS = ("tests/host/services", "tests/install/test_distribution.py")
 
 
 def main(end: str, *pins: str) -> int:

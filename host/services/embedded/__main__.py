@@ -25,7 +25,7 @@ from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded
 
 def main() -> int:
     """Parse the arguments, run, and return the exit code."""
-    parser = argparse.ArgumentParser(prog="python -m host.services.embedded", description=__doc__)
+    parser = argparse.ArgumentParser(prog=f"python -m {__package__}", description=__doc__)
     parser.add_argument("--data-dir", type=Path, help="where the data stay; left out, they go at the end")
     parser.add_argument("--postgres", action="store_true", help="Postgres alone, unless --redis is given too")
     parser.add_argument("--redis", action="store_true", help="Redis alone, unless --postgres is given too")

@@ -67,7 +67,7 @@ def _download(program: str, major: int, folder: Path) -> None:
     shutil.rmtree(folder, ignore_errors=True)
     log.info("installing %s %d from %s, once: up to 50 MB are downloaded", program, major, CHANNEL)
     done = subprocess.run(
-        [sys.executable, "-m", "host.services.embedded.download", program, str(major), folder],
+        [sys.executable, "-P", "-m", f"{__package__}.download", program, str(major), folder],
         stdin=subprocess.DEVNULL,
         stderr=subprocess.PIPE,
         text=True,

@@ -15,7 +15,7 @@ from plugins.gateway.simulated.server import SimulatedProvider
 
 def main() -> None:
     """Parse the arguments and serve."""
-    parser = argparse.ArgumentParser(prog="python -m plugins.gateway.simulated", description=__doc__)
+    parser = argparse.ArgumentParser(prog=f"python -m {__package__}", description=__doc__)
     parser.add_argument("--dialect", choices=get_args(Dialect), default="openai")
     parser.add_argument("--like", default="", metavar="PROVIDER", help="whose rules hold, for one mistral")
     parser.add_argument("--port", type=int, default=0, help="0: any that is free")

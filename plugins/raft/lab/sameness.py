@@ -140,7 +140,7 @@ async def run_labs(folder: Path, sessions: int, seed: int) -> dict[str, Any]:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """The command."""
-    parser = argparse.ArgumentParser(prog="python -m plugins.raft.lab.sameness", description=__doc__)
+    parser = argparse.ArgumentParser(prog=f"python -m {__package__}.sameness", description=__doc__)
     parser.add_argument("--sessions", type=int, default=100)
     parser.add_argument("--seed", type=int, default=0)
     chosen = parser.parse_args(arguments)

@@ -224,7 +224,7 @@ def verdict_of(run: Run, values: dict[bytes, bytes]) -> dict[str, Any]:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """The command. Exit code 0 when the promises hold."""
-    parser = argparse.ArgumentParser(prog="python -m plugins.raft.process.chaos", description=__doc__)
+    parser = argparse.ArgumentParser(prog=f"python -m {__package__}.chaos", description=__doc__)
     parser.add_argument("--seconds", type=float, default=60.0)
     parser.add_argument("--clients", type=int, default=6)
     parser.add_argument("--seed", type=int, default=0)

@@ -36,7 +36,7 @@ class LocalGroup:
     def start(self, number: int) -> None:
         """Start a process on its existing data. Raises RuntimeError with its output if it fails to start."""
         peers = ",".join(f"{n}={address.host}:{address.port}" for n, address in self.peers.items())
-        command = [sys.executable, "-m", "quartet", "raft", "node", "--id", str(number), "--peers", peers]
+        command = [sys.executable, "-P", "-m", "quartet", "raft", "node", "--id", str(number), "--peers", peers]
         command += ["--data-dir", str(self.folder / f"n{number}"), "--http", "127.0.0.1:0", *self._options]
         log = (self.folder / f"n{number}.log").open("a")
         environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}

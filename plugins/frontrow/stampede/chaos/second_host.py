@@ -63,7 +63,7 @@ async def _command(targets: Targets, folder: Path, buyers: int, seats: int, seed
         "[plugins.frontrow]\nsamples = false\n"
     )
     options = ["--buyers", str(buyers), "--seats", str(seats), "--seed", str(seed), "--config", str(config)]
-    return [sys.executable, "-m", "quartet", "frontrow", "stampede", *options]
+    return [sys.executable, "-P", "-m", "quartet", "frontrow", "stampede", *options]
 
 
 async def _sells(targets: Targets, host_id: Path, process: trio.Process, enough: int) -> tuple[str, int]:

@@ -1,14 +1,14 @@
 """What is published: the wheel and the sdist are whole, and run where there is no checkout."""
 
+import ast
 import json
+import re
 import subprocess
 import sys
 import sysconfig
-import tarfile
 import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from importlib import metadata
 from pathlib import Path
 
@@ -16,12 +16,34 @@ import httpx
 import pytest
 
 from tests.host.scratch import Scratch, make_scratch
+from tests.install.building import Built
 
-CHECKOUT = Path(__file__).parents[2]
 STOP_TIMEOUT_S = 60
+RELEASED_MODULES = Path(__file__).parents[1] / "released" / "modules"
+MODULE_IN_STRING = re.compile(r"(?:^|-m |from |import )((?:host|plugins)(?:\.\w+)+)(?=$|:|\.$| import| -|;|\n)")
+NAMES_THAT_IMPORT_NOTHING = {
+    # What another plugin failed to import.
+    ("host/plugins.py", "host.api"),
+    # A section of the configuration.
+    ("plugins/gateway/cache/semantic.py", "plugins.gateway.cache.semantic"),
+}
+
+IMPORT_ALL = """
+import collections, importlib, sys
+for name in sys.argv[1:]:
+    parent, _, child = name.rpartition(".")
+    before = vars(importlib.import_module(parent)).get(child) if parent else None
+    importlib.import_module(name)
+    after = vars(sys.modules[parent]).get(child) if parent else None
+    assert before in (None, after), f"{name} has replaced {before!r}"
+ours = {module for name, module in sys.modules.items() if name.startswith(("host", "plugins", "quartet"))}
+files = collections.Counter(module.__file__ for module in ours if module.__file__)
+assert max(files.values()) == 1, files.most_common(3)
+print(len(files))
+"""
 
 PROJECT_TEST = """\
-import host.helper, plugins.helper, web.helper
+import host.helper, host.settings.helper, host.errors, plugins.helper, web.helper
 from quartet.testing import host_process, running_host
 
 
@@ -29,6 +51,7 @@ async def test_host_inside_the_test(tmp_path):
     async with running_host({"liveboard": {}}, data_dir=tmp_path) as running:
         assert (await running.http.get("/readyz")).status_code == 200
     assert host.helper.mine and plugins.helper.mine and web.helper.mine
+    assert host.settings.helper.mine and host.errors.mine
 
 
 def test_host_as_a_process(tmp_path):
@@ -37,36 +60,10 @@ def test_host_as_a_process(tmp_path):
 """
 
 
-@dataclass(frozen=True, slots=True)
-class Built:
-    """The sdist, unpacked into `source`, and the wheel that was built from it."""
-
-    source: Path
-    wheel: Path
-
-
-def build(kind: str, source: Path, into: Path) -> Path:
-    """Build a "wheel" or an "sdist" of `source`, as pip's front end would, without the network."""
-    code = f"import hatchling.build, sys; print(hatchling.build.build_{kind}(sys.argv[1]))"
-    done = subprocess.run(
-        [sys.executable, "-c", code, str(into)], cwd=source, capture_output=True, text=True, timeout=100, check=True
-    )
-    return into / done.stdout.split()[-1]
-
-
 @pytest.fixture(autouse=True)
 def without_checkout(monkeypatch: pytest.MonkeyPatch) -> None:
     """Whatever the tests themselves are run with, the environment of the wheel finds no checkout."""
     monkeypatch.delenv("PYTHONPATH", raising=False)
-
-
-@pytest.fixture(scope="module")
-def built(tmp_path_factory: pytest.TempPathFactory) -> Built:
-    folder = tmp_path_factory.mktemp("dist")
-    with tarfile.open(build("sdist", CHECKOUT, folder)) as archive:
-        archive.extractall(folder / "unpacked", filter="data")
-    (source,) = (folder / "unpacked").iterdir()
-    return Built(source, build("wheel", source, folder))
 
 
 @pytest.fixture(scope="module")
@@ -142,11 +139,15 @@ def project(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
         (tmp_path / name / "helper" / "__init__.py").write_text("mine = True\n")
         if request.param == "packages":
             (tmp_path / name / "__init__.py").touch()
+    (tmp_path / "host" / "settings").mkdir()
+    for name in ("settings/helper.py", "errors.py"):
+        (tmp_path / "host" / name).write_text("mine = True\n")
     (tmp_path / "test_mine.py").write_text(PROJECT_TEST)
     (tmp_path / "pytest.ini").write_text("[pytest]\ntrio_mode = true\n")
     return tmp_path
 
 
+@pytest.mark.slow
 def test_project_with_folders_of_the_same_names_has_both(project: Path, scratch: Scratch) -> None:
     tests = scratch.pytest(project)
     assert tests.returncode == 0, tests.stdout + tests.stderr
@@ -157,6 +158,7 @@ def test_project_with_folders_of_the_same_names_has_both(project: Path, scratch:
     assert found == dict.fromkeys(("frontrow", "gateway", "liveboard", "raft"), "enabled")
 
 
+@pytest.mark.slow
 def test_documented_modules_keep_their_short_names(scratch: Scratch) -> None:
     program = (
         "import host.api, host.testing, quartet.api, quartet.testing, quartet.host.api\n"
@@ -168,6 +170,60 @@ def test_documented_modules_keep_their_short_names(scratch: Scratch) -> None:
     for module in ("host.cli", "plugins.gateway.simulated", "plugins.raft.lab.sameness", "plugins.raft.process.chaos"):
         done = scratch.run("-m", module, "--help")
         assert (done.returncode, done.stdout[:6]) == (0, "usage:"), module + done.stderr
+
+
+@pytest.mark.parametrize("installation", ["checkout", pytest.param("wheel", marks=pytest.mark.slow)])
+def test_every_released_module_imports_and_none_is_loaded_twice(installation: str, scratch: Scratch) -> None:
+    names = [name for file in sorted(RELEASED_MODULES.glob("*.txt")) for name in file.read_text().split()]
+    short = [re.sub(r"^quartet\.(?=host|plugins)", "", name) for name in names]
+    python, wanted = (sys.executable, short) if installation == "checkout" else (scratch.python, short + names)
+    done = subprocess.run(
+        [python, "-c", IMPORT_ALL, *wanted], cwd=scratch.folder, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stderr
+    assert int(done.stdout) > 700
+
+
+def test_downloader_of_the_wheel_works_in_a_folder_with_packages_of_our_names(scratch: Scratch, tmp_path: Path) -> None:
+    for name in ("host", "quartet"):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "__init__.py").touch()
+    program = (
+        "import pathlib; from quartet.host.services.embedded import conda_forge\n"
+        "conda_forge.PROGRAMS = pathlib.Path('programs').absolute()\n"
+        "print(conda_forge.install('valkey-server', 9))"
+    )
+    done = scratch.run("-P", "-c", program, cwd=tmp_path)
+    assert done.returncode == 0, done.stderr
+    assert Path(done.stdout.strip(), "valkey-server").is_file()
+
+
+def test_wheel_differs_from_the_checkout_only_in_import_statements(built: Built) -> None:
+    with zipfile.ZipFile(built.wheel) as archive:
+        for path in our_modules(built.source):
+            name = str(path.relative_to(built.source))
+            packed = archive.read(name if name.startswith("quartet") else f"quartet/{name}").decode()
+            short = re.sub(r"(?m)^( *from )quartet\.(?=(host|plugins)\b)", r"\1", packed)
+            assert short == path.read_text("utf-8"), name
+
+
+def test_no_string_names_a_module_that_the_wheel_renames(built: Built) -> None:
+    """Build such a name from `__package__`. A project's own `host` or `plugins` would answer to the short one."""
+    found = set()
+    for path in our_modules(built.source):
+        nodes = list(ast.walk(ast.parse(path.read_text("utf-8"))))
+        docstrings = {node.value for node in nodes if isinstance(node, ast.Expr)}
+        for node in nodes:
+            if isinstance(node, ast.Constant) and isinstance(node.value, str) and node not in docstrings:
+                for name in MODULE_IN_STRING.findall(node.value):
+                    target = built.source / name.replace(".", "/")
+                    if target.is_dir() or target.with_suffix(".py").is_file():
+                        found.add((str(path.relative_to(built.source)), name))
+    assert {(file, name) for file, name in found if file != "quartet/moved.py"} == NAMES_THAT_IMPORT_NOTHING
+
+
+def our_modules(source: Path) -> list[Path]:
+    return [path for top in ("host", "plugins", "quartet", "quartet_raft") for path in (source / top).rglob("*.py")]
 
 
 def test_sdist_and_wheel_are_whole_and_hold_nothing_that_was_left_lying_about(built: Built) -> None:

@@ -1,0 +1,88 @@
+"""Imports a module under a second name, as the same object.
+
+There are two kinds of second names. `moved.py` lists the names of earlier releases. And the wheel, which installs
+`host` and `plugins` inside this package, also offers them under these short names (see `hatch_build.py`).
+
+Python would load `host.services.redis` a second time from the folder of `quartet.host.services`, with classes and state
+of its own. So a finder takes over every import below a package that was imported under a second name.
+"""
+
+import sys
+from collections.abc import Sequence
+from importlib import import_module
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec, PathFinder
+from importlib.util import find_spec, module_from_spec
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Final
+
+from quartet.moved import MOVED
+
+_HERE: Final = Path(__file__).parent
+# What stands before the short names in this installation.
+_PREFIX: Final = f"{__package__}." if (_HERE / "host").is_dir() else ""
+_SHORT: Final = ("host.", "plugins.")
+_MOVED: Final = {_PREFIX + old: _PREFIX + new if new.startswith(_SHORT) else new for old, new in MOVED.items()}
+_WATCHED: Final = (*_SHORT, *(_PREFIX + name for name in _SHORT))
+
+
+class _Finder(MetaPathFinder):
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        return find_second_name(fullname)
+
+
+class _Loader(Loader):
+    def __init__(self, real: ModuleSpec) -> None:
+        self._real = real
+
+    def exec_module(self, module: ModuleType) -> None:
+        _import_as(self._real.name, module.__name__)
+
+    def get_code(self, fullname: str) -> CodeType:
+        """Return what `python -m` runs."""
+        program = f"import runpy; runpy.run_module({self._real.name!r}, run_name='__main__', alter_sys=True)"
+        return compile(program, fullname, "exec")
+
+
+def install() -> None:
+    """Make the second names work. Further calls do nothing."""
+    if not any(isinstance(finder, _Finder) for finder in sys.meta_path):
+        sys.meta_path.insert(0, _Finder())
+
+
+def find_second_name(fullname: str) -> ModuleSpec | None:
+    """Return the spec that imports `fullname` as another module, or None if it is no second name."""
+    parent, _, child = fullname.rpartition(".")
+    if not fullname.startswith(_WATCHED) or parent not in sys.modules:
+        return None
+    name = f"{sys.modules[parent].__name__}.{child}"
+    name = _MOVED.get(name, name)
+    if name == fullname or (real := find_spec(name)) is None:
+        return None
+    is_package = real.submodule_search_locations is not None
+    return ModuleSpec(fullname, _Loader(real), origin=real.origin, is_package=is_package)
+
+
+def for_short_name(name: str) -> ModuleType:
+    """Return the module for a short name of the wheel with one dot, such as `host.api`.
+
+    A project's own folder of that name comes first. Python sees to that only if the folder has an `__init__.py`.
+    """
+    folders = sys.modules[name.partition(".")[0]].__path__
+    own = PathFinder.find_spec(name, [folder for folder in folders if not Path(folder).is_relative_to(_HERE)])
+    if own is not None and own.origin is None:
+        return module_from_spec(own)
+    install()
+    return _import_as(_PREFIX + name, name)
+
+
+def _import_as(real_name: str, second_name: str) -> ModuleType:
+    module = sys.modules[second_name] = import_module(real_name)
+    # A later import of a submodule would set it on the package again, over a function of the same name.
+    below = f"{module.__name__}."
+    for name in [name for name in list(sys.modules) if name.startswith(below)]:
+        sys.modules.setdefault(f"{second_name}.{name.removeprefix(below)}", sys.modules[name])
+    return module

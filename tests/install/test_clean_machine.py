@@ -1,0 +1,146 @@
+"""Quartet is installed in each documented way on a machine that has nothing of it, and serves there.
+
+These tests use the package indexes: pip installs the dependencies, and the first start downloads the servers.
+"""
+
+import configparser
+import json
+import re
+import shlex
+import time
+
+import pytest
+
+from tests.install.building import CHECKOUT
+from tests.install.machine import PATIENCE_S, Machine
+from tests.needs import needed
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
+
+FIXTURE_TEST = """
+def test_servers(postgres_url, redis_url):
+    assert postgres_url and redis_url
+"""
+
+
+def assert_four_proofs_pass(client):
+    """The host runs each proof after its start, as the button does."""
+    deadline = time.monotonic() + PATIENCE_S
+    while True:
+        cards = client.get("/-/overview.json").json()["cards"]
+        results = {card["plugin"]: card["proof"]["result"] for card in cards if card["proof"]}
+        if len(results) == 4:
+            break
+        assert time.monotonic() < deadline, results
+        time.sleep(0.2)
+    assert [result["verdict"] for result in results.values()] == ["holds"] * 4, results
+    assert [results["frontrow"][key] for key in ("buyers", "booked", "rejected", "oversold")] == [1000, 1, 999, 0]
+    assert client.get("/", headers={"accept": "text/html"}).status_code == 200
+
+
+def manual_commands(heading):
+    """The first block of commands in that section of the operator's manual."""
+    section = (CHECKOUT / "docs" / "operations.md").read_text().partition(f"\n## {heading}\n")[2]
+    return [line.strip() for line in re.search(r"(?:^    .*\n)+", section, re.MULTILINE)[0].splitlines()]
+
+
+def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
+    machine.copy(built.wheel, f"/srv/{built.wheel.name}")
+    machine.log_in_as_new_user()
+    machine.run(f"python3 -m venv .local && pip install '/srv/{built.wheel.name}[tested]' && mkdir site")
+    machine.directory += "/site"
+
+    with machine.serving("quartet run") as client:
+        assert_four_proofs_pass(client)
+        second_host = client.post("/api/frontrow/chaos", json={"fault": "host-kill"})
+        assert second_host.status_code == 200, second_host.text
+        assert second_host.json()["verdict"] == "holds"
+    programs = machine.path("/home/visitor/.cache/quartet/programs")
+    assert sorted(path.name.split("-")[0] for path in programs.glob("*.installed")) == ["postgresql", "valkey"]
+
+    machine.run("quartet new-plugin weather && quartet plugins install ./weather && quartet plugins check weather")
+    with machine.serving("quartet run --set server.workers=2 --set plugins.weather.enabled=true") as client:
+        assert_four_proofs_pass(client)
+        assert "\nquartet_workers 2" in client.get("/metrics").text
+        assert client.get("/api/weather").status_code == 200
+
+    machine.run("quartet doctor --set server.port=0")
+    assert json.loads(machine.run("quartet frontrow stampede"))["booked"] == 1
+    machine.run("quartet dump backup && quartet restore backup --set data.dir=restored")
+    runs = "quartet psql -c 'SELECT count(*) FROM frontrow.runs'"
+    assert machine.run(f"{runs} --set data.dir=restored") == machine.run(runs)
+    assert json.loads(machine.run("python -m plugins.raft.process.chaos --seconds 3"))["verdict"] == "holds"
+
+    machine.path("/home/visitor/site/weather/tests/test_servers.py").write_text(FIXTURE_TEST)
+    machine.run("pip install pytest pytest-trio && pytest weather")
+
+
+def test_pipx_installs_from_a_git_url(machine, built):
+    needed("pipx", "apt install pipx")
+    needed("git", "apt install git")
+    machine.copy(built.source, "/srv/quartet")
+    machine.run("cd /srv/quartet; git init -q; git add .; git -c user.name=x -c user.email=x@example.org commit -qm x")
+    machine.run("git config --system safe.directory '*'")
+    machine.log_in_as_new_user()
+    machine.run("pipx install 'quartet-host[tested] @ git+file://localhost/srv/quartet' && mkdir site")
+    machine.directory += "/site"
+    with machine.serving("quartet run") as client:
+        assert_four_proofs_pass(client)
+
+
+def test_commands_of_the_container_file_build_and_serve(machine, built):
+    """No container engine runs here: each stage is a clean machine, which has this Python instead of the image's."""
+    text = (built.source / "deploy" / "Containerfile").read_text().replace("\\\n", "")
+    first_stage, stage, kept = machine, None, {}
+    for instruction, rest in re.findall(r"^([A-Z]+) (.*)$", text, re.MULTILINE):
+        if instruction == "FROM":
+            stage = Machine(machine.root.with_name("image")) if stage else first_stage
+        elif instruction == "COPY" and rest.startswith("--from=build"):
+            _, source, target = rest.split()
+            stage.copy(first_stage.path(source), target)
+        elif instruction == "COPY":
+            *sources, target = rest.split()
+            for source in sources:
+                stage.copy(built.source / source, target + source if target.endswith("/") else target)
+        elif instruction == "RUN":
+            stage.run(rest)
+        elif instruction == "USER":
+            stage.user = rest
+        elif instruction == "WORKDIR":
+            stage.directory = rest
+        elif instruction == "ENV":
+            stage.environment |= dict(item.split("=", 1) for item in rest.split())
+        elif instruction in ("ENTRYPOINT", "CMD", "HEALTHCHECK"):
+            kept[instruction] = shlex.join(json.loads(rest[rest.index("[") :]))
+        else:
+            assert instruction in ("VOLUME", "EXPOSE", "STOPSIGNAL")
+    with stage.serving(f"{kept['ENTRYPOINT']} {kept['CMD']}") as client:
+        assert_four_proofs_pass(client)
+        stage.run(kept["HEALTHCHECK"].replace(":8000/", f":{client.base_url.port}/"))
+
+
+def test_commands_of_the_systemd_recipe_install_and_serve(machine, built):
+    """No systemd runs here: the test applies the unit's user, folders, secrets, umask and read-only file system."""
+    machine.copy(built.source, "/srv/quartet")
+    machine.directory = "/srv/quartet"
+    # Another test, or a developer, may use the default port.
+    machine.environment = {"QUARTET__SERVER__PORT": "0"}
+    for line in manual_commands("Install") + manual_commands("systemd"):
+        if not line.startswith("systemctl "):
+            machine.run(line)
+    machine.run("cd /; rm -r /srv/quartet")
+
+    units = configparser.ConfigParser(interpolation=None)
+    units.read(machine.path("/etc/systemd/system/quartet.service"))
+    unit = units["Service"]
+    machine.directory = "/"
+    folders = {"State": f"/var/lib/{unit['StateDirectory']}", "Runtime": f"/run/{unit['RuntimeDirectory']}"}
+    for kind, folder in folders.items():
+        machine.run(f"install -d -m {unit[f'{kind}DirectoryMode']} {folder}; chown -R {unit['User']}: {folder}")
+    secrets = machine.path(unit["EnvironmentFile"].lstrip("-")).read_text()
+    machine.environment = dict(line.split("=", 1) for line in secrets.splitlines())
+    machine.user, machine.directory = unit["User"], unit["WorkingDirectory"]
+    machine.writable = [*folders.values(), "/tmp"]
+    machine.run(unit["ExecStartPre"])
+    with machine.serving("sh -c " + shlex.quote(f"umask {unit['UMask']}; exec {unit['ExecStart']}")) as client:
+        assert_four_proofs_pass(client)
