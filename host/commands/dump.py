@@ -10,6 +10,7 @@ from host.commands import Exit
 from host.commands.database import Database, use_database
 from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
+from host.durable import sync_file, sync_folder
 from host.errors import HostError
 
 EXAMPLE = "quartet dump quartet.dump\nquartet dump - > quartet.dump"
@@ -37,10 +38,11 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
             handle = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
             try:
                 _dump(database, handle)
-                os.fsync(handle)
+                sync_file(handle)
             finally:
                 os.close(handle)
             unfinished.replace(file)
+            sync_folder(file.parent)
         except OSError as error:
             raise HostError(f"cannot write {file}: {error.strerror}") from error
         finally:
