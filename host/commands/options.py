@@ -3,9 +3,10 @@
 import os
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from host.config.loading import find_config, read_settings
-from host.config.settings import Settings
+if TYPE_CHECKING:
+    from host.config.settings import Settings
 
 
 def add_config_options(parser: ArgumentParser) -> None:
@@ -33,10 +34,13 @@ def add_json_option(parser: ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help="print JSON")
 
 
-def settings_from(arguments: Namespace, sets: list[str] | None = None) -> tuple[Settings, list[str]]:
+def settings_from(arguments: Namespace, sets: list[str] | None = None) -> tuple["Settings", list[str]]:
     """The settings that the options name, and the problems with them. `sets` come before the `--set` options.
 
     Raises:
         ConfigError: the file cannot be read, or is not TOML.
     """
+    # Imported here, so that `doctor` can start and report it when pydantic cannot be imported.
+    from host.config.loading import find_config, read_settings
+
     return read_settings(find_config(arguments.config, os.environ), os.environ, [*(sets or []), *arguments.sets])

@@ -11,6 +11,7 @@ from host.commands import Exit
 from host.commands.doctor import installation, packages
 from host.commands.doctor.findings import Check, findings_of
 from host.commands.doctor.findings import Finding as Finding
+from host.commands.options import add_config_options, add_json_option
 from host.commands.terminal import Style, Terminal
 
 EXAMPLE = "quartet doctor\nquartet doctor --json"
@@ -25,9 +26,6 @@ _MOVED_PREFIXES: Final = ("check_", "judge_", "pool_")
 
 
 def add_arguments(parser: ArgumentParser) -> None:
-    # Not at the top: `command_line` imports this package to explain why the configuration's modules cannot be imported.
-    from host.commands.options import add_config_options, add_json_option
-
     parser.add_argument(
         "--url",
         default="",
