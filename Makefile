@@ -7,25 +7,29 @@ EVERY_CORE := --numprocesses logical --dist loadfile
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-quick test-pythons test-hypercorn test-clients test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak
+.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
 	@$(BIN)/quartet run
 
-## test: set everything up and pass the tests
+## test: set everything up and go once through every feature, on real servers and in a browser
 test: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE)
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not slow"
 
-## test-quick: the tests that need no browser and are not marked `chaos`
+## test-slow: all other tests: further browser tests, soaks, long simulations and installations on a clean machine
+test-slow: setup
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m slow
+
+## test-quick: the tests of `make test` that need no browser and are not marked `chaos`
 test-quick: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not browser and not chaos"
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not slow and not browser and not chaos"
 
-## test-pythons: the tests on every Python that is supported, each in an environment of its own
+## test-pythons: all tests on every Python that is supported, each in an environment of its own
 test-pythons:
-	@for version in 3.11 3.12 3.13; do $(MAKE) --no-print-directory test PYTHON=python$$version || exit 1; done
+	@for version in 3.11 3.12 3.13 3.14; do $(MAKE) --no-print-directory test test-slow PYTHON=python$$version || exit 1; done
 
-## test-hypercorn: the same tests, with every host on hypercorn
+## test-hypercorn: all tests, with every host on hypercorn
 test-hypercorn: setup
 	@QUARTET_TEST_ENGINE=hypercorn $(BIN)/python -m pytest $(EVERY_CORE)
 
@@ -39,11 +43,12 @@ lint: setup
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
 	@$(BIN)/mypy
+	@$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
 	@$(BIN)/lint-imports
 	@if command -v npm >/dev/null; then \
 	  { test node_modules/.package-lock.json -nt package-lock.json || npm ci --silent --no-audit --no-fund; } && \
-	  node_modules/.bin/tsc -p tsconfig.json; \
-	else echo "NOT RUN: the types of the pages' scripts are not checked, for there is no npm here"; fi
+	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint; \
+	else echo "NOT RUN: the types, lint and format of the scripts are not checked, for there is no npm here"; fi
 
 ## audit: whether pins fit, licences are allowed and nothing installed has a known vulnerability
 audit: setup
@@ -69,7 +74,7 @@ bench-peers: setup $(VENV)/.benchmarks
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.lock
-	@$(MAKE) --no-print-directory test
+	@$(MAKE) --no-print-directory test test-slow
 
 ## test-newest, test-lowest: the services and all four plugins on both ends of the dependencies' ranges
 test-newest test-lowest: $(VENV)/.ready
@@ -82,6 +87,7 @@ setup: $(VENV)/.ready
 PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
 
 $(VENV)/.run: run.lock pyproject.toml
+	@$(PYTHON) -c 'import sys; sys.exit("Quartet does not run on Windows: use WSL" if sys.platform == "win32" else None)'
 	@$(PYTHON) -c 'import sys; sys.exit("Quartet needs Python 3.11 or later, found " + sys.version.split()[0]) if sys.version_info < (3, 11) else None'
 	@echo "Setting up $(VENV) (once) ..."
 	@$(PYTHON) -m venv $(VENV)

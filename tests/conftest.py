@@ -23,6 +23,14 @@ def pytest_xdist_auto_num_workers():
     return count if "PYTEST_XDIST_AUTO_NUM_WORKERS" in os.environ else count + 1
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(items):
+    """Leave the browser tests to `make test-slow`, except for the journeys. This runs before `-m` selects."""
+    for item in items:
+        if item.get_closest_marker("browser") and not item.get_closest_marker("journey"):
+            item.add_marker(pytest.mark.slow)
+
+
 def pytest_collection_finish():
     """Keep the garbage collector from scanning thousands of tests and their modules again and again."""
     spare_the_collector()

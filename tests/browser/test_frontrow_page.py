@@ -37,6 +37,7 @@ def main_verdict(page: Page) -> Locator:
     return page.locator("run-result .verdict-line verdict-mark")
 
 
+@pytest.mark.journey
 def test_pressing_the_button_shows_that_the_promise_holds(open_page: Open) -> None:
     page = open_page("/frontrow").page
     fire(page)

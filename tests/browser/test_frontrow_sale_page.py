@@ -73,6 +73,7 @@ def said(page: Page) -> Locator:
     return page.locator("#say")
 
 
+@pytest.mark.journey
 def test_customer_goes_from_the_map_to_a_receipt_that_is_permanent(open_page: Open, host_url: str) -> None:
     page = visit(open_page, event_path(host_url, THEATRE))
     hold(page, 3)

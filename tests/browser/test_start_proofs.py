@@ -13,6 +13,7 @@ def test_map_has_no_number_before_a_proof(open_page):
     expect(open_page("/").page.locator("[data-proved]")).to_have_text(["–"] * 4)
 
 
+@pytest.mark.journey
 def test_new_host_fills_the_map_and_every_card(browser, tmp_path, postgres_url, redis_url):
     sets = ("overview.prove_at_start=true",)
     measured = ["0", "0", "50", "0"]

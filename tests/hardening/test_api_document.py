@@ -34,6 +34,7 @@ LEFT_OUT = {
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.slow
 def test_every_operation_answers_as_the_document_says(unharmed: HostProcess, tmp_path: Path) -> None:
     arguments = ["--phases=examples,coverage,fuzzing", f"--max-examples={EXAMPLES}", f"--seed={SEED}"]
     arguments += [f"--checks={','.join(CHECKS)}", "--continue-on-failure", "--warnings=off", "--request-timeout=60"]

@@ -128,6 +128,7 @@ def check(answer: httpx.Response, operation: dict[str, Any], told: str) -> None:
     assert "x-injected" not in answer.headers, told
 
 
+@pytest.mark.slow
 def test_every_body_that_is_not_json_is_refused(http: httpx.Client, documented: Documented) -> None:
     asked = 0
     for method, path, operation in documented.operations:
@@ -144,6 +145,7 @@ def test_every_body_that_is_not_json_is_refused(http: httpx.Client, documented: 
     assert asked > 500
 
 
+@pytest.mark.slow
 def test_every_member_may_hold_anything(http: httpx.Client, documented: Documented) -> None:
     asked = 0
     for method, path, operation in documented.operations:

@@ -317,6 +317,7 @@ async def test_a_data_folder_that_cannot_be_made_is_a_clear_error(installed: Pat
             raise AssertionError("it started")
 
 
+@pytest.mark.slow
 def test_strict_plugins_ends_the_host_when_one_does_not_load(installed: Path, tmp_path: Path) -> None:
     install(installed, "broken", "import no_such_module")
     command = [sys.executable, "-m", "host.cli", "run", "--strict-plugins", "--set", "server.port=0"]

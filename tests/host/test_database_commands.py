@@ -56,6 +56,7 @@ def test_dump_goes_back_into_an_embedded_database_that_does_not_run(directory: P
     assert orders(data_dir) == "6"
 
 
+@pytest.mark.slow
 def test_running_host_is_dumped_and_asked_but_not_restored_under_its_feet(directory: Path) -> None:
     dump = directory / "quartet.dump"
     data_dir = directory / "data"
@@ -77,6 +78,7 @@ def test_file_that_exists_is_written_over_only_when_told(directory: Path) -> Non
     assert file.read_text() == "precious"
 
 
+@pytest.mark.slow
 def test_dump_that_is_cut_short_changes_nothing(directory: Path, postgres_url: str) -> None:
     options = {"data_dir": directory, "postgres_url": postgres_url}
     cut = directory / "cut.dump"
@@ -92,6 +94,7 @@ def test_dump_that_is_cut_short_changes_nothing(directory: Path, postgres_url: s
     assert "is not a dump" in no_dump.stderr
 
 
+@pytest.mark.slow
 def test_database_that_others_use_is_not_replaced(directory: Path, postgres_url: str) -> None:
     with psycopg.connect(postgres_url):
         refused = quartet("restore", RELEASED, data_dir=directory, postgres_url=postgres_url)
@@ -99,6 +102,7 @@ def test_database_that_others_use_is_not_replaced(directory: Path, postgres_url:
     assert "1 other sessions use the database" in refused.stderr
 
 
+@pytest.mark.slow
 def test_schema_of_somebody_else_is_never_replaced(directory: Path, postgres_url: str) -> None:
     with psycopg.connect(postgres_url) as connection:
         connection.execute("CREATE SCHEMA frontrow CREATE TABLE theirs ()")
@@ -114,6 +118,7 @@ def test_password_of_a_url_is_not_on_a_command_line() -> None:
     assert environment == {"PGPASSWORD": "s3cret"}
 
 
+@pytest.mark.slow
 def test_database_that_does_not_answer_leaves_no_file(directory: Path) -> None:
     options = {"data_dir": directory, "postgres_url": f"postgresql:///quartet?host={directory}"}
     failed = quartet("dump", directory / "quartet.dump", **options)
@@ -123,6 +128,7 @@ def test_database_that_does_not_answer_leaves_no_file(directory: Path) -> None:
     assert quartet("psql", "-c", "SELECT 1", **options).returncode == 1
 
 
+@pytest.mark.slow
 async def test_data_of_an_older_version_are_dumped_as_they_are(directory: Path) -> None:
     """A backup from before an upgrade must not begin with the upgrade."""
     with only_postgres(16):
@@ -146,6 +152,7 @@ async def dump_of(major: int, directory: Path, statements: str) -> Path:
 
 
 @pytest.mark.parametrize("major", [15, 18])
+@pytest.mark.slow
 async def test_dump_of_a_server_with_other_roles_and_extensions_opens_in_a_new_folder(directory: Path, major) -> None:
     lookalike = "ALTER TABLE ONLY t ALTER COLUMN c SET (pg_attver=1);"
     statements = f"""
@@ -191,6 +198,7 @@ async def test_column_marks_of_a_newer_minor_release_do_not_fail_a_restore(direc
     assert quartet("psql", "-c", "SELECT n FROM kept", "--", "-tA", data_dir=directory / "new").stdout == "7\n"
 
 
+@pytest.mark.slow
 async def test_table_that_needs_a_skipped_extension_fails_the_restore(directory: Path) -> None:
     statements = "CREATE EXTENSION earthdistance CASCADE; SET ROLE quartet; CREATE TABLE places (at earth)"
     failed = quartet("restore", await dump_of(18, directory, statements), data_dir=directory / "new")

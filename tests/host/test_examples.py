@@ -38,6 +38,7 @@ def scratch(tmp_path_factory: pytest.TempPathFactory) -> Scratch:
 
 
 @pytest.mark.parametrize("name", NAMES)
+@pytest.mark.slow
 def test_example_passes_its_own_tests(scratch: Scratch, name: str) -> None:
     tests = scratch.pytest(EXAMPLES / name)
     assert tests.returncode == 0, tests.stdout + tests.stderr

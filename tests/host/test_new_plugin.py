@@ -27,6 +27,7 @@ def run(folder: Path, *words: str) -> "subprocess.CompletedProcess[str]":
 
 
 @pytest.mark.parametrize("words", ["ruff format --check .", "ruff check .", "mypy --strict"])
+@pytest.mark.slow
 def test_new_plugin_is_clean_by_its_own_tools(folder: Path, words: str, pytestconfig: pytest.Config) -> None:
     tool = words.split()
     if tool[0] == "mypy":

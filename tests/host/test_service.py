@@ -79,6 +79,7 @@ def wait_for_line(host: HostProcess, holds: Callable[[str], bool]) -> None:
         seen.wait(0.02)
 
 
+@pytest.mark.slow
 def test_a_new_host_on_the_same_unix_socket_survives_the_end_of_the_old_one(tmp_path: Path) -> None:
     path = tmp_path / "http.sock"
     sets = (f"server.host=unix:{path}", "server.socket_mode=0660")

@@ -190,6 +190,7 @@ async def test_a_plugin_whose_start_needs_a_service_waits_for_it_and_says_so(
 
 
 @TROUBLES
+@pytest.mark.slow
 async def test_a_running_plugin_is_degraded_while_a_service_cannot_do_its_work(
     trouble: Trouble, names: str, redis: OwnRedis, postgres_url: str, shop: dict[str, Any], tmp_path: Path
 ) -> None:

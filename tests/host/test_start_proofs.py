@@ -80,6 +80,7 @@ async def test_only_cards_that_ask_are_proved_and_a_visitor_waits_for_the_host(t
 
 
 @pytest.mark.timeout(400)
+@pytest.mark.slow
 def test_public_host_with_workers_runs_all_four_proofs(tmp_path, postgres_url, redis_url):
     sets = (ON, "server.workers=2", 'server.allowed_hosts=["*.quartet.example"]')
     with (

@@ -52,6 +52,7 @@ def test_redis_url_is_empty_each_time(redis_url, turn):
         client.set("key", "value")
 
 
+@pytest.mark.slow
 def test_sessions_are_ended_beside_an_autovacuum_worker_which_the_role_may_not_end():
     """Postgres 18 refuses that to all but superusers; its worker would fail the fixture of a server of one's own."""
     slow = ("--set=autovacuum_naptime=1s", "--set=autovacuum_vacuum_cost_delay=100ms", "--set=vacuum_cost_limit=1")

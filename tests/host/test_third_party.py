@@ -107,6 +107,7 @@ def talking_to(host: HostProcess) -> Iterator[httpx.Client]:
         yield client
 
 
+@pytest.mark.slow
 def test_new_plugin_passes_its_own_tests_and_the_hosts_check(scratch: Scratch) -> None:
     configure(scratch)
     tests = scratch.pytest(scratch.folder / "tide")
@@ -134,6 +135,7 @@ def test_installed_plugin_runs_once_it_is_enabled_and_not_before(scratch: Scratc
         assert host.stop() == 0
 
 
+@pytest.mark.slow
 def test_edit_of_the_plugin_is_seen_when_the_host_has_started_again(scratch: Scratch) -> None:
     configure(scratch)
     routes = scratch.folder / "tide" / "quartet_tide" / "routes.py"
@@ -179,6 +181,7 @@ def test_crash_of_the_plugin_restarts_it_and_nothing_else_notices(scratch: Scrat
         assert host.stop() == 0
 
 
+@pytest.mark.slow
 def test_plugin_that_keeps_crashing_is_given_up_and_the_host_serves(scratch: Scratch) -> None:
     configure(scratch)
     pulse = scratch.folder / "tide" / "quartet_tide" / "pulse.py"
@@ -199,6 +202,7 @@ def test_plugin_that_keeps_crashing_is_given_up_and_the_host_serves(scratch: Scr
         assert host.stop() == 0
 
 
+@pytest.mark.slow
 def test_plugin_that_cannot_be_imported_is_reported_and_the_host_serves(scratch: Scratch) -> None:
     configure(scratch)
     module = scratch.folder / "tide" / "quartet_tide" / "__init__.py"

@@ -5,6 +5,8 @@ about testing, which are about the same plugin.
 import re
 from pathlib import Path
 
+import pytest
+
 from host.commands.new_plugin import write_plugin
 from tests.host.scratch import make_scratch
 
@@ -24,6 +26,7 @@ def put_hooks_in(module: str, block: str) -> str:
     return module.replace("from host.api", f"{imports}\nfrom host.api", 1)
 
 
+@pytest.mark.slow
 def test_tutorial_works_as_it_stands(tmp_path: Path) -> None:
     scratch = make_scratch(tmp_path)
     folder = tmp_path / "tide"

@@ -57,6 +57,7 @@ def test_a_plugin_that_blocks_the_loop_is_named_with_its_line(host: HostProcess)
     assert f"blocking_module.py:{SLEEP_LINE}" in line
 
 
+@pytest.mark.slow
 def test_a_host_whose_loop_is_blocked_for_ever_ends_when_told_to(host: HostProcess) -> None:
     with httpx.Client(base_url=host.url, timeout=1.5) as client, pytest.raises(httpx.ReadTimeout):
         client.get("/api/blocking/forever")

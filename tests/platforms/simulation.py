@@ -32,10 +32,10 @@ class StandIn:
     """A module without the `lacking` names, and with some members replaced."""
 
     def __init__(self, module: ModuleType, lacking: list[str], replaced: dict[str, Any]) -> None:
-        vars(self).update(replaced, _module=module, _lacking=frozenset(lacking))
+        vars(self).update(replaced, _module=module, lacking_names=frozenset(lacking))
 
     def __getattr__(self, name: str) -> Any:
-        if name in self._lacking:
+        if name in self.lacking_names:
             raise AttributeError(f"module {self._module.__name__!r} has no attribute {name!r}")
         return getattr(self._module, name)
 

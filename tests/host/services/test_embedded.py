@@ -151,6 +151,7 @@ async def test_postmaster_killed_is_back_with_the_same_url_and_what_was_committe
 
 
 @linux_only
+@pytest.mark.slow
 async def test_postmaster_killed_under_a_busy_backend_waits_for_it_to_go(data_dir, caplog):
     """A backend that computes does not notice that the postmaster is gone, and keeps the shared memory in use."""
     async with running("postgres", data_dir) as pg, trio.open_nursery() as nursery:
@@ -217,6 +218,7 @@ async def test_postmaster_that_heeds_no_signal_is_killed_and_nothing_of_it_is_le
 
 
 @linux_only
+@pytest.mark.slow
 async def test_stop_between_two_lives_of_the_postmaster_leaves_no_backend(data_dir, monkeypatch):
     """Cancelled while it is down: what the dead postmaster left behind is ended all the same."""
     monkeypatch.setattr("host.services.embedded.supervise.BACKOFF_FIRST_S", 60.0)
@@ -293,6 +295,7 @@ async def test_lock_file_whose_pid_is_another_program_now_is_no_obstacle(data_di
 
 
 @pytest.mark.parametrize("service", ["postgres", "redis"])
+@pytest.mark.slow
 async def test_server_that_outlived_its_host_is_ended_before_the_next_one_starts(data_dir, service):
     """Where the kernel has no PR_SET_PDEATHSIG: a whole server is left, and still answers."""
     with directories.claim_directories(data_dir, service, "s", marker="run") as made:
@@ -344,6 +347,7 @@ async def test_host_killed_takes_its_servers_along_and_the_next_start_finds_the_
 
 
 @linux_only
+@pytest.mark.slow
 def test_host_killed_takes_its_servers_along_even_when_nobody_starts_again():
     with public_directory() as directory, contextlib.ExitStack() as stack:
         host, ready = stack.enter_context(module_running("--data-dir", str(directory)))
@@ -353,6 +357,7 @@ def test_host_killed_takes_its_servers_along_even_when_nobody_starts_again():
         trio.run(until_ended, *pids)
 
 
+@pytest.mark.slow
 def test_module_ends_with_its_standard_input_and_takes_its_temporary_data_along():
     with module_running() as (host, ready):
         data_dir = Path(ready["postgres_log"]).parent

@@ -61,6 +61,7 @@ def test_reach_is_decided_by_the_mode_bits_of_every_directory_above(directory):
 
 
 @root_only
+@pytest.mark.slow
 async def test_data_dir_that_the_servers_user_cannot_reach_has_its_home_in_the_system(directory, system_home, caplog):
     caplog.set_level("INFO")
     closed = directory / "closed"
@@ -113,6 +114,7 @@ async def test_data_of_an_ordinary_user_stay_that_users_under_root(directory):
 
 
 @root_only
+@pytest.mark.slow
 def test_as_an_ordinary_user_everything_is_in_data_dir(directory):
     """The module itself as `nobody`, with an interpreter that nobody can reach."""
     interpreter = _interpreter_for_nobody()
@@ -212,6 +214,7 @@ def test_symlink_in_place_of_a_shared_run_directory_is_refused(directory, monkey
 
 
 @pytest.mark.parametrize(("service", "name"), [("redis", "long" * 30), ("postgres", "a comma, which separates hosts")])
+@pytest.mark.slow
 async def test_socket_path_that_is_too_long_or_odd_is_no_obstacle(directory, system_home, service, name):
     data_dir = directory / name
     async with running(service, data_dir) as server:
@@ -224,6 +227,7 @@ async def test_socket_path_that_is_too_long_or_odd_is_no_obstacle(directory, sys
     assert not server.socket_dir.exists()
 
 
+@pytest.mark.slow
 async def test_path_with_blanks_and_quotes_holds_the_socket_itself(directory):
     data_dir = directory / 'it\'s a "home" 100% é'
     async with running("postgres", data_dir) as pg, running("redis", data_dir):
@@ -265,6 +269,7 @@ def test_postgres_of_the_system_is_taken_where_conda_forge_cannot_be_reached(req
     assert "postgresql 18 cannot be installed from conda-forge" in caplog.text
 
 
+@pytest.mark.slow
 async def test_data_of_another_major_version_are_not_touched(directory):
     with directories.claim_directories(directory, "postgres", "s", marker="pgdata") as made:
         data = made.home / "pgdata"
@@ -301,6 +306,7 @@ def test_existing_data_choose_the_version_and_an_old_system_postgres_is_passed_o
         binaries.find_postgres(user, 15)
 
 
+@pytest.mark.slow
 async def test_initdb_that_was_cut_short_is_done_again(directory):
     with directories.claim_directories(directory, "postgres", "s", marker="pgdata") as made:
         unfinished = made.home / "pgdata.new-1"

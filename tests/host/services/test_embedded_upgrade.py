@@ -73,6 +73,7 @@ async def test_data_of_an_older_version_are_upgraded_whole(directory, caplog, ma
     assert sorted(path.name for path in home.iterdir()) == ["pgdata", "run"]
 
 
+@pytest.mark.slow
 async def test_host_killed_anywhere_in_an_upgrade_leaves_the_data_for_the_next_start(directory):
     home = await make_data(directory, 16)
     for sign_of_a_step in ("pgdata/postmaster.pid", "pgdata.new-*/PG_VERSION", "pgdata.new-*-scratch/*.sh"):
@@ -96,6 +97,7 @@ def break_pg_upgrade(monkeypatch):
     monkeypatch.setattr(upgrade, "_run_pg_upgrade", fail)
 
 
+@pytest.mark.slow
 async def test_data_that_pg_upgrade_refuses_are_copied_as_sql_with_all_roles_and_databases(directory, monkeypatch):
     home = await make_data(directory, 15)
     with only_postgres(15):
@@ -118,6 +120,7 @@ async def test_data_that_pg_upgrade_refuses_are_copied_as_sql_with_all_roles_and
     assert not (home / "pg_upgrade_failed").exists()
 
 
+@pytest.mark.slow
 async def test_copy_as_sql_that_is_cancelled_leaves_the_old_data(directory, monkeypatch):
     home = await make_data(directory, 16)
     break_pg_upgrade(monkeypatch)
@@ -140,6 +143,7 @@ async def test_host_killed_between_the_two_renames_goes_back_to_the_data_from_be
         assert_whole(pg.endpoint.url)
 
 
+@pytest.mark.slow
 async def test_replaced_data_are_kept_until_the_new_have_been_opened(directory):
     home = await make_data(directory, 18)
     (home / "pgdata.replaced").mkdir()
@@ -151,6 +155,7 @@ async def test_replaced_data_are_kept_until_the_new_have_been_opened(directory):
         assert not (home / "pgdata.replaced").exists()
 
 
+@pytest.mark.slow
 async def test_data_stay_with_the_build_of_the_system_that_opened_them_last(directory, monkeypatch):
     """It may have extensions that another build of the same version has not."""
     home = await make_data(directory, 18)
@@ -166,6 +171,7 @@ async def test_data_stay_with_the_build_of_the_system_that_opened_them_last(dire
         assert_whole(pg.endpoint.url)
 
 
+@pytest.mark.slow
 async def test_version_that_is_gone_is_named_with_what_installs_it_and_nothing_changes(directory):
     home = await make_data(directory, 16)
     before = {path: path.lstat().st_mtime_ns for path in home.rglob("*")}
@@ -180,6 +186,7 @@ async def test_version_that_is_gone_is_named_with_what_installs_it_and_nothing_c
     assert {path: path.lstat().st_mtime_ns for path in home.rglob("*")} == before
 
 
+@pytest.mark.slow
 async def test_disk_without_room_for_a_copy_is_told_first_and_the_old_version_opens_the_data(
     directory, monkeypatch, caplog
 ):
@@ -193,6 +200,7 @@ async def test_disk_without_room_for_a_copy_is_told_first_and_the_old_version_op
     assert sorted(path.name for path in home.iterdir()) == ["pgdata", "run"]
 
 
+@pytest.mark.slow
 async def test_path_that_pg_upgrade_would_misread_is_told_and_the_old_version_opens_the_data(directory, caplog):
     data_dir = directory / "$HOME"
     await make_data(data_dir, 16)
@@ -202,6 +210,7 @@ async def test_path_that_pg_upgrade_would_misread_is_told_and_the_old_version_op
     assert [r.message for r in caplog.records if "whose name has $ in it" in r.message]
 
 
+@pytest.mark.slow
 async def test_data_that_the_new_version_cannot_hold_are_opened_by_the_old_one(directory, caplog):
     """PostgreSQL 17 dropped the extension old_snapshot."""
     home = await make_data(directory, 15)
@@ -218,6 +227,7 @@ async def test_data_that_the_new_version_cannot_hold_are_opened_by_the_old_one(d
     )
 
 
+@pytest.mark.slow
 async def test_data_in_use_by_a_host_are_not_upgraded_under_it(directory):
     await make_data(directory, 16)
     async with contextlib.AsyncExitStack() as stack:

@@ -83,6 +83,7 @@ async def test_full_server_that_takes_no_writes_is_unavailable_until_it_does() -
         await postgres.execute(INSERT)
 
 
+@pytest.mark.slow
 async def test_refusal_means_unavailable_although_the_server_takes_writes_again() -> None:
     async with server() as full, Postgres(full.endpoint.url, name="test") as postgres:
         await switch_writes(full.endpoint.url, off=True)
@@ -155,6 +156,7 @@ async def test_demoted_primary_is_left_for_the_new_one() -> None:
             assert await value(connection, "SELECT count(*) FROM t") == 1
 
 
+@pytest.mark.slow
 async def test_replica_is_unavailable_for_writes_until_it_is_promoted() -> None:
     settings = {"fsync": "off", "wal_level": "replica"}
     with public_directory() as directory:
@@ -176,6 +178,7 @@ async def test_replica_is_unavailable_for_writes_until_it_is_promoted() -> None:
             await postgres.execute(INSERT)
 
 
+@pytest.mark.slow
 async def test_migration_on_a_read_only_server_is_to_be_tried_again(tmp_path: Path) -> None:
     (tmp_path / "0001_t.sql").write_text("SET LOCAL statement_timeout = 0; CREATE TABLE plug.t ()")
     async with server() as full, Postgres(full.endpoint.url, name="test") as postgres:
@@ -236,6 +239,7 @@ async def test_restarted_server_costs_no_more_than_what_was_running() -> None:
         assert await postgres.fetch_value("SELECT count(*) FROM t") == 2
 
 
+@pytest.mark.slow
 async def test_paused_server_is_given_up_in_time_and_used_again_afterwards() -> None:
     async with server() as paused, Postgres(paused.endpoint.url, name="test", response_timeout_s=0.2) as postgres:
         session = await postgres.fetch_value("SELECT pg_backend_pid()")

@@ -95,6 +95,7 @@ def same(reply: object, expected: object) -> None:
 
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("in_flight_max", [7, 10_000])
+@pytest.mark.slow
 async def test_cancelled_callers_shift_no_reply(server, seed, in_flight_max):
     async with running(server.url, in_flight_max=in_flight_max) as redis:
         storm = Storm(redis, seed)

@@ -199,6 +199,7 @@ async def test_new_code_takes_over_and_no_request_fails(host: HostProcess, folde
 
 
 @pytest.mark.parametrize("version", ["fails at import", "ends the process", "fails at start"])
+@pytest.mark.slow
 async def test_broken_code_leaves_the_old_workers_serving(host: HostProcess, folder: Path, version: str) -> None:
     before, since = await workers_of(host), len(host.output)
     good, _ = await answer_of(host)

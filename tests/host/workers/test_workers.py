@@ -157,6 +157,7 @@ async def test_a_board_is_one_board_and_a_run_is_kept_whichever_worker_is_asked(
         assert (await there.get(f"/api/frontrow/runs/{run['run_id']}")).json()["booked"] == 1
 
 
+@pytest.mark.slow
 async def test_a_stampede_under_way_can_be_followed_at_the_other_worker(host: HostProcess) -> None:
     pids = await whole(host)
     first, second = pids.values()
@@ -213,6 +214,7 @@ async def test_killing_the_boards_service_reaches_each_worker(host: HostProcess)
             await trio.sleep(0.1)
 
 
+@pytest.mark.slow
 async def test_a_killed_worker_loses_nothing_and_the_other_goes_on(host: HostProcess) -> None:
     drawn = Client("drawn")
     async with drawn.connected(host.url, "kept"):
@@ -241,6 +243,7 @@ async def test_a_killed_worker_loses_nothing_and_the_other_goes_on(host: HostPro
             assert (await http.get("/api/raft/state")).status_code == 200
 
 
+@pytest.mark.slow
 async def test_new_workers_take_over_without_a_refused_connection(host: HostProcess) -> None:
     before = await whole(host)
     host.signal(signal.SIGUSR2)
@@ -269,6 +272,7 @@ async def test_a_reload_reaches_each_worker(host: HostProcess) -> None:
                 await trio.sleep(0.1)
 
 
+@pytest.mark.slow
 async def test_workers_end_with_their_host(tmp_path: Path, postgres_url: str, redis_server_url: str) -> None:
     with host_process(
         {"gateway": {}},

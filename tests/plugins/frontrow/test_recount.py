@@ -40,6 +40,7 @@ async def test_nothing_is_found_where_all_is_well(shop, postgres_url):
 
 
 @pytest.mark.parametrize("name", STATEMENTS)
+@pytest.mark.slow
 async def test_each_mistake_is_found(shop, postgres_url, name):
     await shop.front_row.ctx.postgres.execute(MISTAKES[name])
     assert any(line.startswith(name) for line in await trio.to_thread.run_sync(recount, postgres_url))

@@ -114,6 +114,7 @@ async def test_keys_call_only_the_tools_that_are_theirs(tmp_path: Path) -> None:
                 await client.call_tool("near_variable", {"name": "COLOUR"})
 
 
+@pytest.mark.slow
 async def test_a_server_that_ends_is_an_error_for_the_model_and_comes_back(tmp_path: Path, port: int) -> None:
     servers = {"far": {"url": f"http://127.0.0.1:{port}/mcp", "timeout": "20s"}, "near": local()}
     async with open_house(tmp_path, tool_servers=servers) as house, connected(house) as client:

@@ -55,6 +55,7 @@ async def says(house: House, path: str, words: str) -> None:
 
 
 @pytest.mark.parametrize("outage", OUTAGES)
+@pytest.mark.slow
 async def test_cache_and_limits_go_on_and_redis_is_used_again(tmp_path: Path, server: OwnRedis, outage: str) -> None:
     begin, end = OUTAGES[outage]
     async with shared_host(tmp_path, server.url, requests_per_minute=1) as house:

@@ -90,6 +90,7 @@ def postgres_killed(servers):
         os.kill(servers["pid"], signal.SIGCONT)
 
 
+@pytest.mark.slow
 async def test_host_killed_again_and_again_loses_nothing_acknowledged(hosts, database) -> None:
     clients = [Client(f"person {number}") for number in range(4)]
     stop = trio.Event()
@@ -106,6 +107,7 @@ async def test_host_killed_again_and_again_loses_nothing_acknowledged(hosts, dat
     await in_the_end_equal(clients, hosts.url(0), truth)
 
 
+@pytest.mark.slow
 async def test_a_storm_of_kills_loses_nothing_acknowledged(servers, hosts, database) -> None:
     """The short one; `python -m tests.plugins.liveboard.storm` is a minute of it."""
     result = await storm(servers, database, hosts, seconds=3, seed=1)
@@ -168,6 +170,7 @@ async def keep_moving(client: Client) -> None:
         await trio.sleep(0.05)
 
 
+@pytest.mark.slow
 async def test_hosts_agree_without_redis_within_a_poll(servers, hosts) -> None:
     one, other = Client(), Client()
     async with one.connected(hosts.url(0), "room"), other.connected(hosts.url(1), "room"):

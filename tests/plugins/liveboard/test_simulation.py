@@ -12,6 +12,7 @@ from plugins.liveboard.simulation.soak import play, soak_page, summed
 SEEDS = 200
 
 
+@pytest.mark.slow
 def test_every_seed_converges_and_everything_that_can_go_wrong_has_gone_wrong() -> None:
     outcomes = [simulate(seed) for seed in range(SEEDS)]
     assert [(outcome.seed, outcome.faults) for outcome in outcomes if outcome.faults] == []
@@ -29,6 +30,7 @@ def broken(seeds: int = 15) -> list[str]:
     return [fault for seed in range(seeds) for fault in simulate(seed).faults]
 
 
+@pytest.mark.slow
 def test_union_that_drops_what_came_late_is_found(monkeypatch) -> None:
     whole = OperationSet.add
 
@@ -41,11 +43,13 @@ def test_union_that_drops_what_came_late_is_found(monkeypatch) -> None:
     assert broken()
 
 
+@pytest.mark.slow
 def test_picture_in_the_order_of_arrival_is_found(monkeypatch) -> None:
     monkeypatch.setattr("plugins.liveboard.core.picture.bisect_left", lambda items, item: len(items))
     assert any("another picture" in fault for fault in broken())
 
 
+@pytest.mark.slow
 def test_host_that_acknowledges_before_it_saves_is_found(monkeypatch) -> None:
     def hasty(self, entry):
         refused = network.admit(Draft(self.board, 0), entry, network.Rules())
@@ -57,6 +61,7 @@ def test_host_that_acknowledges_before_it_saves_is_found(monkeypatch) -> None:
     assert any("lost" in fault or "never saved" in fault for fault in broken())
 
 
+@pytest.mark.slow
 def test_equivocation_that_is_let_through_is_found(monkeypatch) -> None:
     real = network.admit
 

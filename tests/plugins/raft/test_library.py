@@ -61,6 +61,7 @@ async def test_job_is_given_to_one_worker_and_comes_back(tmp_path: Path) -> None
             assert await queues[0].take("a") == (2, {"n": 1})
 
 
+@pytest.mark.slow
 async def test_commands_are_applied_once_while_the_leader_freezes(tmp_path: Path) -> None:
     results: list[int] = []
 

@@ -116,6 +116,7 @@ PHASES = {
 
 
 @pytest.mark.parametrize("phase", PHASES)
+@pytest.mark.slow
 async def test_requests_cancelled_in_a_phase_leave_nothing_behind(phase: str) -> None:
     handler, scheme, limits = PHASES[phase]
     body = b"x" * (1 << 20) if phase == "writing" else b"x"

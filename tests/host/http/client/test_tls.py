@@ -228,6 +228,7 @@ async def test_idle_connection_that_the_server_has_closed_is_not_used() -> None:
         assert transport.statistics().dead_total == 2
 
 
+@pytest.mark.slow
 async def test_requests_cancelled_within_tls_leave_nothing_behind() -> None:
     async def stop(stream: Listening, number: int) -> None:
         await read_request(stream)

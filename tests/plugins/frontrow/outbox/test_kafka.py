@@ -60,6 +60,7 @@ async def test_outbox_is_in_the_topic_once_each_under_its_bookings_key(outbox, b
     assert told == {event: (booking, kind) for event, booking, kind in rows}
 
 
+@pytest.mark.slow
 async def test_events_of_a_booking_are_in_order(outbox, brokers):  # noqa: F811
     postgres, _ = outbox
     await postgres.execute(WRITE)
@@ -68,6 +69,7 @@ async def test_events_of_a_booking_are_in_order(outbox, brokers):  # noqa: F811
     assert [document["kind"] for _, _, document in read(brokers, 20)] == [f"test.{n + 1}" for n in range(20)]
 
 
+@pytest.mark.slow
 async def test_events_wait_in_the_outbox_while_the_brokers_are_away(outbox, brokers):  # noqa: F811
     postgres, _ = outbox
     await postgres.execute(WRITE)

@@ -53,6 +53,7 @@ async def make_orders(postgres, store, enough):
             await store.apply(Transition(order.id, step))
 
 
+@pytest.mark.slow
 async def test_relays_killed_in_the_middle_lose_and_invent_nothing(sale, postgres_url, redis_url):
     postgres, redis, store = sale
     enough = trio.Event()

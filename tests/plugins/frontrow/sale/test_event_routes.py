@@ -125,6 +125,7 @@ async def test_schema_of_the_import_is_served(client):
     assert {"name", "tiers", "sections", "areas"} <= set(schema["properties"])
 
 
+@pytest.mark.slow
 async def test_arena_of_20_000_seats_is_imported_and_searched(client, front_row):
     assert await put_samples_on_sale(front_row.sale.venues) == ["Little Theatre", "Harbour Arena"]
     assert await put_samples_on_sale(front_row.sale.venues) == []

@@ -85,6 +85,7 @@ class Sale:
                     self.told.setdefault(seat, []).append(order.json()["id"])
 
 
+@pytest.mark.slow
 async def test_three_hosts_sell_one_arena_and_one_is_killed_half_way(hosts, postgres_url):
     async with open_client() as client, Postgres(postgres_url, name="test") as postgres:
         operator = {"base_url": hosts[1].url, "timeout": 60}

@@ -40,6 +40,7 @@ def test_what_can_be_broken_is_listed(http):
 
 
 @pytest.mark.parametrize("fault", FAULTS)
+@pytest.mark.slow
 def test_no_fault_sells_a_seat_twice_or_leaves_one_unsold(http, fault):
     answer = strike(http, fault)
     assert answer.status_code == 200, answer.text

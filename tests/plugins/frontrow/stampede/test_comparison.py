@@ -61,6 +61,7 @@ async def test_flush_is_tested_even_when_everybody_asked_before_it(front_row):
     assert (found["redis_only_flushed"]["oversold"], found["two_layers_flushed"]["oversold"]) == (1, 0)
 
 
+@pytest.mark.slow
 async def test_pairs_are_sold_once_and_nothing_is_left_that_somebody_wanted(front_row):
     found = await compare(front_row, PAIRS)
     for name in ("two_layers", "two_layers_flushed"):
@@ -71,6 +72,7 @@ async def test_pairs_are_sold_once_and_nothing_is_left_that_somebody_wanted(fron
     assert found["naive"]["oversold"] > 0
 
 
+@pytest.mark.slow
 async def test_a_row_lock_in_the_buyers_own_order_deadlocks_and_tries_again(front_row):
     """Somebody else takes the same two seats the other way round; whoever waits longest is the server's victim."""
     postgres = front_row.ctx.postgres
@@ -117,6 +119,7 @@ async def test_a_trial_touches_nothing_of_the_house_and_is_kept(front_row):
     assert await front_row.ctx.redis.keys("*:trial:*") == []
 
 
+@pytest.mark.slow
 async def test_a_strategy_that_takes_too_long_leaves_its_buyers_unserved(postgres_url, redis_url, tmp_path):
     async with open_front_row(postgres_url, redis_url, tmp_path, comparison_timeout=0.3) as front_row:
         slow = Terms(seed=1, buyers=20, seats=20, party=1, payment_ms=100, spread_ms=0)

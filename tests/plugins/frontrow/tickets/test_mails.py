@@ -62,6 +62,7 @@ async def test_buyer_without_an_address_gets_none(shop, mail_server):
     assert (await received(mail_server, 1))["to"] == "bob@example.org"
 
 
+@pytest.mark.slow
 async def test_mail_is_sent_again_until_it_is_taken_or_refused_for_good(shop, mail_server):
     mail_server.refusals = ["451 Try again later", "550 No such mailbox"]
     order = await buy(shop, 0, email="bob@example.org")
@@ -85,6 +86,7 @@ async def test_all_buyers_hear_that_a_performance_is_moved(shop, mail_server):
     assert {mail["to"] for mail in mail_server.taken[2:]} == {"ann@example.org", "bob@example.org"}
 
 
+@pytest.mark.slow
 async def test_buyer_hears_of_another_date_another_seat_and_a_cancellation(shop, mail_server):
     order = await buy(shop, 0, email="zoe@example.org")
     await received(mail_server, 1)

@@ -14,6 +14,7 @@ from tests.plugins.gateway.cancel_matrix import BODIES, PHASES, Cell, cells, ope
 from tests.plugins.gateway.kit import open_house
 
 
+@pytest.mark.slow
 async def test_nothing_is_left_of_a_request_whose_client_leaves(tmp_path: Path, redis_url: str) -> None:
     """Every cell of the matrix asserts for itself; `benchmarks.gateway_cancel` says how long each took."""
     played: Counter[str] = Counter()

@@ -28,6 +28,7 @@ async def test_the_input_of_a_response_is_text_or_a_list_of_items(house: House, 
 
 
 @pytest.mark.parametrize("path", ["responses", "chat/completions", "messages", "messages/count_tokens"])
+@pytest.mark.slow
 async def test_members_that_all_endpoints_share_have_their_type(house: House, path: str) -> None:
     prompt = {"model": "simulated/echo", "max_tokens": 5, "messages": [{"role": "user", "content": "hi"}]}
     for member in ("include", "messages", "metadata", "previous_response_id", "tools"):
@@ -61,6 +62,7 @@ async def test_no_text_in_the_place_of_a_name_or_a_number_harms(house: House) ->
 
 
 @pytest.mark.parametrize("limit", ["budget_usd", "requests_per_minute", "tokens_per_minute"])
+@pytest.mark.slow
 async def test_the_limits_of_teams_and_keys_are_numbers_to_reckon_with(house: House, limit: str) -> None:
     for number in ("1e400", "1e300", "1" + "0" * 400, "-1"):
         for method, path, name in (("PUT", "teams/a", ""), ("POST", "keys", '"name": "a", ')):

@@ -56,6 +56,7 @@ async def ended(http: httpx.AsyncClient, batch_id: str) -> Any:
 
 @pytest.mark.chaos
 @pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGTERM])
+@pytest.mark.slow
 async def test_a_batch_goes_on_after_its_host_was_stopped(
     tmp_path: Path, postgres_url: str, how: signal.Signals
 ) -> None:

@@ -281,6 +281,7 @@ DIALECTS = st.sampled_from(["openai", "anthropic", "gemini", "bedrock"])
     st.sampled_from(["chat", "messages", "responses"]),
     st.lists(st.tuples(KINDS, JSON), max_size=4),
 )
+@pytest.mark.slow
 def test_fuzzed_upstreams_end_as_answers_or_as_their_own_fault(
     dialect: str, endpoint: str, events: list[tuple[str, Any]]
 ) -> None:

@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
 import trio
 
 from tests.plugins.gateway.keys.test_keys import ask, code, make
@@ -73,6 +74,7 @@ async def test_a_key_whose_team_left_the_configuration_is_refused(tmp_path: Path
         assert "team gone" in refused.json()["error"]["message"]
 
 
+@pytest.mark.slow
 async def test_hosts_share_teams_and_what_they_have_spent(tmp_path: Path, postgres_url: str) -> None:
     dirs = [tmp_path / "one", tmp_path / "two"]
     for each in dirs:

@@ -115,6 +115,7 @@ def test_mark_that_was_sent_to_the_back_lies_there_for_old_clients(rank: int) ->
 @settings(deadline=None, max_examples=60)
 @example(9519)
 @given(st.integers(0, 2**32))
+@pytest.mark.slow
 def test_old_and_new_clients_see_the_same_whatever_they_do(seed: int) -> None:
     random = Random(seed)
     board = Board()

@@ -107,6 +107,7 @@ def random_order(lot: random.Random) -> dict[str, Any]:
     return {**order, "after_ms": lot.randrange(1000)}
 
 
+@pytest.mark.slow
 def test_random_branches_replay_to_their_hash_and_keep_every_promise(life: Recording) -> None:
     lot = random.Random(1)
     steps = 0

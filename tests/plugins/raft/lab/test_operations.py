@@ -173,6 +173,7 @@ async def test_recordings_are_made_told_and_branched(line: Line) -> None:
 
 
 @pytest.mark.parametrize("name", [topology.name for topology in topologies.TOPOLOGIES])
+@pytest.mark.slow
 async def test_topology_is_played_to_its_end_and_measured(
     line: Line, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -52,6 +52,7 @@ def insist(group: LocalGroup, number: int, method: str, body: Any = None) -> Any
 
 
 @pytest.mark.chaos
+@pytest.mark.slow
 def test_processes_killed_at_random_lose_no_acknowledged_write(tmp_path: Path) -> None:
     found = run_chaos(tmp_path, 4, seed=1)
     assert found["verdict"] == "holds", found

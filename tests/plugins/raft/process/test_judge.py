@@ -40,6 +40,7 @@ def test_judge_shares_no_code_with_what_it_judges(part: ModuleType) -> None:
 
 @pytest.mark.chaos
 @pytest.mark.timeout(600)
+@pytest.mark.slow
 def test_a_minute_of_broken_nodes_leaves_every_history_linearizable(tmp_path: Path) -> None:
     found = run(tmp_path, 60, seed=1)
     assert found["verdict"] == "holds", found

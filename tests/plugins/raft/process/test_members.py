@@ -58,6 +58,7 @@ async def test_members_are_added_and_removed_while_the_group_runs(tmp_path: Path
         assert await nodes.get(other, "colour") == "red"
 
 
+@pytest.mark.slow
 async def test_node_elects_and_follows_a_member_that_joined_while_it_was_away(tmp_path: Path) -> None:
     async with nodes_in(tmp_path, 4) as nodes:
         await nodes.start(1, 2, 3)

@@ -34,6 +34,7 @@ def test_same_seed_gives_the_same_run_with_and_without_the_specification() -> No
 
 
 @pytest.mark.parametrize("first", range(1000, 1120, 20))
+@pytest.mark.slow
 def test_no_seed_breaks_a_promise(first: int) -> None:
     for seed in range(first, first + 20):
         outcome = World(plan_of(seed)).run()
