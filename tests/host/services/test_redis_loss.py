@@ -141,7 +141,9 @@ async def test_stalled_server_loses_its_connection_and_callers_their_certainty(s
         assert set(got.values()) == {OutcomeUnknown}
         assert 0.3 <= trio.current_time() - began < 2
         await until(lambda: redis.statistics().connections_lost_total == 1)
-        assert redis.statistics().timeouts_total == redis.statistics().calls_unknown_total == 10
+        assert redis.statistics().calls_unknown_total == 10
+        # The first call's deadline closes the connection. The later calls may still have had microseconds left.
+        assert 1 <= redis.statistics().timeouts_total <= 10
 
         # Its kernel accepts connections, and nobody answers: calls are refused within a bound, and later at once.
         with pytest.raises(ServiceUnavailable):
