@@ -18,6 +18,7 @@ from quartet_raft.core.effects import Role
 from quartet_raft.core.messages import CONFIGURATION
 from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Machine, Sessions
+from quartet_raft.health import Health
 from quartet_raft.network.directory import (
     Address,
     Directory,
@@ -72,6 +73,7 @@ class Replica:
         self.members: Members | None = None
         self.transport: TcpTransport | None = None
         self.directory: Directory | None = None
+        self.health: Health | None = None
         self.http_url = options.http_url
         self._proposer: Proposer | None = None
         self._running = trio.Event()
@@ -226,14 +228,17 @@ class Replica:
             member=directory.member,
             in_background=True,
             node_class=ResponsiveNode,
+            snapshot_bytes=options.snapshot_bytes,
         )
         await nursery.start(transport.run)
         await nursery.start(runner.run)
         self._proposer = Proposer(runner, Forwarder(nursery, directory, options.secret, options.tls_client))
         self.members = Members(runner, transport, directory, self._log, self._removed)
+        self.health = Health(runner, self._log)
         self.runner = runner
         self._running.set()
         nursery.start_soon(self.members.run)
+        nursery.start_soon(self.health.run)
         self._on_started(nursery, runner, self.members)
         await self._ended.wait()
         assert self._end is not None

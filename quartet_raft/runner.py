@@ -86,6 +86,7 @@ class NodeRunner:
         member: int = 0,
         in_background: bool = False,
         node_class: type[Node] = Node,
+        snapshot_bytes: int = 0,
     ) -> None:
         """A node that starts from `durable`, which is what `storage` holds. `snapshot_every` is in entries.
 

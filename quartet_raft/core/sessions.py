@@ -145,5 +145,6 @@ class Sessions:
             at += _ITEM.size
             clients[client] = (sequence, bytes(data[at : at + size]))
             at += size
-        self.machine.restore(data[at:])
+        # The index comes first, because a machine may ask for it while it restores.
         self.applied_index, self.clients = applied_index, clients
+        self.machine.restore(data[at:])

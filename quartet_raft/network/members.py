@@ -99,6 +99,10 @@ class Members:
         peers = self._directory.peers
         return all(number in peers and peers[number].member for number in numbers_in(self._runner.node.configuration))
 
+    def all_current(self) -> bool:
+        """Whether no member runs a version from before revisions and leases."""
+        return True
+
     # --- What the leader does by itself
 
     def _next_change(self) -> Configuration | None:

@@ -10,6 +10,7 @@ from quartet_raft.core.settings import Settings
 from quartet_raft.network.directory import Address
 
 VALUE_BYTES_MAX: Final = 1024 * 1024
+SNAPSHOT_BYTES: Final = 64 * 1024 * 1024
 PROCESS_SETTINGS: Final = Settings(election_timeout_us=300_000, entry_bytes_max=VALUE_BYTES_MAX + 64 * 1024)
 """Twice the lab's patience: processes share their machines with others."""
 
@@ -36,6 +37,8 @@ class NodeOptions:
     secret: bytes = b""
     tls_server: ssl.SSLContext | None = None
     tls_client: ssl.SSLContext | None = None
+    snapshot_bytes: int = SNAPSHOT_BYTES
+    """A log of this size starts a snapshot, however few entries it has."""
 
     def __post_init__(self) -> None:
         problems = self.settings.problems()
@@ -45,5 +48,7 @@ class NodeOptions:
             problems.append("node numbers must be from 1 to 2**31 - 1")
         if self.snapshot_every < 1:
             problems.append("snapshot_every must be at least 1")
+        if self.snapshot_bytes < 1:
+            problems.append("snapshot_bytes must be at least 1")
         if problems:
             raise ValueError("; ".join(problems))

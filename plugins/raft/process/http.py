@@ -3,7 +3,7 @@
 import hmac
 import socket
 from collections.abc import Awaitable, Callable
-from typing import Any, Final, TypeVar
+from typing import TypeVar
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field
@@ -12,14 +12,15 @@ from host.api import HostError, HttpProblem, OutcomeUnknown, Request, Response, 
 from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
-from plugins.raft.lab.picture import ROLES
 from plugins.raft.process.backup import send_backup
-from plugins.raft.process.metrics import add_metrics
+from plugins.raft.process.probes import READY_TIMEOUT_S as READY_TIMEOUT_S
+from plugins.raft.process.probes import add_probes
+from plugins.raft.process.probes import status_of as status_of
 from plugins.raft.process.store_routes import StoreRoutes
 from plugins.raft.process.watch import Feed
-from quartet_raft.core.configuration import number_of
 from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.store import Store
+from quartet_raft.health import Health
 from quartet_raft.network.directory import Address, Directory, parse_address
 from quartet_raft.network.members import Members, MembershipError
 from quartet_raft.network.options import NodeOptions
@@ -27,9 +28,6 @@ from quartet_raft.network.transport import TcpTransport
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner, NodeStopped
 from quartet_raft.snapshot_task import freeze
-
-READY_TIMEOUT_S: Final = 0.9
-"""Below the one second that Kubernetes gives a probe by default."""
 
 Result = TypeVar("Result")
 
@@ -105,12 +103,13 @@ def make_app(
     directory: Directory,
     transport: TcpTransport,
     options: NodeOptions,
+    health: Health | None = None,
 ) -> Router:
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
     router = Router()
     store = ProcessStore(runner, directory, options.timeout_s)
     StoreRoutes(store, machine, feed, members.all_upgraded).add_to(router)
-    add_metrics(router, runner, machine, transport)
+    add_probes(router, runner, machine, transport, health)
 
     def admit(request: Request) -> None:
         """Where there is a secret, only those who know it change the members."""
@@ -148,27 +147,6 @@ def make_app(
         await store.call(None, "/backup", lambda: runner.read(b"", options.timeout_s))
         await send_backup(request, freeze(runner.node, runner.machine))
 
-    @router.get("/status")
-    async def status(request: Request) -> Response:
-        return json_response(status_of(runner, transport.connected()))
-
-    @router.get("/livez")
-    async def livez(request: Request) -> Response:
-        return json_response({"id": directory.number})
-
-    @router.get("/readyz")
-    async def readyz(request: Request) -> Response:
-        node = runner.node
-        try:
-            # A linearizable read shows that a majority answers and that this node has caught up.
-            await runner.read(b"", READY_TIMEOUT_S)
-            problem = "" if node.id in node.configuration.voters else "this node has no vote yet"
-        except (NotTaken, OutcomeUnknown, NodeStopped):
-            problem = "this node is behind, or no majority answers" if node.leader else "no leader is known"
-        if problem:
-            raise HttpProblem(503, problem, type="not-ready", headers={"Retry-After": "1"})
-        return json_response({"id": directory.number, "leader": number_of(node.leader)})
-
     return router
 
 
@@ -192,27 +170,6 @@ def waiting_app(number: int) -> Router:
     for method in ("POST", "PUT", "DELETE"):
         router.add(method, "/{rest:path}", anything)
     return router
-
-
-def status_of(runner: NodeRunner, connected: dict[int, bool]) -> dict[str, Any]:
-    """A node's status."""
-    node = runner.node
-    return {
-        "id": number_of(node.id),
-        "role": ROLES[node.role],
-        "term": node.term,
-        "leader": number_of(node.leader),
-        "commit": node.commit_index,
-        "applied": node.last_applied,
-        "last": node.log.last_index,
-        "durable": node.log.durable,
-        "snapshot": node.snapshot.index,
-        "voters": [number_of(member) for member in node.configuration.voters],
-        "learners": [number_of(member) for member in node.configuration.learners],
-        "connected": [number for number, is_there in connected.items() if is_there],
-        "syncs": runner.storage.syncs,
-        "bytes_written": runner.storage.bytes_written,
-    }
 
 
 def listen(address: Address) -> socket.socket:

@@ -55,5 +55,7 @@ class NodeProcess(Replica):
     def _on_started(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
         assert self.directory is not None
         assert self.transport is not None
-        self._app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, self.options)
+        self._app = make_app(
+            runner, self._store, self._feed, members, self.directory, self.transport, self.options, self.health
+        )
         nursery.start_soon(run_expiry, runner, self._store)
