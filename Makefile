@@ -7,7 +7,7 @@ EVERY_CORE := --numprocesses logical --dist loadfile
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life
+.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -33,8 +33,16 @@ test-pythons:
 test-hypercorn: setup
 	@QUARTET_TEST_ENGINE=hypercorn $(BIN)/python -m pytest $(EVERY_CORE)
 
-## test-clients: install Codex, Claude Code, aider, llm, the AI SDK and a real model under .cache/clients, and run them with the gateway
-test-clients: setup
+## test-clients: both of the following
+test-clients: test-clients-raft test-clients-gateway
+
+## test-clients-raft: install etcd, Patroni and etcd3gw under .cache/clients, and judge Raft's store with them
+test-clients-raft: setup
+	@$(BIN)/python -m tests.plugins.raft.clients.installed
+	@$(BIN)/python -m pytest tests/plugins/raft/clients
+
+## test-clients-gateway: install Codex, Claude Code, aider, llm, the AI SDK and a real model under .cache/clients, and run them with the gateway
+test-clients-gateway: setup
 	@$(BIN)/python -m tests.plugins.gateway.clients.installed
 	@$(BIN)/python -m pytest tests/plugins/gateway/clients
 
