@@ -17,7 +17,7 @@ LATER: Final = 1 << 40
 """Seeds from here on draw kinds of days that were added later, so that links to earlier seeds keep their runs."""
 
 
-def plan_of(seed: int, rule: str = "") -> Plan:
+def plan_of(seed: int, rule: str = "", *, is_released: bool = False) -> Plan:
     """The plan that is drawn from a seed; its faults are in the order of time."""
     prng = Prng(seed * 2 + 1)
     days = DAYS if seed < LATER else LATER_DAYS
@@ -46,6 +46,7 @@ def plan_of(seed: int, rule: str = "") -> Plan:
         check_quorum=not prng.chance(100),
         lease_reads=prng.chance(400),
         rule=rule,
+        is_released=is_released,
     )
     plan, faults = day(plan, prng)
     plan = plan._replace(lease_reads=plan.lease_reads and plan.check_quorum)

@@ -1,8 +1,14 @@
 """Encodes a plan as a short text, and decodes and validates it.
 
-A plan that was drawn is written as its seed, `s42` or `s42.commit-own-term-only`. Any other is `p1.` and base64url of:
-the fields as variable-length integers in the order of `Plan`, the rule's name with its length, the faults (each the
-time since the one before, kind, a, b), and the CRC-32 of all that.
+| what runs | a drawn plan | any other plan |
+| --- | --- | --- |
+| the shipped node with the store, watchers, leases and identities | `w42` | `p2.…` |
+| the shipped node alone | `r42` or `r42.commit-own-term-only` | `p2.…` |
+| the released node | `s42` or `s42.commit-own-term-only` | `p1.…` |
+
+After `p1.` or `p2.` comes base64url of: the fields as variable-length integers in the order of `Plan`, the rule's name
+with its length, the faults (each the time since the one before, kind, a, b), and the CRC-32 of all that. `p1.` has only
+the fields before `rule`.
 """
 
 import base64
@@ -19,9 +25,12 @@ LINK_CHARACTERS_MAX: Final = 8192
 """More than the longest plan needs."""
 SEED_MAX: Final = (1 << 62) - 1
 
-_DRAWN: Final = re.compile(r"s([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
-_NUMBERS: Final = tuple(name for name in Plan._fields if name not in ("rule", "faults"))
-_BOOLEANS: Final = frozenset({"pre_vote", "check_quorum", "lease_reads"})
+_DRAWN: Final = re.compile(r"([rs])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
+_NUMBERS: Final = {
+    "p1.": Plan._fields[: Plan._fields.index("rule")],
+    "p2.": tuple(name for name in Plan._fields if name not in ("rule", "faults", "is_released")),
+}
+_BOOLEANS: Final = frozenset({"pre_vote", "check_quorum", "lease_reads", "is_wide"})
 
 
 class LinkError(ValueError):
@@ -30,10 +39,12 @@ class LinkError(ValueError):
 
 def encode_link(plan: Plan) -> str:
     """The link of a plan."""
-    if plan == plan_of(plan.seed, plan.rule):
-        return f"s{plan.seed}.{plan.rule}" if plan.rule else f"s{plan.seed}"
+    letter = "s" if plan.is_released else "r"
+    if plan == _drawn(letter, plan.seed, plan.rule):
+        return f"{letter}{plan.seed}.{plan.rule}" if plan.rule else f"{letter}{plan.seed}"
+    prefix = "p1." if plan.is_released else "p2."
     data = bytearray()
-    for name in _NUMBERS:
+    for name in _NUMBERS[prefix]:
         _put(data, int(getattr(plan, name)))
     _put(data, len(plan.rule))
     data += plan.rule.encode("ascii")
@@ -45,7 +56,7 @@ def encode_link(plan: Plan) -> str:
         for number in fault[1:]:
             _put(data, number)
     data += zlib.crc32(data).to_bytes(4, "little")
-    return "p1." + base64.urlsafe_b64encode(data).rstrip(b"=").decode("ascii")
+    return prefix + base64.urlsafe_b64encode(data).rstrip(b"=").decode("ascii")
 
 
 def decode_link(link: str) -> Plan:
@@ -55,15 +66,15 @@ def decode_link(link: str) -> Plan:
     drawn = _DRAWN.fullmatch(link)
     try:
         if drawn is not None:
-            seed, rule = int(drawn[1]), drawn[2] or ""
+            seed, rule = int(drawn[2]), drawn[3] or ""
             if rule:
                 rule_named(rule)
             if seed > SEED_MAX:
                 raise LinkError(f"seeds go up to {SEED_MAX}")
-            return plan_of(seed, rule)
-        if not link.startswith("p1."):
-            raise LinkError("a link begins with s and a seed, or with p1.")
-        plan = _decode(_bytes_of(link[3:]))
+            return _drawn(drawn[1], seed, rule)
+        if link[:3] not in _NUMBERS:
+            raise LinkError("a link begins with s and a seed, with r or w and a seed, or with p1. or p2.")
+        plan = _decode(link[:3], _bytes_of(link[3:]))
         if plan.rule:
             rule_named(plan.rule)
     except LinkError:
@@ -73,6 +84,10 @@ def decode_link(link: str) -> Plan:
     if problems := plan.problems():
         raise LinkError("; ".join(problems))
     return plan
+
+
+def _drawn(letter: str, seed: int, rule: str) -> Plan:
+    return plan_of(seed, rule, is_released=letter == "s")
 
 
 def _bytes_of(text: str) -> bytes:
@@ -85,10 +100,10 @@ def _bytes_of(text: str) -> bytes:
     return data[:-4]
 
 
-def _decode(data: bytes) -> Plan:
+def _decode(prefix: str, data: bytes) -> Plan:
     at = 0
     values: dict[str, Any] = {}
-    for name in _NUMBERS:
+    for name in _NUMBERS[prefix]:
         number, at = _take(data, at)
         if name in _BOOLEANS and number > 1:
             raise LinkError(f"{name} is neither 0 nor 1")
@@ -109,7 +124,7 @@ def _decode(data: bytes) -> Plan:
         faults.append(Fault(time, FaultKind(kind), a, b))
     if at != len(data):
         raise LinkError("the link is longer than its plan")
-    return Plan(**values, rule=rule, faults=tuple(faults))
+    return Plan(**values, rule=rule, faults=tuple(faults), is_released=prefix == "p1.")
 
 
 def _put(data: bytearray, number: int) -> None:

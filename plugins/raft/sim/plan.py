@@ -118,6 +118,10 @@ class Plan(NamedTuple):
     rule: str = ""
     """The rule that is taken out of the nodes, by name in `rules`; "" is none."""
     faults: tuple[Fault, ...] = ()
+    is_released: bool = False
+    """Whether the nodes are `Node`, on which released links replay. Otherwise they are the shipped node."""
+    is_wide: bool = False
+    """Whether every machine also runs the store, with its clients, watchers and leases, and has an identity."""
 
     def settings(self) -> Settings:
         """The settings of the nodes."""

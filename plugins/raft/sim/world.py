@@ -36,6 +36,7 @@ from quartet_raft.core.inputs import (
 )
 from quartet_raft.core.messages import Entry, Message, Snapshot
 from quartet_raft.core.prng import Prng
+from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import NEVER_US
 
 LEADER: Final = Role.LEADER
@@ -57,7 +58,7 @@ class World:
             raise ValueError("; ".join(problems))
         self.plan = plan
         self.settings = plan.settings()
-        self.node_class = rules.node_class(plan.rule)
+        self.node_class = rules.node_class(plan.rule) if plan.rule or plan.is_released else ResponsiveNode
         self.now = 0
         self.events = 0
         self.elections = 0

@@ -8,14 +8,31 @@ from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.link import LinkError, decode_link, encode_link
 from plugins.raft.sim.plan import Fault, FaultKind, Plan
 from plugins.raft.sim.shrink import shrink, violation_of
+from plugins.raft.sim.world import World
 
 RULE = "vote-up-to-date-only"
+RELEASED = {
+    "s7": "d866f9bd4c2460bc",
+    "s1099511627779": "29e8cb08d263515b",
+    "s2.commit-own-term-only": "09c088dd4d728bae",
+    "s0.sessions": "a182dc9542aefc85",
+    "p1.HwMDhAfEEwUBBQAAMvQD0IYDuBcAAQEAAQgAAwAD4KcSBQQAqPUaBgAAwLUDBwDGA5Y7b8M": "a035db313c988614",
+}
+"""Links and the beginnings of their hashes, both made by the release."""
 
 
 @given(st.integers(0, (1 << 62) - 1))
 def test_drawn_plan_is_its_seed(seed: int) -> None:
-    assert encode_link(plan_of(seed)) == f"s{seed}"
-    assert decode_link(f"s{seed}") == plan_of(seed)
+    for link, plan in ((f"r{seed}", plan_of(seed)), (f"s{seed}", plan_of(seed, is_released=True))):
+        assert encode_link(plan) == link
+        assert decode_link(link) == plan
+
+
+@pytest.mark.parametrize(("link", "trace_hash"), RELEASED.items())
+def test_released_link_replays_to_its_released_hash(link: str, trace_hash: str) -> None:
+    plan = decode_link(link)
+    assert World(plan, spec=False).run().trace_hash.startswith(trace_hash)
+    assert encode_link(plan) == link
 
 
 @given(st.integers(0, 10_000), st.integers(1, 60_000), st.booleans())
@@ -27,8 +44,8 @@ def test_any_plan_comes_back_from_its_link(seed: int, duration: int, pre_vote: b
 
 
 def test_rule_stands_in_the_link() -> None:
-    assert encode_link(plan_of(3, RULE)) == f"s3.{RULE}"
-    assert decode_link(f"s3.{RULE}") == plan_of(3, RULE)
+    assert encode_link(plan_of(3, RULE)) == f"r3.{RULE}"
+    assert decode_link(f"r3.{RULE}") == plan_of(3, RULE)
 
 
 @given(st.data())
