@@ -9,7 +9,7 @@ from typing import Final
 
 from plugins.raft.sim.day_parts import all_nodes, any_set, isolate_leader, restarts, shuffled
 from plugins.raft.sim.member_days import inherited_changes, members, single_steps
-from plugins.raft.sim.plan import FAULTS_MAX, MS, Fault, FaultKind, Plan
+from plugins.raft.sim.plan import FAULTS_MAX, MS, NODE_VERSION, Fault, FaultKind, Plan
 from quartet_raft.core.prng import Prng
 
 K = FaultKind
@@ -17,7 +17,7 @@ LATER: Final = 1 << 40
 """Seeds from here on draw kinds of days that were added later, so that links to earlier seeds keep their runs."""
 
 
-def plan_of(seed: int, rule: str = "", *, is_released: bool = False) -> Plan:
+def plan_of(seed: int, rule: str = "", node_version: int = NODE_VERSION) -> Plan:
     """The plan that is drawn from a seed; its faults are in the order of time."""
     prng = Prng(seed * 2 + 1)
     days = DAYS if seed < LATER else LATER_DAYS
@@ -46,7 +46,7 @@ def plan_of(seed: int, rule: str = "", *, is_released: bool = False) -> Plan:
         check_quorum=not prng.chance(100),
         lease_reads=prng.chance(400),
         rule=rule,
-        is_released=is_released,
+        node_version=node_version,
     )
     plan, faults = day(plan, prng)
     plan = plan._replace(lease_reads=plan.lease_reads and plan.check_quorum)

@@ -2,9 +2,9 @@
 
 | what runs | a drawn plan | any other plan |
 | --- | --- | --- |
-| the shipped node with the store, watchers, leases and identities | `w42` | `p2.…` |
-| the shipped node alone | `r42` or `r42.commit-own-term-only` | `p2.…` |
-| the released node | `s42` or `s42.commit-own-term-only` | `p1.…` |
+| node version 2 with the store, watchers, leases and identities | `v2w42` | `p2.…` |
+| node version 2 alone | `v2s42` or `v2s42.commit-own-term-only` | `p2.…` |
+| node version 1 | `s42` or `s42.commit-own-term-only` | `p1.…` |
 
 After `p1.` or `p2.` comes base64url of: the fields as variable-length integers in the order of `Plan`, the rule's name
 with its length, the faults (each the time since the one before, kind, a, b), and the CRC-32 of all that. `p1.` has only
@@ -19,16 +19,16 @@ from typing import Any, Final
 
 from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.plan import FAULTS_MAX, Fault, FaultKind, Plan
-from plugins.raft.sim.rules import rule_named
+from plugins.raft.sim.rules import FIRST_NODE_VERSION, node_class
 
 LINK_CHARACTERS_MAX: Final = 8192
 """More than the longest plan needs."""
 SEED_MAX: Final = (1 << 62) - 1
 
-_DRAWN: Final = re.compile(r"([rs])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
+_DRAWN: Final = re.compile(r"(?:v([0-9]{1,3}))?([s])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
 _NUMBERS: Final = {
     "p1.": Plan._fields[: Plan._fields.index("rule")],
-    "p2.": tuple(name for name in Plan._fields if name not in ("rule", "faults", "is_released")),
+    "p2.": tuple(name for name in Plan._fields if name not in ("rule", "faults")),
 }
 _BOOLEANS: Final = frozenset({"pre_vote", "check_quorum", "lease_reads", "is_wide"})
 
@@ -39,10 +39,12 @@ class LinkError(ValueError):
 
 def encode_link(plan: Plan) -> str:
     """The link of a plan."""
-    letter = "s" if plan.is_released else "r"
-    if plan == _drawn(letter, plan.seed, plan.rule):
-        return f"{letter}{plan.seed}.{plan.rule}" if plan.rule else f"{letter}{plan.seed}"
-    prefix = "p1." if plan.is_released else "p2."
+    is_first = plan.node_version == FIRST_NODE_VERSION
+    letter = "w" if plan.is_wide else "s"
+    if plan == _drawn(letter, plan.seed, plan.rule, plan.node_version):
+        link = f"{'' if is_first else f'v{plan.node_version}'}{letter}{plan.seed}"
+        return f"{link}.{plan.rule}" if plan.rule else link
+    prefix = "p1." if is_first and not plan.is_wide else "p2."
     data = bytearray()
     for name in _NUMBERS[prefix]:
         _put(data, int(getattr(plan, name)))
@@ -66,17 +68,15 @@ def decode_link(link: str) -> Plan:
     drawn = _DRAWN.fullmatch(link)
     try:
         if drawn is not None:
-            seed, rule = int(drawn[2]), drawn[3] or ""
-            if rule:
-                rule_named(rule)
+            seed, rule = int(drawn[3]), drawn[4] or ""
             if seed > SEED_MAX:
                 raise LinkError(f"seeds go up to {SEED_MAX}")
-            return _drawn(drawn[1], seed, rule)
-        if link[:3] not in _NUMBERS:
-            raise LinkError("a link begins with s and a seed, with r or w and a seed, or with p1. or p2.")
-        plan = _decode(link[:3], _bytes_of(link[3:]))
-        if plan.rule:
-            rule_named(plan.rule)
+            plan = _drawn(drawn[2], seed, rule, int(drawn[1] or FIRST_NODE_VERSION))
+        elif link[:3] in _NUMBERS:
+            plan = _decode(link[:3], _bytes_of(link[3:]))
+        else:
+            raise LinkError("a link begins with s and a seed, with v and the node's version, or with p1. or p2.")
+        node_class(plan.rule, plan.node_version)
     except LinkError:
         raise
     except ValueError as error:
@@ -86,8 +86,8 @@ def decode_link(link: str) -> Plan:
     return plan
 
 
-def _drawn(letter: str, seed: int, rule: str) -> Plan:
-    return plan_of(seed, rule, is_released=letter == "s")
+def _drawn(letter: str, seed: int, rule: str, node_version: int) -> Plan:
+    return plan_of(seed, rule, node_version)
 
 
 def _bytes_of(text: str) -> bytes:
@@ -102,7 +102,7 @@ def _bytes_of(text: str) -> bytes:
 
 def _decode(prefix: str, data: bytes) -> Plan:
     at = 0
-    values: dict[str, Any] = {}
+    values: dict[str, Any] = {"node_version": FIRST_NODE_VERSION}
     for name in _NUMBERS[prefix]:
         number, at = _take(data, at)
         if name in _BOOLEANS and number > 1:
@@ -124,7 +124,7 @@ def _decode(prefix: str, data: bytes) -> Plan:
         faults.append(Fault(time, FaultKind(kind), a, b))
     if at != len(data):
         raise LinkError("the link is longer than its plan")
-    return Plan(**values, rule=rule, faults=tuple(faults), is_released=prefix == "p1.")
+    return Plan(**values, rule=rule, faults=tuple(faults))
 
 
 def _put(data: bytearray, number: int) -> None:

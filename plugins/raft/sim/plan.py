@@ -11,6 +11,8 @@ from quartet_raft.core.settings import Settings
 
 MS: Final = 1000
 """Microseconds in a millisecond."""
+NODE_VERSION: Final = 2
+"""The version of the node that ships."""
 NODES_MAX: Final = 9
 CLIENTS_MAX: Final = 16
 FAULTS_MAX: Final = 200
@@ -118,8 +120,8 @@ class Plan(NamedTuple):
     rule: str = ""
     """The rule that is taken out of the nodes, by name in `rules`; "" is none."""
     faults: tuple[Fault, ...] = ()
-    is_released: bool = False
-    """Whether the nodes are `Node`, on which released links replay. Otherwise they are the shipped node."""
+    node_version: int = NODE_VERSION
+    """Which of `rules.NODES` runs. Released links replay on version 1."""
     is_wide: bool = False
     """Whether every machine also runs the store, with its clients, watchers and leases, and has an identity."""
 
@@ -155,6 +157,7 @@ class Plan(NamedTuple):
             "batch": (1, 1024),
             "window": (1, 1024),
             "trailing": (0, 1_000_000),
+            "node_version": (1, NODE_VERSION),
             "stubborn": (0, CLIENTS_MAX),
         }
         values = self._asdict()

@@ -36,7 +36,6 @@ from quartet_raft.core.inputs import (
 )
 from quartet_raft.core.messages import Entry, Message, Snapshot
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import NEVER_US
 
 LEADER: Final = Role.LEADER
@@ -58,7 +57,7 @@ class World:
             raise ValueError("; ".join(problems))
         self.plan = plan
         self.settings = plan.settings()
-        self.node_class = rules.node_class(plan.rule) if plan.rule or plan.is_released else ResponsiveNode
+        self.node_class = rules.node_class(plan.rule, plan.node_version)
         self.now = 0
         self.events = 0
         self.elections = 0

@@ -23,7 +23,7 @@ RELEASED = {
 
 @given(st.integers(0, (1 << 62) - 1))
 def test_drawn_plan_is_its_seed(seed: int) -> None:
-    for link, plan in ((f"r{seed}", plan_of(seed)), (f"s{seed}", plan_of(seed, is_released=True))):
+    for link, plan in ((f"v2s{seed}", plan_of(seed)), (f"s{seed}", plan_of(seed, node_version=1))):
         assert encode_link(plan) == link
         assert decode_link(link) == plan
 
@@ -44,8 +44,8 @@ def test_any_plan_comes_back_from_its_link(seed: int, duration: int, pre_vote: b
 
 
 def test_rule_stands_in_the_link() -> None:
-    assert encode_link(plan_of(3, RULE)) == f"r3.{RULE}"
-    assert decode_link(f"r3.{RULE}") == plan_of(3, RULE)
+    assert encode_link(plan_of(3, RULE)) == f"v2s3.{RULE}"
+    assert decode_link(f"v2s3.{RULE}") == plan_of(3, RULE)
 
 
 @given(st.data())
@@ -64,6 +64,7 @@ def test_damaged_link_is_refused(data: st.DataObject) -> None:
         ("hello", "begins with s and a seed"),
         ("s1.no-such-rule", "there is no rule"),
         ("s9999999999999999999", "seeds go up to"),
+        ("v9s1", "no node of version 9"),
         ("p1.", "checksum"),
         ("p1." + "A" * 9000, "at most 8,192"),
         (encode_link(Plan(seed=1, nodes=5)._replace(duration_ms=60_001)), "duration_ms must be from"),

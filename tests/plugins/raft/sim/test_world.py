@@ -24,7 +24,7 @@ PINNED = {
 
 @pytest.mark.parametrize("seed", PINNED)
 def test_trace_hash_is_the_one_of_every_python(seed: int) -> None:
-    assert World(plan_of(seed, is_released=True)).run().trace_hash == PINNED[seed]
+    assert World(plan_of(seed, node_version=1)).run().trace_hash == PINNED[seed]
 
 
 def test_same_seed_gives_the_same_run_with_and_without_the_specification() -> None:
