@@ -17,6 +17,7 @@ from host.errors import HostError
 from host.measurements import Machine
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
+from tests.plugins.raft.clients.installed import ETCD
 
 ROOT: Final = Path(__file__).parents[1]
 PACKAGES: Final = (
@@ -53,6 +54,7 @@ def versions() -> dict[str, str]:
     except HostError:
         pass
     found |= {name: _said_by(name) for name in PROGRAMS}
+    found |= {"etcd": _said_by(str(ETCD))}
     found |= {"ws": _npm(PEERS / "node_modules" / "ws")}
     found |= {"Portkey": _npm(FOLDER / "portkey" / "node_modules" / "@portkey-ai" / "gateway")}
     found |= {"LiteLLM": _in_venv(FOLDER / "litellm", "litellm")}

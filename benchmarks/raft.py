@@ -1,6 +1,6 @@
-"""How fast the Raft is: real processes with fsync, against PySyncObj in memory; fail-over of the live lab; simulation.
+"""How fast the Raft is: real processes with fsync, against etcd and PySyncObj; fail-over of the live lab; simulation.
 
-`python -m benchmarks.raft [--seconds 5] [--rounds 3] [--kills 200] [--only commits,failover,sim]`
+`python -m benchmarks.raft [--seconds 5] [--rounds 3] [--kills 200] [--only commits,etcd,failover,sim]`
 
 - `commits_per_s`: three processes of `quartet raft node` on loopback, each with its log on disk and an fsync before
   every answer; one client over TCP keeps a window of 64-byte commands unanswered at the leader. A commit counts when
@@ -8,6 +8,9 @@
 - `commit_p50_ms`: the same group, one client, one command at a time.
 - `pysyncobj_commits_per_s`: three processes of PySyncObj with its defaults (in memory, nothing fsynced), called within
   the leader's process, the best of its windows. Rounds of both are interleaved; medians are reported.
+- `puts_per_cpu_s`, `etcd_puts_per_cpu_s`: durable puts of 64 bytes to new keys, per second of processor time of all
+  three nodes. 64 clients send `/v3/kv/put` to the leader, each after its last answer. `puts_per_s` is by the clock.
+- `put_p50_ms`, `etcd_put_p50_ms`: the same request, one at a time. The stores take turns; medians are reported.
 - `failover_p50_ms`, `failover_p99_ms`: the lab's five nodes in this process, time-outs of 150–300 ms; from the end of
   the leader to the moment when another leads a majority.
 - `sim_events_per_s`: events of the simulation, invariants and the specification checked after each.
@@ -29,6 +32,7 @@ from typing import Any, Final
 
 import trio
 
+from benchmarks.raft_etcd import beside_etcd
 from plugins.raft.kv_client import command_of
 from plugins.raft.lab.cluster import Cluster
 from plugins.raft.process.local import LocalGroup, local_group
@@ -207,12 +211,14 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=5.0)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--kills", type=int, default=200)
-    parser.add_argument("--only", default="commits,failover,sim")
+    parser.add_argument("--only", default="commits,etcd,failover,sim")
     arguments = parser.parse_args()
     chosen = arguments.only.split(",")
     result: dict[str, Any] = {}
     if "commits" in chosen:
         result |= commits(arguments.seconds, arguments.rounds)
+    if "etcd" in chosen:
+        result |= beside_etcd(arguments.seconds, arguments.rounds)
     if "failover" in chosen:
         result |= trio.run(failovers, arguments.kills)
     if "sim" in chosen:

@@ -6,6 +6,7 @@ import os
 import random
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import time
@@ -13,7 +14,7 @@ import urllib.error
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
-from typing import IO, Any, Final, Literal
+from typing import Any, Final, Literal, Self
 
 from quartet_raft.network.directory import Address
 
@@ -23,34 +24,84 @@ _PORTS: Final = (12_000, 20_000)
 
 
 class LocalGroup:
-    """Processes 1 to `size`. All methods block."""
+    """Processes 1 to `size`. All methods block.
 
-    def __init__(self, folder: Path, size: int, options: tuple[str, ...] = ()) -> None:
+    Nodes keep their ports over restarts. They are `first_port` and those above it, or any free ones if that is 0.
+    `spare` further numbers have addresses for nodes that join later. `trust` checks the certificates of client ports.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        size: int,
+        options: tuple[str, ...] = (),
+        *,
+        spare: int = 0,
+        first_port: int = 0,
+        trust: ssl.SSLContext | None = None,
+    ) -> None:
+        count = size + spare
+        chosen = [Address("127.0.0.1", first_port + place) for place in range(2 * count)]
+        addresses = chosen if first_port else free_addresses(2 * count)
         self.folder = folder
-        self.peers = dict(enumerate(free_addresses(size), start=1))
+        self.peers = dict(enumerate(addresses[:size], start=1))
+        """The members."""
+        self.spare = dict(enumerate(addresses[size:count], start=size + 1))
+        self.http = dict(enumerate(addresses[count:], start=1))
         self.urls: dict[int, str] = {}
         self._options = options
+        self._trust = trust
         self._processes: dict[int, subprocess.Popen[str]] = {}
-        self._logs: dict[int, IO[str]] = {}
 
-    def start(self, number: int) -> None:
+    def __enter__(self) -> Self:
+        """Start all members."""
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            for number in self.peers:
+                self.start(number)
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        """Kill all nodes."""
+        for number in self.running:
+            self.kill(number)
+
+    def start(self, number: int, *options: str) -> None:
         """Start a process on its existing data. Raises RuntimeError with its output if it fails to start."""
+        command = [*self._command(number), *self._options, *options]
+        environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
+        with self.log(number).open("a") as log:
+            process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
+        self._processes[number] = process
+        self.urls[number] = self._url_once_started(number)
+
+    def _command(self, number: int) -> list[str]:
         peers = ",".join(f"{n}={address.host}:{address.port}" for n, address in self.peers.items())
         command = [sys.executable, "-P", "-m", "quartet", "raft", "node", "--id", str(number), "--peers", peers]
-        command += ["--data-dir", str(self.folder / f"n{number}"), "--http", "127.0.0.1:0", *self._options]
-        log = (self.folder / f"n{number}.log").open("a")
-        environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
-        process = subprocess.Popen(
-            [*command, "--set", f"data.dir={self.folder}/host"],
-            stdout=subprocess.PIPE, stderr=log, text=True, env=environment,
-        )  # fmt: skip
-        self._logs[number], self._processes[number] = log, process
+        command += ["--data-dir", str(self.data_dir(number)), "--http", f"127.0.0.1:{self.http[number].port}"]
+        return [*command, "--set", f"data.dir={self.folder}/host"]
+
+    def _url_once_started(self, number: int) -> str:
+        process = self._processes[number]
         assert process.stdout is not None
         line = process.stdout.readline()
         if not line:
             process.wait(START_TIMEOUT_S)
-            raise RuntimeError(f"node {number} did not start: {(self.folder / f'n{number}.log').read_text()}")
-        self.urls[number] = json.loads(line)["http"]
+            raise RuntimeError(f"node {number} did not start: {self.log(number).read_text()}")
+        return str(json.loads(line)["http"])
+
+    def data_dir(self, number: int) -> Path:
+        """The folder of a node."""
+        return self.folder / f"n{number}"
+
+    def log(self, number: int) -> Path:
+        """The file with a node's standard error, over all its starts."""
+        return self.folder / f"n{number}.log"
+
+    def has_ended(self, number: int) -> bool:
+        """Whether a node that was started has ended by itself."""
+        return self._processes[number].poll() is not None
 
     def kill(self, number: int) -> None:
         """kill -9, and wait until it is gone."""
@@ -68,7 +119,6 @@ class LocalGroup:
         code = process.wait(START_TIMEOUT_S)
         assert process.stdout is not None
         process.stdout.close()
-        self._logs.pop(number).close()
         return code
 
     @property
@@ -83,7 +133,7 @@ class LocalGroup:
     def status(self, number: int) -> dict[str, Any] | None:
         """A node's status; None if it does not respond."""
         try:
-            with urllib.request.urlopen(f"{self.urls[number]}/status", timeout=2) as answer:
+            with urllib.request.urlopen(f"{self.urls[number]}/status", timeout=2, context=self._trust) as answer:
                 document: dict[str, Any] = json.load(answer)
                 return document
         except (urllib.error.URLError, OSError, KeyError, ValueError):
@@ -105,14 +155,8 @@ class LocalGroup:
 @contextlib.contextmanager
 def local_group(folder: Path, size: int = 3, options: tuple[str, ...] = ()) -> Iterator[LocalGroup]:
     """A group that runs for the block, and is killed at its end."""
-    group = LocalGroup(folder, size, options)
-    try:
-        for number in group.peers:
-            group.start(number)
+    with LocalGroup(folder, size, options) as group:
         yield group
-    finally:
-        for number in group.running:
-            group.kill(number)
 
 
 def free_addresses(count: int) -> list[Address]:

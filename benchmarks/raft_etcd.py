@@ -1,0 +1,119 @@
+"""Real etcd as a peer of `benchmarks.raft`: three nodes of each store get the same puts over the same JSON API."""
+
+import base64
+import json
+import statistics
+import sys
+import tempfile
+import time
+import urllib.request
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from benchmarks.http_load import ask, connect, many_at_once, one_at_a_time, post
+from benchmarks.servers import cpu_seconds
+from plugins.raft.process.local import START_TIMEOUT_S, LocalGroup
+from tests.plugins.raft.clients.installed import ETCD
+
+CLIENTS: Final = 64
+SINGLE_PUTS: Final = 500
+WARM_UP_S: Final = 1.0
+SERIAL: Final = b"N" * 20
+"""The load replaces this with a number, so each put creates a key. Digits are valid base64."""
+PUT: Final = post("/v3/kv/put", b'{"key":"%s","value":"%s"}' % (SERIAL, base64.b64encode(b"x" * 64)))
+ACKNOWLEDGED: Final = b'"revision"'
+ETCD_TIMING: Final = ("--election-timeout-ms", "1000", "--heartbeat-ms", "100")
+"""Our nodes run with etcd's default timing."""
+
+
+class EtcdGroup(LocalGroup):
+    """Processes of real etcd, with its defaults."""
+
+    def _command(self, number: int) -> list[str]:
+        peers = {n: f"http://127.0.0.1:{address.port}" for n, address in self.peers.items()}
+        flags = {
+            "name": f"n{number}",
+            "data-dir": self.data_dir(number),
+            "initial-cluster": ",".join(f"n{n}={url}" for n, url in peers.items()),
+            "listen-peer-urls": peers[number],
+            "initial-advertise-peer-urls": peers[number],
+            "listen-client-urls": self._url(number),
+            "advertise-client-urls": self._url(number),
+        }
+        return [str(ETCD), *(f"--{name}={value}" for name, value in flags.items())]
+
+    def _url(self, number: int) -> str:
+        return f"{'https' if self._trust else 'http'}://127.0.0.1:{self.http[number].port}"
+
+    def _url_once_started(self, number: int) -> str:
+        # etcd serves clients only once a majority runs, so there is nothing to wait for.
+        return self._url(number)
+
+    def status(self, number: int) -> dict[str, Any] | None:
+        """A node's status, under the names of ours; None if it does not respond."""
+        try:
+            url = f"{self.urls[number]}/v3/maintenance/status"
+            with urllib.request.urlopen(url, b"{}", timeout=2, context=self._trust) as answer:
+                status = json.load(answer)
+        except OSError:
+            return None
+        return {
+            "id": number,
+            "role": "leader" if status.get("leader") == status["header"]["member_id"] else "follower",
+            "term": int(status["raftTerm"]),
+            "commit": status.get("raftAppliedIndex"),
+            "last": status.get("raftIndex"),
+        }
+
+
+class Round(NamedTuple):
+    """What one store did in one round."""
+
+    puts_per_cpu_s: float
+    puts_per_s: float
+    put_p50_ms: float
+
+
+def beside_etcd(seconds: float, rounds: int) -> dict[str, Any]:
+    """Measure both stores in turns, each on fresh folders, and return the medians of the rounds."""
+    stores = ["ours", "etcd"]
+    if not ETCD.exists():
+        print("etcd is not measured. Install it: python -m tests.plugins.raft.clients.installed", file=sys.stderr)
+        stores.remove("etcd")
+    measured: dict[str, list[Round]] = {name: [] for name in stores}
+    for number in range(rounds):
+        for name in stores:
+            with tempfile.TemporaryDirectory(prefix="quartet-raft-") as folder:
+                group = EtcdGroup(Path(folder), 3) if name == "etcd" else LocalGroup(Path(folder), 3, ETCD_TIMING)
+                with group:
+                    measured[name].append(_round(group, seconds))
+            print(f"round {number + 1}, {name}: {measured[name][-1]}", file=sys.stderr, flush=True)
+    return {
+        f"{'etcd_' if name == 'etcd' else ''}{field}": round(statistics.median(values), 2)
+        for name, found in measured.items()
+        for field, values in zip(Round._fields, zip(*found, strict=True), strict=True)
+    }
+
+
+def _round(group: LocalGroup, seconds: float) -> Round:
+    port = group.http[group.leader()].port
+    _wait_for_first_put(port)
+    _, ends_us = one_at_a_time(port, PUT, SINGLE_PUTS, seconds, ACKNOWLEDGED)
+    many_at_once(port, PUT, CLIENTS, WARM_UP_S, ACKNOWLEDGED, SERIAL)
+    before_s = _cpu_seconds(group)
+    puts, elapsed_s = many_at_once(port, PUT, CLIENTS, seconds, ACKNOWLEDGED, SERIAL)
+    used_s = _cpu_seconds(group) - before_s
+    return Round(round(puts / used_s), round(puts / elapsed_s), round(statistics.median(ends_us) / 1000, 2))
+
+
+def _wait_for_first_put(port: int) -> None:
+    until = time.monotonic() + START_TIMEOUT_S
+    with connect(port) as sock:
+        while ACKNOWLEDGED not in (answer := ask(sock, PUT)[0]):
+            if time.monotonic() > until:
+                raise RuntimeError(f"the group takes no put: {answer!r}")
+            time.sleep(0.1)
+
+
+def _cpu_seconds(group: LocalGroup) -> float:
+    return sum(cpu_seconds(group.pid(number)) for number in group.running)
