@@ -54,7 +54,7 @@ class Explainer:
 
     def removed(self, number: int) -> None:
         """A node and its disk are gone for good."""
-        self._spec.servers.pop(number, None)
+        self._spec.disk_replaced(number)
 
 
 def _sending(node: Node, sends: tuple[Message, ...]) -> list[Action]:

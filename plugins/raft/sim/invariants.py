@@ -1,4 +1,4 @@
-"""Checks Raft's invariants incrementally after every step.
+"""Checks Raft's invariants incrementally after every step, in the simulation and in the lab.
 
 | name | statement | source |
 | --- | --- | --- |
@@ -9,7 +9,7 @@
 | LeaderCompleteness | what was committed in a term is in the logs of the leaders of all later terms | paper Fig. 3 |
 | CommitDurable | what a leader commits is on the disks of a quorum | TLA+ QuorumLogInv, CommittedIsDurableInv |
 | CommitStable | an index is committed with one term for ever | TLA+ LogInv; Vanlightly's NoLogDivergence |
-| StateMachineSafety | all nodes apply the same entries (in `oracle`) | paper Fig. 3 |
+| StateMachineSafety | all nodes apply the same entries, with the same results | paper Fig. 3 |
 | Order | snapshot ≤ commit ≤ last; term and commit never go back; each index is applied once | openraft |
 | SnapshotIntegrity | a snapshot is the state that its label says (in `oracle`) | d-engine #118 |
 | StalledLeader | a leader goes when its disk does not write what others have committed | |
@@ -22,40 +22,101 @@ Log Matching is checked in constant time: a map from (index, term) to the entry 
 pair of logs then agrees up to any common entry follows by induction, which is the proof in the paper.
 """
 
-from typing import TYPE_CHECKING
+from collections import Counter, OrderedDict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Final, Protocol, TypeVar
 
-from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.violation import Violation
 from quartet_raft.core.effects import Effects, Persist, Role
-from quartet_raft.core.messages import Entry
+from quartet_raft.core.messages import Entry, Message, RequestVote, VoteResponse
 from quartet_raft.core.node import Node
 
-if TYPE_CHECKING:
-    from plugins.raft.sim.machine import Machine
-
-LEADER = Role.LEADER
-STALLED_TICKS_MAX = 20
+LEADER: Final = Role.LEADER
+STALLED_TICKS_MAX: Final = 20
 """A leader ticks with each heartbeat, so this is some six election time-outs."""
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
+
+
+class Observed(Protocol):
+    """One node as it was after its previous step. Its owner resets the fields at a start, and the checks update them."""
+
+    node: Node | None
+    term: int
+    commit: int
+    last: int
+    applied: int
+    led_term: int
+    awaited: int
+    awaited_ticks: int
+
+
+class DurableLog(Protocol):
+    """The part of a node's log that survives a crash."""
+
+    def holds(self, index: int, term: int) -> bool: ...
+
+
+class DurableVote(Protocol):
+    """The term and vote that survive a crash."""
+
+    term: int
+    vote: int
+
+
+class _Window(OrderedDict[Key, Value]):
+    """A dictionary whose `setdefault` drops the oldest item beyond `size` items."""
+
+    def __init__(self, size: int) -> None:
+        super().__init__()
+        self._size = size
+
+    def setdefault(self, key: Key, value: Value, /) -> Value:  # type: ignore[override]
+        known = super().setdefault(key, value)
+        if len(self) > self._size:
+            self.popitem(last=False)
+        return known
+
+
+def _raise(name: str, detail: str) -> None:
+    raise Violation(name, detail)
 
 
 class Invariants:
-    """The observations of all nodes so far."""
+    """The observations of all nodes so far. `checked` counts the checks by the invariant's name."""
 
-    __slots__ = ("_commit_terms", "_committed", "_disks", "_entries", "_leaders", "_nodes", "_votes")
+    def __init__(
+        self,
+        disks: Sequence[DurableLog] | Mapping[int, DurableLog],
+        nodes: Iterable[Observed],
+        *,
+        window: int = 0,
+        report: Callable[[str, str], None] = _raise,
+    ) -> None:
+        """`disks` is indexed by a node's id. The caller keeps it and `nodes` up to date.
 
-    def __init__(self, disks: list[Disk], nodes: "list[Machine]") -> None:
+        With a `window`, only that many of the latest entries, terms and votes are remembered. `report` gets the name
+        and the detail of each violation, and by default raises Violation.
+        """
+        self.checked: Counter[str] = Counter()
+        self.newest_commit = 0
+        """The highest index that any node knew to be committed."""
         self._disks = disks
         self._nodes = nodes
-        self._leaders: dict[int, int] = {}
-        self._votes: dict[tuple[int, int], int] = {}
-        self._entries: dict[tuple[int, int], tuple[Entry, int]] = {}
-        self._committed: list[int] = [0]
-        """By index, the term of the entry that is committed there."""
-        self._commit_terms: list[int] = [0]
-        """By index, the term of the leader, or follower, that first knew it committed."""
+        self._report = report
+        self._lost_disks: dict[int, list[DurableLog]] = {}
+        self._leaders: dict[int, int] = _Window(window) if window else {}
+        self._votes: dict[tuple[int, int], int] = _Window(window) if window else {}
+        self._entries: dict[tuple[int, int], tuple[int, int]] = _Window(window) if window else {}
+        """By index and term, the hash of the entry and the term before it."""
+        self._committed: dict[int, tuple[int, int]] = _Window(window) if window else {}
+        """By index, the term of the committed entry and the term of the node that first knew it committed."""
+        self._applied: dict[int, int] = _Window(window) if window else {}
+        """By index, the hash of the entry and its result."""
 
-    def check(self, machine: "Machine", node: Node, effects: Effects) -> None:
-        """`node` took a step. Raises Violation."""
+    def check(self, machine: Observed, node: Node, effects: Effects) -> None:
+        """Check a step that `node` has just taken."""
         if effects.persist is not None:
             self._check_persist(machine, node, effects.persist)
         if effects.status is not None:
@@ -63,51 +124,79 @@ class Invariants:
         if node.commit_index != machine.commit:
             self._check_commit(machine, node)
         if effects.apply:
+            self.checked["Order"] += 1
             if effects.apply[0].index != machine.applied + 1 or node.last_applied > node.commit_index:
-                raise Violation("Order", f"node {node.id} applied {effects.apply[0].index} after {machine.applied}")
+                self._report("Order", f"node {node.id} applied {effects.apply[0].index} after {machine.applied}")
             machine.applied = node.last_applied
 
-    def check_tick(self, machine: "Machine", node: Node) -> None:
-        """`node` took a tick: a leader may not wait for its disk for long. Raises Violation."""
+    def check_tick(self, machine: Observed, node: Node) -> None:
+        """Check after a tick that a leader has not waited too long for its disk."""
         if node.role is not LEADER or node.log.durable >= machine.awaited:
             machine.awaited, machine.awaited_ticks = node.commit_index, 0
             return
         machine.awaited_ticks += 1
         if machine.awaited_ticks > STALLED_TICKS_MAX:
-            raise Violation("StalledLeader", f"leader {node.id} still has not written entry {machine.awaited}")
+            self._report("StalledLeader", f"leader {node.id} still has not written entry {machine.awaited}")
 
-    def _check_persist(self, machine: "Machine", node: Node, persist: Persist) -> None:
-        entries = persist.entries
+    def check_disk(self, node: int, disk: DurableVote) -> None:
+        """Check a vote that has become durable. A crash may lose a vote before that, because it was not yet sent."""
+        if disk.vote:
+            self._check_vote(node, disk.term, disk.vote)
+
+    def check_sent(self, node: int, messages: Iterable[Message]) -> None:
+        """Check the votes that a node sends. This replaces `check_disk` where the disk cannot be seen."""
+        for message in messages:
+            if type(message) is VoteResponse and message.granted and not message.pre:
+                self._check_vote(node, message.term, message.to)
+            elif type(message) is RequestVote and not message.pre:
+                self._check_vote(node, message.term, node)
+
+    def check_applied(self, node: int, entries: Sequence[Entry], results: Sequence[bytes]) -> None:
+        """Check that a node's state machine got the same entries as all others, and gave the same results."""
+        self.checked["StateMachineSafety"] += len(entries)
+        for entry, result in zip(entries, results, strict=True):
+            mine = hash((entry, result))
+            if self._applied.setdefault(entry.index, mine) != mine:
+                self._report("StateMachineSafety", f"node {node} has another entry or result at {entry.index}")
+
+    def disk_replaced(self, node: int, old_disk: DurableLog | None = None) -> None:
+        """Forget the votes of a node whose disk was lost or restored from an older copy.
+
+        `old_disk` still counts towards a quorum, because a leader may hold acknowledgements of its entries.
+        """
+        for key in [key for key in self._votes if key[0] == node]:
+            del self._votes[key]
+        if old_disk is not None:
+            self._lost_disks.setdefault(node, []).append(old_disk)
+
+    def _check_vote(self, node: int, term: int, candidate: int) -> None:
+        self.checked["VoteOnce"] += 1
+        known = self._votes.setdefault((node, term), candidate)
+        if known != candidate:
+            self._report("VoteOnce", f"node {node} voted for {known} and for {candidate} in term {term}")
+
+    def _check_persist(self, machine: Observed, node: Node, persist: Persist) -> None:
+        entries, last = persist.entries, machine.last
+        machine.last = node.log.last_index
         if not entries:
-            machine.last = node.log.last_index
             return
         first = entries[0].index
-        if node.role is LEADER and machine.led_term == node.term and first <= machine.last:
-            raise Violation("LeaderAppendOnly", f"leader {node.id} replaced its entry {first}")
-        machine.last = node.log.last_index
+        self.checked["LeaderAppendOnly"] += 1
+        if node.role is LEADER and machine.led_term == node.term and first <= last:
+            self._report("LeaderAppendOnly", f"leader {node.id} replaced its entry {first}")
+        self.checked["LogMatching"] += len(entries)
         before = node.log.term_at(first - 1)
-        seen = self._entries
         for entry in entries:
-            key = (entry.index, entry.term)
-            known_entry = seen.get(key)
-            if known_entry is None:
-                seen[key] = (entry, before)
-            elif (known_entry[0] is not entry and known_entry[0] != entry) or known_entry[1] != before:
-                raise Violation("LogMatching", f"node {node.id} has another entry {entry.index} of term {entry.term}")
+            mine = (hash(entry), before)
+            if self._entries.setdefault((entry.index, entry.term), mine) != mine:
+                self._report("LogMatching", f"node {node.id} has another entry {entry.index} of term {entry.term}")
             before = entry.term
 
-    def check_disk(self, node: int, disk: Disk) -> None:
-        """Check newly durable state. A vote counts only now, as it was not sent earlier. Raises Violation."""
-        vote = disk.vote
-        if vote:
-            known = self._votes.setdefault((node, disk.term), vote)
-            if known != vote:
-                raise Violation("VoteOnce", f"node {node} voted for {known} and for {vote} in term {disk.term}")
-
-    def _check_status(self, machine: "Machine", node: Node) -> None:
+    def _check_status(self, machine: Observed, node: Node) -> None:
         term = node.term
+        self.checked["Order"] += 1
         if term < machine.term:
-            raise Violation("Order", f"node {node.id} went from term {machine.term} back to {term}")
+            self._report("Order", f"node {node.id} went from term {machine.term} back to {term}")
         machine.term = term
         if node.role is not LEADER:
             machine.led_term = 0
@@ -116,60 +205,63 @@ class Invariants:
             return
         machine.led_term = term
         machine.last = node.log.last_index
+        self.checked["ElectionSafety"] += 1
         known = self._leaders.setdefault(term, node.id)
         if known != node.id:
-            raise Violation("ElectionSafety", f"nodes {known} and {node.id} both lead term {term}")
-        index = len(self._committed) - 1
-        while index > 0 and self._commit_terms[index] >= term:
+            self._report("ElectionSafety", f"nodes {known} and {node.id} both lead term {term}")
+        index = self.newest_commit
+        while index in self._committed and self._committed[index][1] >= term:
             index -= 1
         self._must_have(node, index)
 
     def _must_have(self, node: Node, index: int) -> None:
-        log = node.log
-        if index > log.start_index and log.term_at(index) != self._committed[index]:
-            raise Violation(
-                "LeaderCompleteness",
-                f"leader {node.id} of term {node.term} lacks entry {index} of term {self._commit_terms[index]}",
-            )
+        """Check that a leader has a committed entry. By Log Matching it then has all earlier ones."""
+        self.checked["LeaderCompleteness"] += 1
+        known = self._committed.get(index)
+        if known is not None and index > node.log.start_index and node.log.term_at(index) != known[0]:
+            detail = f"leader {node.id} of term {node.term} lacks entry {index} of term {known[1]}"
+            self._report("LeaderCompleteness", detail)
 
-    def _check_commit(self, machine: "Machine", node: Node) -> None:
+    def _check_commit(self, machine: Observed, node: Node) -> None:
         commit, log = node.commit_index, node.log
+        self.checked["Order"] += 1
         if commit < machine.commit:
-            raise Violation("Order", f"node {node.id} went from commit {machine.commit} back to {commit}")
+            self._report("Order", f"node {node.id} went from commit {machine.commit} back to {commit}")
         if not node.snapshot.index <= commit <= log.last_index:
-            raise Violation("Order", f"node {node.id} counts {commit} as committed, its log ends at {log.last_index}")
-        committed = self._committed
-        first = max(machine.commit, log.start_index) + 1
+            self._report("Order", f"node {node.id} counts {commit} as committed, its log ends at {log.last_index}")
+        indexes = range(max(machine.commit, log.start_index) + 1, min(commit, log.last_index) + 1)
         machine.commit = commit
-        for index in range(first, commit + 1):
+        self.checked["CommitStable"] += len(indexes)
+        for index in indexes:
             term = log.term_at(index)
-            if index < len(committed):
-                if committed[index] != term:
-                    raise Violation(
-                        "CommitStable",
-                        f"node {node.id} commits term {term} at {index}, where term {committed[index]} was committed",
-                    )
-            else:
-                committed.append(term)
-                self._commit_terms.append(node.term)
-                if index == commit:
-                    self._newly_committed(node, index, term)
+            known = self._committed.setdefault(index, (term, node.term))[0]
+            if known != term:
+                detail = f"node {node.id} commits term {term} at {index}, where term {known} was committed"
+                self._report("CommitStable", detail)
+        if commit > self.newest_commit:
+            self.newest_commit = commit
+            self._newly_committed(node, commit, log.term_at(commit))
 
     def _newly_committed(self, node: Node, index: int, term: int) -> None:
-        """Nobody knew so much to be committed before."""
+        """Check an entry that no node knew to be committed before."""
         for other in self._nodes:
             if other.led_term > node.term and other.node is not None:
                 self._must_have(other.node, index)
-        if node.role is LEADER and not any(
-            self._has_quorum(node, index, term, at) for at in (node.configuration_index, index)
-        ):
-            raise Violation("CommitDurable", f"leader {node.id} commits {index}, which no quorum has on its disks")
+        if node.role is LEADER:
+            self.checked["CommitDurable"] += 1
+            if not any(self._has_quorum(node, index, term, at) for at in (node.configuration_index, index)):
+                self._report("CommitDurable", f"leader {node.id} commits {index}, which no quorum has on its disks")
 
     def _has_quorum(self, node: Node, index: int, term: int, at: int) -> bool:
         """Whether a majority of each voting group of the configuration in force at `at` holds the entry durably."""
         configuration = node.configuration_at(at)
         for group in (configuration.voters, configuration.outgoing):
-            holding = sum(1 for voter in group if self._disks[voter].holds(index, term))
+            holding = sum(1 for voter in group if self._holds(voter, index, term))
             if group and holding * 2 <= len(group):
                 return False
         return True
+
+    def _holds(self, node: int, index: int, term: int) -> bool:
+        return self._disks[node].holds(index, term) or any(
+            disk.holds(index, term) for disk in self._lost_disks.get(node, ())
+        )

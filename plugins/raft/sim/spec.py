@@ -104,6 +104,10 @@ class Spec:
         if not server.log.agrees(known.log, 1, known.acked):
             self._deny(number, f"it lost entries that it had acknowledged up to {known.acked}")
 
+    def disk_replaced(self, number: int) -> None:
+        """Forget what a node promised, because its disk was lost or restored from an older copy."""
+        self.servers.pop(number, None)
+
     def step(self, number: int, event: Input, node: Node) -> None:
         """A node took `event` and is now as `node` says. Raises Violation when no actions explain that."""
         server = self.servers[number]

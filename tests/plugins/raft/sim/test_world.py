@@ -147,8 +147,8 @@ def test_absence_of_a_rule_of_progress_is_noticed_and_the_rule_helps(name: str, 
 
 def test_rules_are_named_and_the_shipping_node_is_none_of_them() -> None:
     assert len({rule.name for rule in RULES}) == len(RULES) >= 20
-    assert node_class("").__module__ == "quartet_raft.core.node"
-    assert node_class("sessions") is rule_named("sessions").without
+    assert node_class("").__module__ == "quartet_raft.core.responsive_node"
+    assert node_class("sessions").__bases__ == (rule_named("sessions").without, node_class(""))
     with pytest.raises(ValueError, match="there is no rule 'x'; there are commit-own-term-only"):
         rule_named("x")
 
@@ -197,9 +197,9 @@ def test_entry_that_differs_is_noticed() -> None:
     world.spec = None
     index = max(world.invariants._entries)[0]
     term = world.machines[leader].term
-    entry, before = world.invariants._entries[index, term]
+    digest, before = world.invariants._entries[index, term]
     for ahead in range(1, 4):
-        world.invariants._entries[index + ahead, term] = (entry._replace(data=b"other"), before)
+        world.invariants._entries[index + ahead, term] = (digest + 1, before)
     go_on(world, "LogMatching")
 
 
