@@ -47,7 +47,7 @@ def do_fault(world: "World", kind: FaultKind, a: int, b: int) -> None:
     else:
         leader = world.machines[world.leader()]
         if kind == FaultKind.TRANSFER:
-            world.feed(leader, TransferLeadership(-1, a))
+            world.feed(leader, TransferLeadership(-1, world.machines[a].member))
         else:
             _change(world, leader, kind, a)
 

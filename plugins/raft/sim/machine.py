@@ -19,6 +19,7 @@ class Machine:
         "incarnation",
         "last",
         "led_term",
+        "member",
         "node",
         "paused_until",
         "set_us",
@@ -29,6 +30,8 @@ class Machine:
 
     def __init__(self, number: int, disk: Disk) -> None:
         self.id = number
+        self.member = number
+        """The id of its node. It differs from the number once the machine has lost a disk."""
         self.disk = disk
         self.node: Node | None = None
         self.incarnation = 0

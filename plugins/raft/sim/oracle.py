@@ -35,18 +35,25 @@ class Oracle:
         """Where a command of a session was applied; a copy further on only repeats its result."""
         self._versions: dict[bytes, tuple[list[int], list[bytes]]] = {}
 
+    def is_new(self, entry: Entry, node: int) -> bool:
+        """Whether `node` is the first to apply an entry. Raises Violation when another applied something else there."""
+        index = entry.index
+        if index > len(self.entries):
+            self.entries.append(entry)
+            return True
+        known = self.entries[index - 1]
+        if known is not entry and known != entry:
+            raise Violation(
+                "StateMachineSafety",
+                f"node {node} applied an entry of term {entry.term} at {index}, where one of term {known.term} was",
+            )
+        return False
+
     def apply(self, entry: Entry, node: int) -> None:
         """`node` applies an entry. Raises Violation when another node applied something else there."""
-        index = entry.index
-        if index <= len(self.entries):
-            known = self.entries[index - 1]
-            if known is not entry and known != entry:
-                raise Violation(
-                    "StateMachineSafety",
-                    f"node {node} applied an entry of term {entry.term} at {index}, where one of term {known.term} was",
-                )
+        if not self.is_new(entry, node):
             return
-        self.entries.append(entry)
+        index = entry.index
         sessions = self._sessions
         if entry.kind != COMMAND:
             sessions.apply(entry)

@@ -1,21 +1,16 @@
-"""The simulation's event loop: delivers events to nodes and carries out their effects.
+"""The simulated world: delivers events to nodes and carries out their effects."""
 
-Order is by (time, sequence): two events at one time happen in the order in which they were put into the heap.
-"""
-
-import hashlib
-import struct
 from collections import deque
-from collections.abc import Callable
-from heapq import heappop, heappush
-from typing import Any, Final
+from collections.abc import Callable, Sequence
+from typing import Final
 
 from plugins.raft.sim import rules
-from plugins.raft.sim.clients import Client
+from plugins.raft.sim.clients import Caller, Client
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.faults import ON_A_NODE, do_fault
 from plugins.raft.sim.history import Seen
 from plugins.raft.sim.invariants import Invariants
+from plugins.raft.sim.loop import Loop
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.network import Network
 from plugins.raft.sim.oracle import Oracle
@@ -25,8 +20,7 @@ from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.spec import Spec
 from plugins.raft.sim.violation import Violation
 from quartet_raft.core.base import Durable
-from quartet_raft.core.codec import encode
-from quartet_raft.core.configuration import Configuration
+from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Answer, Changed, Effects, Persist, Role
 from quartet_raft.core.inputs import (
     Input,
@@ -39,30 +33,28 @@ from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import NEVER_US
 
 LEADER: Final = Role.LEADER
-MESSAGE, TICK, SYNCED, CLIENT, FAULT, END = range(6)
-"""Kinds of events in the heap."""
-
-_STAMP: Final = struct.Struct("<qB")
 _TICK: Final = Tick()
-_TRACE_PARTS_MAX: Final = 2048
-"""Parts of the trace that wait to be hashed together."""
 
 
-class World:
+class World(Loop):
     """One run of a plan. `run` goes to the end; `step` goes one event."""
+
+    is_wide = False
+    """Which plans this class runs; `soak.world_of` picks the class."""
 
     def __init__(self, plan: Plan, *, spec: bool = True) -> None:
         """`spec` validates each step by the TLA+ specification. Raises ValueError for a plan that has problems."""
         if problems := plan.problems():
             raise ValueError("; ".join(problems))
+        if plan.is_wide != self.is_wide:
+            raise ValueError("a wide plan runs only in the wide world: use `quartet raft sim --link`")
+        super().__init__((plan.duration_ms + plan.settle_ms) * MS)
         self.plan = plan
         self.settings = plan.settings()
         self.node_class = rules.node_class(plan.rule, plan.node_version)
-        self.now = 0
-        self.events = 0
         self.elections = 0
+        self.operations = 0
         self.heal_us = plan.duration_ms * MS
-        self.end_us = self.heal_us + plan.settle_ms * MS
         self.answered_index = 0
         self.history: list[Seen] = []
         self.spec = Spec() if spec else None
@@ -70,11 +62,7 @@ class World:
         """Steps that the specification explained."""
         self.oracle = Oracle()
         self.oracle.deduplicates = plan.rule != "sessions"
-        self._heap: list[tuple[int, int, int, int, Any]] = []
-        self._sequence = 0
-        self._trace: list[bytes] = []
         self._takes: deque[int] = deque()
-        self._hash = hashlib.sha256()
         self._prng = Prng(plan.seed)
         self.network = Network(plan, self._prng.split())
         self._first = Durable.first(Configuration(tuple(range(1, plan.voters + 1))))
@@ -84,60 +72,47 @@ class World:
             for n in range(1, plan.nodes + 1)
         ]
         self.machines = [Machine(n, disk) for n, disk in enumerate(disks)]
-        self.invariants = Invariants(disks, self.machines)
-        self.clients = [Client(n, self, self._prng.split()) for n in range(plan.clients)]
-        self._dispatch = (self._on_message, self._on_tick, self._on_synced, self._on_client, self._on_fault)
-        for n in range(1, plan.nodes + 1):
-            self.start(self.machines[n])
+        self.disks = dict(enumerate(disks))
+        """By member."""
+        self.invariants = Invariants(self.disks, self.machines)
+        self.clients: Sequence[Caller] = ()
+        self._populate()
         for client in self.clients:
             self.wake_client(client.number, client.prng.below(plan.think_ms * MS), client.attempt)
         for fault in plan.faults:
-            self._put(fault.at_us, FAULT, 0, fault)
-        self._put(self.heal_us, FAULT, 0, None)
+            self.put(fault.at_us, self._on_fault, 0, fault)
+        self.put(self.heal_us, self._on_fault, 0, None)
 
-    # --- The heap
-
-    def _put(self, at: int, kind: int, target: int, payload: Any) -> None:
-        self._sequence += 1
-        heappush(self._heap, (at, self._sequence, kind, target, payload))
+    def _populate(self) -> None:
+        """Start the nodes and their clients."""
+        self.clients = [Client(n, self, self._prng.split()) for n in range(self.plan.clients)]
+        for machine in self.machines[1:]:
+            self.start(machine)
 
     def run(self) -> Outcome:
         """Go to the end, or to the first violation."""
-        heap, dispatch, end = self._heap, self._dispatch, self.end_us
+        step = self.step
         try:
-            while heap and heap[0][0] <= end:
-                at, _, kind, target, payload = heappop(heap)
-                self.now = at
-                self.events += 1
-                dispatch[kind](target, payload)
-            self.now = end
-            check_end(self)
+            while step():
+                pass
+            self.now = self.end_us
+            self.check_end()
         except Violation as violation:
             return self.outcome(violation.name, violation.detail)
         except AssertionError as error:
             return self.outcome("Assertion", str(error))
         return self.outcome("", "")
 
-    def step(self) -> bool:
-        """Take the next event; False when the run is at its end. Raises Violation."""
-        if not self._heap or self._heap[0][0] > self.end_us:
-            return False
-        self.now, _, kind, target, payload = heappop(self._heap)
-        self.events += 1
-        self._dispatch[kind](target, payload)
-        return True
+    def check_end(self) -> None:
+        """Make the final checks. Raises Violation."""
+        check_end(self)
 
     def outcome(self, name: str, detail: str) -> Outcome:
         """The run's result so far; `name` and `detail` describe the violation, or are "" if there is none."""
-        self._flush()
         committed = len(self.oracle.entries)
         return Outcome(
-            name, detail, self.now, self.events, self.elections, committed, len(self.history), self._hash.hexdigest()
+            name, detail, self.now, self.events, self.elections, committed, self.operations, self._trace_hash()
         )
-
-    def _flush(self) -> None:
-        self._hash.update(b"".join(self._trace))
-        self._trace.clear()
 
     # --- Nodes
 
@@ -146,11 +121,7 @@ class World:
         node = machine.node
         if node is None:
             return
-        trace = self._trace
-        trace.append(_STAMP.pack(self.now, machine.id))
-        trace.append(encode(event))
-        if len(trace) > _TRACE_PARTS_MAX:
-            self._flush()
+        self._add_to_trace(machine.id, event)
         clock_us = machine.clock(self.now)
         effects = node.handle(clock_us, event)
         if self.is_noted:
@@ -163,9 +134,9 @@ class World:
             self.invariants.check_tick(machine, node)
         if self.spec is not None:
             self.spec_steps += 1
-            self.spec.step(machine.id, event, node)
+            self.spec.step(node.id, event, node)
             if sends:
-                self.spec.sent(machine.id, sends)
+                self.spec.sent(node.id, sends)
         if persist is not None:
             self._write(machine, persist)
             if machine.node is None:
@@ -193,18 +164,18 @@ class World:
         at = machine.true_time(deadline)
         if at != machine.tick_at and (machine.tick_at <= self.now or at < machine.tick_at):
             machine.tick_at = at = max(at, self.now)
-            self._put(at, TICK, machine.id, machine.incarnation)
+            self.put(at, self._on_tick, machine.id, machine.incarnation)
 
     def start(self, machine: Machine) -> None:
         """Start a node from its disk."""
         durable, seed, clock_us = machine.disk.recover(), self._prng.next(), machine.clock(self.now)
-        node = self.node_class(machine.id, self.settings, durable, Prng(seed), clock_us)
+        node = self.node_class(machine.member, self.settings, durable, Prng(seed), clock_us)
         if self.is_noted:
             self._note_start(machine.id, clock_us, durable, seed)
         machine.started(node)
         machine.tick_at = 0
         if self.spec is not None:
-            self.spec.started(machine.id, node, machine.disk.entries)
+            self.spec.started(node.id, node, machine.disk.entries)
         self.feed(machine, _TICK)
 
     def restart(self, machine: Machine) -> None:
@@ -219,7 +190,7 @@ class World:
         if self.is_noted and machine.node is not None:
             self._note_stop(machine.id)
         machine.stopped()
-        self.invariants.check_disk(machine.id, machine.disk)
+        self.invariants.check_disk(machine.member, machine.disk)
 
     def _restored(self, machine: Machine, snapshot: Snapshot) -> None:
         self.oracle.check_snapshot(snapshot.index, snapshot.data[:], machine.id)
@@ -227,9 +198,9 @@ class World:
         machine.waiting = {index: known for index, known in machine.waiting.items() if index > snapshot.index}
 
     def _applied(self, machine: Machine, entries: tuple[Entry, ...]) -> None:
-        oracle, number, waiting = self.oracle, machine.id, machine.waiting
+        waiting = machine.waiting
         for entry in entries:
-            oracle.apply(entry, number)
+            result = self._apply(machine, entry)
             if waiting:
                 known = waiting.pop(entry.index, None)
                 if known is not None:
@@ -237,12 +208,16 @@ class World:
                     client = self.clients[client_number]
                     if client.attempt == attempt:
                         if term == entry.term:
-                            client.applied(entry.index, oracle.results[entry.index], entry.data)
+                            client.applied(entry.index, result, entry.data)
                         else:
                             client.lost()
         every = self.plan.snapshot_every
         if every and machine.node is not None and machine.applied - machine.node.snapshot.index >= every:
             self.take_snapshot(machine)
+
+    def _apply(self, machine: Machine, entry: Entry) -> bytes:
+        self.oracle.apply(entry, machine.id)
+        return self.oracle.results[entry.index]
 
     def take_snapshot(self, machine: Machine) -> None:
         """Make a node take a snapshot of its applied state."""
@@ -267,11 +242,11 @@ class World:
         row = self.network.links[sender]
         delays = self._noting(self.network.delays) if self.is_noted else self.network.delays
         for message in messages:
-            stream = row[message[2]]
+            to = number_of(message[2])
+            stream = row[to]
             if stream is not None:
                 for delay in delays(stream):
-                    self._sequence += 1
-                    heappush(self._heap, (self.now + delay, self._sequence, MESSAGE, message[2], message))
+                    self.put(self.now + delay, self._on_message, to, message)
         if self.is_noted:
             self._note_sent([-1 if row[message[2]] is None else self._takes.popleft() for message in messages])
 
@@ -301,8 +276,8 @@ class World:
     def _on_message(self, target: int, message: Message) -> None:
         machine = self.machines[target]
         if self.now < machine.paused_until:
-            self._put(machine.paused_until, MESSAGE, target, message)
-        else:
+            self.put(machine.paused_until, self._on_message, target, message)
+        elif message[2] == machine.member:
             self.feed(machine, message)
 
     # --- Disk and clock
@@ -321,18 +296,18 @@ class World:
         disk = machine.disk
         disk.syncing = len(disk.queue)
         delay = disk.slow_us or 20 + disk.prng.below(self.plan.fsync_max_us)
-        self._put(self.now + delay, SYNCED, machine.id, machine.incarnation)
+        self.put(self.now + delay, self._on_synced, machine.id, machine.incarnation)
 
     def _on_synced(self, target: int, incarnation: int) -> None:
         machine = self.machines[target]
         if incarnation != machine.incarnation:
             return
         if self.now < machine.paused_until:
-            self._put(machine.paused_until, SYNCED, target, incarnation)
+            self.put(machine.paused_until, self._on_synced, target, incarnation)
             return
         disk = machine.disk
         token = disk.synced()
-        self.invariants.check_disk(target, disk)
+        self.invariants.check_disk(machine.member, disk)
         if disk.queue:
             self._sync(machine)
         self.feed(machine, Persisted(token))
@@ -343,7 +318,7 @@ class World:
             return
         if self.now < machine.paused_until:
             machine.tick_at = machine.paused_until
-            self._put(machine.paused_until, TICK, target, incarnation)
+            self.put(machine.paused_until, self._on_tick, target, incarnation)
             return
         node = machine.node
         if node is None:
@@ -358,7 +333,7 @@ class World:
 
     def wake_client(self, number: int, at: int, attempt: int) -> None:
         """Wake a client at `at`, unless it is at another attempt by then."""
-        self._put(at, CLIENT, number, attempt)
+        self.put(at, self._on_client, number, attempt)
 
     def _on_client(self, number: int, attempt: int) -> None:
         client = self.clients[number]
@@ -386,8 +361,6 @@ class World:
             if not a:
                 return
         do_fault(self, fault.kind, a, fault.b)
-
-    # --- The end
 
     def _heal(self) -> None:
         """Everything is well again: links, disks with room, and all nodes whose disk is not damaged."""
