@@ -12,6 +12,7 @@ import trio
 from host.api import HttpProblem, OutcomeUnknown
 from quartet_raft.core.kv import MISMATCH, MISSING, OK, Operation, encode_operation
 from quartet_raft.core.sessions import EXPIRED, REGISTERED, STALE, register_command, session_command
+from quartet_raft.core.store import FULL
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner
 
@@ -66,7 +67,7 @@ async def write_command(runner: NodeRunner, command: bytes, session: Session | N
     Raises:
         NotTaken: nothing happened.
         OutcomeUnknown: it may have happened, or may yet.
-        HttpProblem: 409, the session is not known, or has gone on.
+        HttpProblem: 409, the session is not known, or has gone on; 507, the store is full.
     """
     started = trio.current_time()
     applied = await runner.propose(_in_session(command, session), timeout_s)
@@ -75,6 +76,8 @@ async def write_command(runner: NodeRunner, command: bytes, session: Session | N
         raise HttpProblem(409, f"there is no session {session.client}, or it has expired", type="session-expired")
     if session is not None and result[:1] == STALE:
         raise HttpProblem(409, f"session {session.client} is beyond command {session.sequence}", type="session-stale")
+    if result == FULL:
+        raise HttpProblem(507, "the store is at its quota: delete keys, or raise --quota-bytes", type="no-space")
     return _answer(runner, applied.index, result, started)
 
 

@@ -5,7 +5,7 @@ millions, nor a copy of the whole. `freeze` hands out the blocks as they are; wh
 first.
 """
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from typing import Final
 
@@ -52,15 +52,28 @@ class Blocks:
         if key not in self._blocks[place]:
             return None
         self._size -= 1
-        return self._own(place).pop(key)
+        block = self._own(place)
+        value = block.pop(key)
+        if place and not block:
+            # Keys that only move on, such as deadlines, would leave empty blocks behind for ever.
+            del self._blocks[place], self._firsts[place], self._epochs[place]
+        return value
 
     def items_from(self, first: bytes) -> Iterator[tuple[bytes, bytes]]:
         """The items from a key on, in order. The map must not change meanwhile."""
         for place in range(bisect_right(self._firsts, first) - 1, len(self._blocks)):
             block = self._blocks[place]
-            for key in sorted(block):
-                if key >= first:
-                    yield key, block[key]
+            keys = sorted(block)
+            for key in keys[bisect_left(keys, first) :]:
+                yield key, block[key]
+
+    def count(self, first: bytes, end: bytes | None) -> int:
+        """The number of keys from `first` up to, but without, `end`; for None, up to the last."""
+        low = bisect_right(self._firsts, first) - 1
+        high = len(self._blocks) - 1 if end is None else bisect_right(self._firsts, end) - 1
+        edges = (key for place in {low, high} for key in self._blocks[place])
+        inside = sum(1 for key in edges if key >= first and (end is None or key < end))
+        return inside + sum(map(len, self._blocks[low + 1 : high]))
 
     def freeze(self) -> tuple[Block, ...]:
         """The blocks as they are now; they never change. Each holds higher keys than the one before, in no order."""

@@ -6,33 +6,33 @@ POST   /changes                       {"if": [{"key", "value"}], "writes": [{"ke
 GET    /watch?prefix=…&after=INDEX    server-sent events, one for each entry that changed something
 """
 
-import time
 from collections.abc import Callable
+from contextlib import suppress
 from itertools import groupby, islice
+from math import ceil
 from typing import Final, Protocol
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import EventStream, HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
+from host.api import EventStream, HttpProblem, Request, Response, Router, json_response
 from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes, answer_of, check_key, session_of
+from plugins.raft.process.upkeep import EXPIRY_S as EXPIRY_S
+from plugins.raft.process.upkeep import run_expiry as run_expiry
+from plugins.raft.process.upkeep import wait_for_upgrade, wall_clock_ms
 from plugins.raft.process.watch import Feed
 from quartet_raft.core import kv
-from quartet_raft.core.effects import Role
-from quartet_raft.core.store import Changes, Store, Write, encode_changes
+from quartet_raft.core.store import TIMED_CHANGES, Changes, Store, Write, encode_changes
 from quartet_raft.network.options import VALUE_BYTES_MAX
 from quartet_raft.requests import NotTaken
-from quartet_raft.runner import NodeRunner
 
 BODY_BYTES_MAX: Final = 8 * 1024 * 1024
 """JSON may write a byte as six."""
 LIST_MAX: Final = 1000
 LIST_BYTES_MAX: Final = 8 * 1024 * 1024
 CHANGES_MAX: Final = 128
-EXPIRY_S: Final = 0.5
-"""How often the leader looks for keys whose lifetime is over."""
 
 
 class _Body(BaseModel):
@@ -69,12 +69,13 @@ class ChangesBody(_Body):
     writes: list[KeyWrite] = Field(min_length=1, max_length=CHANGES_MAX)
 
 
-def _now_ms() -> int:
-    return time.time_ns() // 1_000_000
+def _ttl_ms(ttl_s: float | None) -> int:
+    return 0 if ttl_s is None else ceil(ttl_s * 1000)
 
 
-def _ends_ms(ttl_s: float | None) -> int:
-    return 0 if ttl_s is None else _now_ms() + round(ttl_s * 1000)
+def _text(data: bytes) -> str:
+    """Keys and values from the etcd API need not be UTF-8."""
+    return data.decode("utf-8", "replace")
 
 
 def _value(text: str) -> bytes:
@@ -82,6 +83,19 @@ def _value(text: str) -> bytes:
     if len(value) > VALUE_BYTES_MAX:
         raise HttpProblem(413, f"a value has at most {VALUE_BYTES_MAX:,} bytes, not {len(value):,}", type="too-large")
     return value
+
+
+def _cursor_of(key: bytes) -> str:
+    """Where a list goes on. That is the key itself, if `/kv` could have written it."""
+    text = _text(key)
+    return text if text.encode() == key and key[:1] != b"\0" else "\0" + key.hex()
+
+
+def _key_of_cursor(cursor: str) -> bytes:
+    with suppress(ValueError):
+        if cursor[:1] == "\0":
+            return bytes.fromhex(cursor[1:])
+    return cursor.encode()
 
 
 class ProcessStore(Protocol):
@@ -97,14 +111,22 @@ class ProcessStore(Protocol):
 
 
 class StoreRoutes(KvRoutes):
-    """The handlers. `all_upgraded` says whether all members know `Changes`."""
+    """The handlers. `all_upgraded` says whether all members know `Changes`, `all_current` whether they know leases."""
 
-    def __init__(self, store: ProcessStore, machine: Store, feed: Feed, all_upgraded: Callable[[], bool]) -> None:
+    def __init__(
+        self,
+        store: ProcessStore,
+        machine: Store,
+        feed: Feed,
+        all_upgraded: Callable[[], bool],
+        all_current: Callable[[], bool] = lambda: False,
+    ) -> None:
         super().__init__(store, "/kv")
         self._process = store
         self._machine = machine
         self._feed = feed
         self._all_upgraded = all_upgraded
+        self._all_current = all_current
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
@@ -127,7 +149,7 @@ class StoreRoutes(KvRoutes):
             command = kv.encode_operation(kv.Operation(kind, key, value, expected or b""))
         else:
             conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
-            command = self._changes(Changes(conditions, (Write(key, value, _ends_ms(body.ttl_s)),)))
+            command = await self._changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)))
         answer = await self._process.change(command, self.path_of(key), session_of(request), None)
         if kv_client.is_mismatch(answer):
             raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
@@ -139,36 +161,47 @@ class StoreRoutes(KvRoutes):
             (check_key(one.key), None if one.value is None else _value(one.value)) for one in body.conditions
         )
         writes = tuple(
-            Write(check_key(one.key), None if one.value is None else _value(one.value), _ends_ms(one.ttl_s))
+            Write(check_key(one.key), None if one.value is None else _value(one.value), _ttl_ms(one.ttl_s))
             for one in body.writes
         )
         answer = await self._process.change(
-            self._changes(Changes(conditions, writes)), "/changes", session_of(request), None
+            await self._changes(Changes(conditions, writes)), "/changes", session_of(request), None
         )
         if kv_client.is_mismatch(answer):
             key = answer.output[1:].decode()
             raise HttpProblem(409, f"{key!r} does not have the expected value", type="mismatch", key=key)
         return json_response({"index": answer.index, "term": answer.term, "node": answer.node, "ms": answer.ms})
 
-    def _changes(self, changes: Changes) -> bytes:
+    async def _changes(self, changes: Changes) -> bytes:
+        """The command for changes whose lifetimes are durations."""
+        if not self._machine.is_upgraded and self._all_current():
+            try:
+                await wait_for_upgrade(self._machine)
+            except NotTaken as error:
+                raise kv_client.problem_of(error) from None
+        if self._machine.is_upgraded:
+            return encode_changes(changes, TIMED_CHANGES)
         if not self._all_upgraded():
             text = "ttl_s and /changes need every member upgraded and connected at least once: check /members"
             raise HttpProblem(503, text, type="upgrade")
-        return encode_changes(changes)
+        # Older members know only lifetimes that end by a wall clock.
+        now_ms = wall_clock_ms()
+        writes = tuple(Write(key, value, ttl_ms and now_ms + ttl_ms) for key, value, ttl_ms in changes.writes)
+        return encode_changes(changes._replace(writes=writes))
 
     async def list(self, request: Request) -> Response:
-        prefix, after = (request.query.get(name, "").encode() for name in ("prefix", "after"))
+        prefix, after = request.query.get("prefix", "").encode(), _key_of_cursor(request.query.get("after", ""))
         limit = request.query.get("limit", str(LIST_MAX))
         if not limit.isascii() or not limit.isdigit() or not 0 < int(limit[:9]) <= LIST_MAX:
             raise HttpProblem(422, f"limit is a number from 1 to {LIST_MAX:,}")
         index = (await self._store.read(b"", None, is_stale=request.query.get("stale", "") not in ("", "0"))).index
         found: list[dict[str, str]] = []
-        size = 0
+        size, last = 0, b""
         for key, value in islice(self._machine.items(prefix, after), int(limit) + 1):
             if len(found) == int(limit) or size > LIST_BYTES_MAX:
-                return json_response({"items": found, "index": index, "after": found[-1]["key"]})
-            found.append({"key": key.decode(), "value": value.decode("utf-8", "replace")})
-            size += len(value)
+                return json_response({"items": found, "index": index, "after": _cursor_of(last)})
+            found.append({"key": _text(key), "value": _text(value)})
+            size, last = size + len(key) + len(value), key
         return json_response({"items": found, "index": index, "after": None})
 
     async def watch(self, request: Request) -> None:
@@ -178,9 +211,12 @@ class StoreRoutes(KvRoutes):
         if not text.isascii() or not text.isdigit() or len(text) > 18:
             raise HttpProblem(422, f"{text[:40]!r} is not an index")
         index = int(text)
+        if index > self._feed.index():
+            # Either this node is behind, or the index is from another history, such as the one before a restore.
+            await self._store.read(b"", None, is_stale=False)
         async with EventStream(request.scope, request.receive, request.send, trio.Event()) as stream:
             while True:
-                changes = self._feed.since(index)
+                changes = self._feed.since(index) if index <= self._feed.index() else None
                 if changes is None:
                     # What came between is not known here: the watcher must list the keys again.
                     index = self._feed.index()
@@ -188,23 +224,13 @@ class StoreRoutes(KvRoutes):
                     continue
                 for index, group in groupby(changes, lambda change: change.index):
                     found = [
-                        {"key": key.decode(), "value": None if value is None else value.decode("utf-8", "replace")}
+                        {"key": _text(key), "value": None if value is None else _text(value)}
                         for _, key, value in group
                         if key.startswith(prefix)
                     ]
                     if found:
                         await stream.send({"index": index, "changes": found}, event="changes", id=str(index))
-                if not changes:
+                if changes:
+                    await trio.lowlevel.checkpoint()
+                else:
                     await self._feed.wait()
-
-
-async def run_expiry(runner: NodeRunner, machine: Store) -> None:
-    """While this node leads, have keys removed whose lifetime is over."""
-    while True:
-        await trio.sleep(EXPIRY_S)
-        while runner.node.role is Role.LEADER and 0 < machine.next_end_ms <= _now_ms():
-            command = encode_changes(Changes(now_ms=_now_ms()))
-            try:
-                await kv_client.write_command(runner, command, None, 5)
-            except (NotTaken, OutcomeUnknown):
-                break

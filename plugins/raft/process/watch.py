@@ -1,15 +1,17 @@
-"""Keeps the store's latest changes, so that a watcher can resume after a reconnect."""
+"""Wakes the tasks that follow the store, and gives them its changes by log index."""
 
-from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
 import trio
 
-KEPT_BYTES_MAX: Final = 64 * 1024 * 1024
-KEPT_MAX: Final = 100_000
-PASS_MAX: Final = 500
-"""The most changes sent to one watcher before yielding to others."""
+from quartet_raft.core.store import Limits, Store
+from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP, History
+from quartet_raft.core.store.history import PASS_MAX as PASS_MAX
+from quartet_raft.core.store.keyspace import OLD_STAMP
+
+KEPT_BYTES_MAX: Final = Limits().history_bytes
+KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
 
 
 class Change(NamedTuple):
@@ -21,62 +23,45 @@ class Change(NamedTuple):
 
 
 class Feed:
-    """Hears of changes from the store (`store.Listener`), and keeps the latest."""
+    """Hears of changes from the store (`store.Listener`)."""
 
-    def __init__(self) -> None:
+    def __init__(self, store: Store | None = None) -> None:
+        """Follow `store` and read its history. Without a store, the feed keeps the changes that it is told of."""
         self.index: Callable[[], int] = lambda: 0
         """The index that is being applied."""
-        self._changes: deque[Change] = deque()
-        self._bytes = 0
-        self._first = 0
-        """All changes after this index are kept."""
-        self._woken = trio.Event()
-        self._is_waited_for = False
+        self._store = store
+        self._history = History() if store is None else store.history
+        self._woken: trio.Event | None = None
+        if store is not None:
+            store.listener, store.index = self, lambda: self.index()
 
     def changed(self, key: bytes, value: bytes | None) -> None:
-        """Keep a change."""
-        changes = self._changes
-        changes.append(Change(self.index(), key, value))
-        if value is not None:
-            self._bytes += len(value)
-        while self._bytes > KEPT_BYTES_MAX or len(changes) > KEPT_MAX:
-            oldest = changes.popleft()
-            self._first = oldest.index
-            self._bytes -= len(oldest.value or b"")
-        if self._is_waited_for:
-            self._is_waited_for = False
-            self._woken.set()
+        """Wake the watchers."""
+        if self._store is None:
+            self._history.add((0, self.index(), key, b"" if value is None else OLD_STAMP + value, b""))
+            self._history.trim(KEPT_BYTES_MAX)
+        self._wake()
 
     def replaced(self) -> None:
-        """A snapshot took the place of the store: what changed is not known."""
-        self._changes.clear()
-        self._bytes = 0
-        self._first = self.index()
-        self._woken.set()
+        """A snapshot took the place of the store."""
+        if self._store is None:
+            self._history.clear(-1, self.index())
+        self._wake()
+
+    def _wake(self) -> None:
+        if self._woken is not None:
+            self._woken.set()
+            self._woken = None
 
     def since(self, index: int) -> list[Change] | None:
         """The changes after `index`, not all at once but never half an entry; None when they are not kept any more."""
-        if index < self._first:
+        changes = self._history.next_after(index)
+        if changes is None:
             return None
-        found: list[Change] = []
-        for change in _after(self._changes, index):
-            if len(found) >= PASS_MAX and change.index != found[-1].index:
-                break
-            found.append(change)
-        return found
+        return [Change(at, key, after[STAMP.size :] if after else None) for _, at, key, after, _ in changes]
 
     async def wait(self) -> None:
         """Wait until there is more."""
-        if self._woken.is_set():
+        if self._woken is None:
             self._woken = trio.Event()
-        self._is_waited_for = True
         await self._woken.wait()
-
-
-def _after(changes: deque[Change], index: int) -> Iterator[Change]:
-    """The changes after `index`, found from the end: watchers are seldom far behind."""
-    place = len(changes)
-    while place and changes[place - 1].index > index:
-        place -= 1
-    for at in range(place, len(changes)):
-        yield changes[at]

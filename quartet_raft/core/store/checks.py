@@ -1,0 +1,78 @@
+"""Finds what is wrong with a request in any state of the store. The rules and their order are etcd's."""
+
+from typing import Final
+
+from quartet_raft.core.store.commands import OPERATIONS_MAX, Command
+from quartet_raft.core.store.records import (
+    DeleteRange,
+    Grant,
+    ListLeases,
+    Operation,
+    Put,
+    Range,
+    StoreError,
+    TimeToLive,
+    Txn,
+)
+
+TTL_MS_MAX: Final = 9_000_000_000 * 1000
+
+
+def is_read(request: Command) -> bool:
+    """Whether a request can change nothing, so that it needs no entry in the log."""
+    if type(request) is Txn:
+        return all(map(is_read, request.success + request.failure))
+    return type(request) in (Range, TimeToLive, ListLeases)
+
+
+def check(request: Command, operations_max: int = OPERATIONS_MAX) -> None:
+    """Raise StoreError if no store could carry out this request."""
+    if type(request) is Put:
+        if not request.key:
+            raise StoreError("empty-key")
+        if request.ignore_value and request.value:
+            raise StoreError("value-provided")
+        if request.ignore_lease and request.lease:
+            raise StoreError("lease-provided")
+    elif isinstance(request, Range | DeleteRange):
+        if not request.key:
+            raise StoreError("empty-key")
+    elif type(request) is Txn:
+        _check_txn(request, operations_max)
+    elif type(request) is Grant and request.ttl_ms > TTL_MS_MAX:
+        raise StoreError("ttl-too-large")
+
+
+def _check_txn(txn: Txn, operations_max: int) -> None:
+    widest = max(map(len, txn))
+    if widest > operations_max:
+        raise StoreError("too-many-operations")
+    if not all(compare.key for compare in txn.compare):
+        raise StoreError("empty-key")
+    for operation in txn.success + txn.failure:
+        check(operation, operations_max - widest)
+    if operations_max == OPERATIONS_MAX:
+        _writes_of(txn.success)
+        _writes_of(txn.failure)
+
+
+def _writes_of(branch: tuple[Operation, ...]) -> tuple[set[bytes], list[DeleteRange]]:
+    """The keys that a branch may put, and what it may delete. Raises StoreError if it could write a key twice."""
+    puts: set[bytes] = set()
+    deletes = [operation for operation in branch if type(operation) is DeleteRange]
+
+    def add(keys: set[bytes]) -> None:
+        if puts & keys or any(key == one.key or one.key < key < one.end for key in keys for one in deletes):
+            raise StoreError("duplicate-key")
+        puts.update(keys)
+
+    for operation in branch:
+        if type(operation) is Txn:
+            then_puts, then_deletes = _writes_of(operation.success)
+            else_puts, else_deletes = _writes_of(operation.failure)
+            add(then_puts | else_puts)
+            deletes += then_deletes + else_deletes
+    for operation in branch:
+        if type(operation) is Put:
+            add({operation.key})
+    return puts, deletes

@@ -1,0 +1,217 @@
+"""Keys with their revisions, leases and history. Writes gather under the next revision until `commit`."""
+
+from collections.abc import Callable, Iterator, Mapping
+from heapq import merge
+from itertools import takewhile
+from typing import Final, Protocol
+
+from quartet_raft.core.blocks import Blocks
+from quartet_raft.core.store.commands import Limits
+from quartet_raft.core.store.history import STAMP, History, record_of
+from quartet_raft.core.store.records import FROM_KEY, Record, StoreError
+from quartet_raft.core.store.timers import Timers
+
+KEY_OVERHEAD_BYTES: Final = 160
+"""An estimate of the memory that a key takes beside its name and value."""
+OLD_STAMP: Final = STAMP.pack(1, 1, 1, 0)
+"""The stamp of every key from before the upgrade. Nodes that began from different snapshots know no more in common."""
+
+KEY_OWNER: Final = b"k"
+LEASE_OWNER: Final = b"l"
+"""The name of a timer's owner is one of these, followed by a key or by the id of a lease."""
+
+
+class Listener(Protocol):
+    """Hears of each change as it is applied."""
+
+    def changed(self, key: bytes, value: bytes | None) -> None:
+        """`key` has another value, or is gone."""
+        ...
+
+    def replaced(self) -> None:
+        """Signal that the store's entire contents were replaced."""
+        ...
+
+
+def lease_owner(lease: int) -> bytes:
+    """The owner of a lease's timer."""
+    return LEASE_OWNER + lease.to_bytes(8, "big", signed=True)
+
+
+def lease_of(owner: bytes) -> int:
+    """The opposite of `lease_owner`."""
+    return int.from_bytes(owner[1:], "big", signed=True)
+
+
+def is_in_range(key: bytes, first: bytes, end: bytes) -> bool:
+    """Whether a key is in a range, as `records` defines ranges."""
+    return key >= first and (end == FROM_KEY or key < end) if end else key == first
+
+
+def _key_bytes(key: bytes, stamped: bytes | None) -> int:
+    return KEY_OVERHEAD_BYTES + len(key) + len(stamped) - STAMP.size if stamped else 0
+
+
+class Keyspace:
+    """All that the store replicates. `revision` is 0 until the upgrade."""
+
+    __slots__ = (
+        "_attached",
+        "_is_dirty",
+        "_key_bytes",
+        "history",
+        "index",
+        "limits",
+        "listener",
+        "revision",
+        "timers",
+        "upgrade_index",
+        "values",
+    )
+
+    def __init__(self, listener: Listener | None = None) -> None:
+        self.listener = listener
+        self.index: Callable[[], int] = lambda: 0
+        """Gives the index of the log entry that is being applied."""
+        self.history = History()
+        self.clear()
+
+    def clear(self) -> None:
+        """Become an empty store that is not upgraded."""
+        self.values = Blocks()
+        self.timers = Timers()
+        self.limits = Limits()
+        self.revision = 0
+        self.upgrade_index = 0
+        self._attached = Blocks()
+        """For each key with a lease, the lease's owner followed by the key."""
+        self._is_dirty = False
+        self._key_bytes = 0
+
+    @property
+    def size_bytes(self) -> int:
+        """What counts towards the quota."""
+        return self._key_bytes + self.timers.size_bytes
+
+    @property
+    def written_revision(self) -> int:
+        """The revision that includes the writes since the last `commit`."""
+        return self.revision + self._is_dirty
+
+    # --- Reading
+
+    def value_of(self, key: bytes) -> bytes | None:
+        """The value of a key; None when it is not there."""
+        stamped = self.values.get(key)
+        return None if stamped is None else stamped[STAMP.size :]
+
+    def records(self, first: bytes, end: bytes, revision: int = 0) -> Iterator[Record]:
+        """The keys of a range in order, now or at a revision. Nothing may change meanwhile."""
+        if end:
+            items: Iterator[tuple[bytes, bytes]] = self.values.items_from(first)
+            if end != FROM_KEY:
+                items = takewhile(lambda item: item[0] < end, items)
+        else:
+            items = iter([(first, self.values.get(first) or b"")])
+        if earlier := self._values_at(first, end, revision):
+            items = merge((item for item in items if item[0] not in earlier), sorted(earlier.items()))
+        return (record_of(key, stamped) for key, stamped in items if stamped)
+
+    def count(self, first: bytes, end: bytes, revision: int = 0) -> int:
+        """The number of keys in a range, now or at a revision."""
+        now = self.values.count(first, None if end == FROM_KEY else end) if end else int(bool(self.values.get(first)))
+        earlier = self._values_at(first, end, revision)
+        return now + sum(bool(stamped) - bool(self.values.get(key)) for key, stamped in earlier.items())
+
+    def _values_at(self, first: bytes, end: bytes, revision: int) -> dict[bytes, bytes]:
+        """The keys of a range that changed after a revision, with the stamped values that they had then."""
+        if revision <= 0:
+            return {}
+        later = reversed(self.history.all_from(revision + 1))
+        return {key: before for _, _, key, _, before in later if is_in_range(key, first, end)}
+
+    def keys_of(self, lease: int) -> list[bytes]:
+        """The keys of a lease, in order."""
+        owner = lease_owner(lease)
+        names = takewhile(lambda name: name.startswith(owner), (name for name, _ in self._attached.items_from(owner)))
+        return [name[len(owner) :] for name in names]
+
+    def must_fit(self, writes: Mapping[bytes, bytes | None], more_bytes: int = 0) -> None:
+        """Raise StoreError if these writes (None deletes) make the store grow, and it then exceeds its quota."""
+        growth = more_bytes
+        for key, value in writes.items():
+            growth += 0 if value is None else KEY_OVERHEAD_BYTES + len(key) + len(value)
+        room = self.limits.quota_bytes - self.size_bytes
+        if growth > room and self.revision:
+            growth -= sum(_key_bytes(key, self.values.get(key)) for key in writes)
+            if growth > max(room, 0):
+                raise StoreError("no-space")
+
+    # --- Writing
+
+    def put(self, key: bytes, value: bytes, lease: int = 0) -> None:
+        """Set a key. It loses the lease or lifetime that it had."""
+        before = self.values.get(key) or b""
+        if not self.revision:
+            stamp = OLD_STAMP
+        elif before:
+            created, _, version, _ = STAMP.unpack_from(before)
+            stamp = STAMP.pack(created, self.revision + 1, version + 1, lease)
+        else:
+            stamp = STAMP.pack(self.revision + 1, self.revision + 1, 1, lease)
+        after = stamp + value
+        self._release(key, before)
+        self.load(key, after, lease)
+        self._note(key, after, before, value)
+
+    def delete(self, key: bytes) -> bool:
+        """Delete a key. Says whether it was there."""
+        before = self.values.pop(key)
+        if before is None:
+            return False
+        self._release(key, before)
+        self._note(key, b"", before, None)
+        return True
+
+    def load(self, key: bytes, stamped: bytes, lease: int) -> None:
+        """Hold a stamped value, without a change in the history."""
+        self.values.put(key, stamped)
+        self._key_bytes += _key_bytes(key, stamped)
+        if lease:
+            self._attached.put(lease_owner(lease) + key, b"")
+
+    def _release(self, key: bytes, before: bytes) -> None:
+        self._key_bytes -= _key_bytes(key, before)
+        if before and self.timers.size_bytes:
+            if lease := STAMP.unpack_from(before)[3]:
+                self._attached.pop(lease_owner(lease) + key)
+            else:
+                self.timers.cancel(KEY_OWNER + key)
+
+    def _note(self, key: bytes, after: bytes, before: bytes, value: bytes | None) -> None:
+        self._is_dirty = self.revision > 0
+        self.history.add((self.written_revision, self.index(), key, after, before))
+        if self.listener is not None:
+            self.listener.changed(key, value)
+
+    def end(self, owner: bytes) -> None:
+        """End a lease with its keys, or a key with a lifetime, in a revision of its own."""
+        for key in self.keys_of(lease_of(owner)) if owner.startswith(LEASE_OWNER) else [owner[1:]]:
+            self.delete(key)
+        self.timers.cancel(owner)
+        self.commit()
+
+    def commit(self) -> None:
+        """Close the revision, if anything was written."""
+        self.revision += self._is_dirty
+        self._is_dirty = False
+        if self.history.size_bytes > self.limits.history_bytes:
+            self.history.trim(self.limits.history_bytes)
+
+    def upgrade(self, now_ms: int) -> None:
+        """Begin to count revisions. The lifetimes so far end by a wall clock, so the lease clock begins there."""
+        # The keys so far have revision 1, without events. A watch from there must learn that it cannot be served.
+        self.revision, compacted = (2, 2) if len(self.values) else (1, -1)
+        self.history.clear(compacted, self.history.last_index)
+        self.upgrade_index = self.index()
+        self.timers.clock_ms = now_ms

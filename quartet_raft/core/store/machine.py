@@ -1,0 +1,187 @@
+"""The state machine: it takes each kind of command to the part that carries it out."""
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from quartet_raft.core.kv import BAD, MISMATCH, MISSING, OK, Operation, decode_operation
+from quartet_raft.core.store import leases, snapshots, transactions
+from quartet_raft.core.store.changes import CHANGES, TIMED_CHANGES, Changes, decode_changes
+from quartet_raft.core.store.checks import TTL_MS_MAX, check, is_read
+from quartet_raft.core.store.commands import REQUEST, Advance, Command, Configure, Limits, decode_command
+from quartet_raft.core.store.history import STAMP
+from quartet_raft.core.store.keyspace import KEY_OWNER, Keyspace, Listener
+from quartet_raft.core.store.records import Compact, DeleteRange, Done, Put, Range, Request, Result, StoreError, Txn
+from quartet_raft.core.store.timers import timer_bytes
+
+FULL: Final = b"#"
+REFUSED: Final = b"~"
+"""Results beside those of `kv`: the store is at its quota, or it refused a request for another reason."""
+
+
+class Store(Keyspace):
+    """The state machine. Set `index` if its history is to be read by log index."""
+
+    __slots__ = ("waiting",)
+
+    def __init__(self, listener: Listener | None = None) -> None:
+        super().__init__(listener)
+        self.waiting: dict[int, Callable[[Result | StoreError], None]] = {}
+        """By ticket, who is told the result of a request. This belongs to one node and is not replicated."""
+
+    def __len__(self) -> int:
+        return len(self.values)
+
+    @property
+    def is_upgraded(self) -> bool:
+        """Whether the store has revisions, leases and limits."""
+        return self.revision > 0
+
+    @property
+    def compacted(self) -> int:
+        """The oldest revision that can be read and watched; -1 before the first compaction."""
+        return self.history.compacted
+
+    @property
+    def quota_bytes(self) -> int:
+        """See `Limits`."""
+        return self.limits.quota_bytes
+
+    @property
+    def history_bytes(self) -> int:
+        """See `Limits`."""
+        return self.limits.history_bytes
+
+    @property
+    def lease_count(self) -> int:
+        """The number of leases and of keys with a lifetime."""
+        return len(self.timers)
+
+    @property
+    def next_end_ms(self) -> int:
+        """No lifetime ends earlier; 0 when no key has one."""
+        return self.timers.next_deadline_ms or 0
+
+    # --- Commands
+
+    def apply(self, command: bytes) -> bytes:
+        """Execute the command and return its result, as in `kv`."""
+        kind = command[0] if command else -1
+        if kind == REQUEST:
+            return self._request(command)
+        try:
+            if kind == CHANGES or (kind == TIMED_CHANGES and self.is_upgraded):
+                changes = decode_changes(command)
+                result = BAD if changes is None else self._change(changes, is_timed=kind == TIMED_CHANGES)
+            else:
+                operation = decode_operation(command)
+                result = BAD if operation is None else self._operate(operation)
+        except StoreError:
+            return FULL
+        self.commit()
+        return result
+
+    def _operate(self, operation: Operation) -> bytes:
+        kind, key, value, expected = operation
+        if kind == "get":
+            return self.read(key)
+        if kind == "delete":
+            return OK if self.delete(key) else MISSING
+        if kind == "append":
+            value = (self.value_of(key) or b"") + value
+        elif kind == "swap" and (self.value_of(key) or b"") != expected:
+            return MISMATCH
+        self.must_fit({key: value})
+        self.put(key, value)
+        return OK + value if kind == "append" else OK
+
+    def _change(self, changes: Changes, *, is_timed: bool) -> bytes:
+        timers = self.timers
+        if changes.now_ms and not self.is_upgraded:
+            for owner in timers.due(changes.now_ms):
+                self.end(owner)
+        for key, expected in changes.conditions:
+            if self.value_of(key) != expected:
+                return MISMATCH + key
+        owners = [KEY_OWNER + key for key, value, ends_ms in changes.writes if ends_ms and value is not None]
+        new_timers = sum(timer_bytes(owner) for owner in owners if timers.get(owner) is None)
+        self.must_fit({key: value for key, value, _ in changes.writes}, new_timers)
+        for key, value, ends_ms in changes.writes:
+            if value is None:
+                self.delete(key)
+                continue
+            self.put(key, value)
+            if ends_ms and is_timed:
+                timers.renew(KEY_OWNER + key, min(max(ends_ms, 0), TTL_MS_MAX))
+            elif ends_ms:
+                timers.set(KEY_OWNER + key, 0, ends_ms)
+        return OK
+
+    def _request(self, data: bytes) -> bytes:
+        decoded = decode_command(data)
+        if decoded is None:
+            return BAD
+        command, ticket = decoded
+        result: Result | StoreError
+        try:
+            result, output = self._run(command), OK
+        except StoreError as error:
+            result, output = error.with_traceback(None), FULL if error.reason == "no-space" else REFUSED
+        if (tell := self.waiting.get(ticket)) is not None:
+            tell(result)
+        return output
+
+    def _run(self, command: Command) -> Result:
+        check(command)
+        if isinstance(command, Configure):
+            if not self.is_upgraded:
+                self.upgrade(min(max(command.now_ms, 0), TTL_MS_MAX))
+            self.limits = Limits(command.quota_bytes, max(command.history_bytes, 0))
+            self.commit()
+        elif not self.revision:
+            raise StoreError("not-upgraded")
+        elif isinstance(command, (Put, Txn, Range, DeleteRange)):
+            return transactions.run(self, command)
+        elif isinstance(command, Advance):
+            leases.advance(self, command)
+        elif isinstance(command, Compact):
+            if not self.compacted < command.revision <= self.revision:
+                raise StoreError("future-revision" if command.revision > self.revision else "compacted")
+            self.history.compact(command.revision)
+        else:
+            return leases.run(self, command)
+        return Done(self.revision)
+
+    # --- Reading
+
+    def query(self, request: Request) -> Result:
+        """Answer a request for which `is_read` holds. Raises StoreError."""
+        assert is_read(request), "a write must go through the log"
+        return self._run(request)
+
+    def read(self, query: bytes) -> bytes:
+        """Read a key: return OK and the value, or MISSING."""
+        value = self.value_of(query)
+        return MISSING if value is None else OK + value
+
+    def items(self, prefix: bytes, after: bytes = b"") -> Iterator[tuple[bytes, bytes]]:
+        """The keys that begin with `prefix`, in order, from the one behind `after` on. Nothing may change meanwhile."""
+        for key, stamped in self.values.items_from(max(prefix, after + b"\0" if after else b"")):
+            if not key.startswith(prefix):
+                return
+            yield key, stamped[STAMP.size :]
+
+    # --- Snapshots
+
+    def snapshot(self) -> bytes:
+        """The whole store."""
+        return b"".join(self.freeze())
+
+    def freeze(self) -> Iterator[bytes]:
+        """A point-in-time snapshot, generated lazily in parts while the store keeps running."""
+        return snapshots.freeze(self)
+
+    def restore(self, data: bytes) -> None:
+        """Become the store that a snapshot was made of. Raises ValueError for any other bytes."""
+        snapshots.restore(self, data)
+        if self.listener is not None:
+            self.listener.replaced()

@@ -1,0 +1,132 @@
+"""The store's snapshots, in two formats. All numbers are little-endian.
+
+Until the upgrade, a snapshot has the format of `kv.KeyValue`, which older nodes read. The end of a key's lifetime
+stands in it as a key with the prefix LIFETIMES.
+
+After the upgrade it is MAGIC and a head, then items: timers, keys, and the history. An item is its kind (1 byte), the
+lengths of its name and its body (4 bytes each), its name and its body.
+"""
+
+import struct
+from collections import deque
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from quartet_raft.core.blocks import Block
+from quartet_raft.core.store.commands import Limits
+from quartet_raft.core.store.history import STAMP, Change
+from quartet_raft.core.store.keyspace import KEY_OWNER, OLD_STAMP, Keyspace
+from quartet_raft.core.store.timers import TIMER, Timers
+
+CHUNK_BYTES: Final = 256 * 1024
+CHUNK_KEYS: Final = 512
+LIFETIMES: Final = b"\0lifetime\0"
+"""Before the upgrade, clients cannot use keys that begin with a zero."""
+MAGIC: Final = b"\3\xff\xff\xff\xff\xff\xffQSTORE3"
+"""An older node reads this as a value of 4 GiB that is cut short, and refuses the snapshot."""
+
+_OLD_ITEM: Final = struct.Struct("<BHI")
+_TIME: Final = struct.Struct("<q")
+_HEAD: Final = struct.Struct("<9q")
+_ITEM: Final = struct.Struct("<BII")
+_CHANGE: Final = struct.Struct("<qqI")
+"""The body of a change begins with its revision, its log index, and the length of the stamped value after it."""
+_KEY, _TIMER, _HISTORY = range(3)
+
+Item = tuple[int, bytes, bytes]
+
+
+def freeze(keys: Keyspace) -> Iterator[bytes]:
+    """The snapshot of this moment. Its parts are made when they are asked for, while the store goes on."""
+    timers, values, history = _items_in(keys.timers.freeze()), _items_in(keys.values.freeze()), keys.history
+    if not keys.revision:
+        return _chunks(b"", _OLD_ITEM, _old_items(timers, values))
+    # Nodes know different changes from before the upgrade. None of them is in the snapshot.
+    forgotten_index = max(history.forgotten_index, keys.upgrade_index)
+    clock = (keys.timers.clock_ms, keys.timers.advances, keys.timers.renewals)
+    head = _HEAD.pack(keys.revision, keys.upgrade_index, history.compacted, forgotten_index, *keys.limits, *clock)
+    return _chunks(MAGIC + head, _ITEM, _items(timers, values, history.all_from(0)))
+
+
+def _items_in(frozen: tuple[Block, ...]) -> Iterator[tuple[bytes, bytes]]:
+    blocks = deque(frozen)
+    del frozen
+    # Each block is released here. Freeing all overwritten blocks at the end would stall the node.
+    while blocks:
+        yield from sorted(blocks.popleft().items())
+
+
+def _old_items(timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]]) -> Iterator[Item]:
+    for owner, timer in timers:
+        yield 0, LIFETIMES + owner[1:], _TIME.pack(TIMER.unpack(timer)[1])
+    for key, stamped in values:
+        yield 0, key, stamped[STAMP.size :]
+
+
+def _items(
+    timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]], changes: list[Change]
+) -> Iterator[Item]:
+    for owner, timer in timers:
+        yield _TIMER, owner, timer
+    for key, stamped in values:
+        yield _KEY, key, stamped
+    changes.reverse()
+    while changes:
+        revision, index, key, after, before = changes.pop()
+        yield _HISTORY, key, _CHANGE.pack(revision, index, len(after)) + after + before
+
+
+def _chunks(first: bytes, head: struct.Struct, items: Iterator[Item]) -> Iterator[bytes]:
+    parts, size = [first], 0
+    for kind, name, body in items:
+        parts += (head.pack(kind, len(name), len(body)), name, body)
+        size += len(name) + len(body)
+        if size >= CHUNK_BYTES or len(parts) >= 3 * CHUNK_KEYS:
+            yield b"".join(parts)
+            parts, size = [], 0
+    yield b"".join(parts)
+
+
+def restore(keys: Keyspace, data: bytes) -> None:
+    """Replace all of the store by a snapshot. Raises ValueError for any other bytes."""
+    keys.clear()
+    try:
+        (_restore if data.startswith(MAGIC) else _restore_old)(keys, data)
+    except struct.error:
+        raise ValueError("a snapshot of the store is cut short") from None
+
+
+def _read_items(data: bytes, at: int, head: struct.Struct) -> Iterator[Item]:
+    while at < len(data):
+        kind, name_size, body_size = head.unpack_from(data, at)
+        middle = at + head.size + name_size
+        at = middle + body_size
+        if at > len(data):
+            raise struct.error("an item is cut short")
+        yield kind, data[middle - name_size : middle], data[middle:at]
+
+
+def _restore_old(keys: Keyspace, data: bytes) -> None:
+    keys.history.clear(-1, keys.index())
+    for _, key, value in _read_items(data, 0, _OLD_ITEM):
+        if key.startswith(LIFETIMES) and len(value) == _TIME.size:
+            keys.timers.set(KEY_OWNER + key[len(LIFETIMES) :], 0, *_TIME.unpack(value))
+        else:
+            keys.load(key, OLD_STAMP + value, 0)
+
+
+def _restore(keys: Keyspace, data: bytes) -> None:
+    keys.revision, keys.upgrade_index, compacted, forgotten_index, *rest = _HEAD.unpack_from(data, len(MAGIC))
+    keys.history.clear(compacted, forgotten_index)
+    keys.limits, keys.timers = Limits(*rest[:2]), Timers(*rest[2:])
+    for kind, name, body in _read_items(data, len(MAGIC) + _HEAD.size, _ITEM):
+        if kind == _KEY:
+            keys.load(name, body, STAMP.unpack_from(body)[3])
+        elif kind == _TIMER:
+            keys.timers.set(name, *TIMER.unpack(body))
+        elif kind == _HISTORY:
+            revision, index, size = _CHANGE.unpack_from(body)
+            middle = _CHANGE.size + size
+            keys.history.add((revision, index, name, body[_CHANGE.size : middle], body[middle:]))
+        else:
+            raise ValueError(f"a snapshot of the store holds an item of the unknown kind {kind}")
