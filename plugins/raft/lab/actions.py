@@ -1,15 +1,21 @@
 """The lab's actions as models: `{"action": "kill", "node": 3}`. Unknown fields are refused."""
 
+from collections.abc import Callable, Collection
+from itertools import product
 from typing import Annotated, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, RootModel, field_validator
 
-from plugins.raft.lab.links import Link
+from plugins.raft.lab.links import Link, Links
 
 NodeId = Annotated[int, Field(ge=1, le=7)]
 Target = NodeId | Literal["leader"]
 Key = Annotated[str, Field(min_length=1, max_length=64)]
 Value = Annotated[str, Field(max_length=256)]
+
+
+class NotDone(Exception):
+    """An action names nodes that it cannot be applied to. The message gives the reason."""
 
 
 class _Strict(BaseModel):
@@ -166,3 +172,33 @@ class ActionResult(BaseModel):
 
     done: bool = True
     text: str
+
+
+def change_links(
+    action: Partition | Cut | LinkChange, links: Links, numbers: Collection[int], number_of: Callable[[Target], int]
+) -> tuple[str, str]:
+    """Carry out an action on the links between `numbers`, and return the kind and the sentence of its event.
+
+    `number_of` resolves a target, and raises for a missing node. Raises NotDone for a link from a node to itself.
+    """
+    if isinstance(action, Partition):
+        links.split(numbers, [[number_of(number) for number in group] for group in action.groups])
+        return "fault", f"the network is split: {action.text()}"
+    if isinstance(action, LinkChange):
+        sources, targets = (numbers if end is None else [number_of(end)] for end in (action.from_, action.to))
+        for a, b in product(sources, targets):
+            if a != b:
+                action.change(links.link(a, b))
+        return "fault", action.text()
+    a, b = number_of(action.from_), number_of(action.to)
+    if a == b:
+        raise NotDone("a link goes from one node to another")
+    for ends in [(a, b), (b, a)] if action.both else [(a, b)]:
+        links.link(*ends).is_cut = action.action == "cut"
+    kind, done = ("fault", "is cut") if action.action == "cut" else ("heal", "passes again")
+    return kind, f"n{a} {'↔' if action.both else '→'} n{b} {done}"
+
+
+def isolation(number: int, numbers: Collection[int]) -> Partition:
+    """The partition that separates one node from all others."""
+    return Partition.model_construct(groups=[[number], [other for other in numbers if other != number]])

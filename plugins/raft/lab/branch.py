@@ -91,46 +91,37 @@ class _Branch(SimulatedLab):
                 words = "not there" if found is None else found.decode("utf-8", "replace")
                 self._say("client", node.id, f"{key} is {words}, read at n{node.id} as of entry {answer.index}")
 
-    def _leader(self) -> Machine | None:
-        """The leader with the highest term, if any."""
-        leading = [m for m in self._machines.values() if m.node is not None and m.node.role is Role.LEADER]
-        return max(leading, key=lambda m: m.node.term if m.node is not None else 0, default=None)
-
-    def _target(self, target: actions.Target | None) -> Machine | None:
-        """Resolve the target; None if it is the leader and there is no leader. Raises Impossible."""
-        if target is None or target == "leader":
-            return self._leader()
-        if target not in self._machines:
-            known = ", ".join(f"n{number}" for number in sorted(self._machines))
-            raise Impossible(f"there is no node {target}; there are {known}")
-        assert isinstance(target, int)
-        return self._machines[target]
+    def _target(self, target: actions.Target | None) -> Machine:
+        """The named node, or else the leader with the highest term. Raises Impossible, or NotDone without a leader."""
+        if isinstance(target, int):
+            if target not in self._machines:
+                known = ", ".join(f"n{number}" for number in sorted(self._machines))
+                raise Impossible(f"there is no node {target}; there are {known}")
+            return self._machines[target]
+        leading = [m.node for m in self._machines.values() if m.node is not None and m.node.role is Role.LEADER]
+        if not leading:
+            raise actions.NotDone("nobody leads")
+        return self._machines[max(leading, key=lambda node: node.term).id]
 
     # --- Actions
 
     def _act(self, action: Any) -> None:
-        if isinstance(action, actions.Partition):
-            self._partition(action.groups, action.text())
-        elif isinstance(action, actions.Whole):
-            self._heal()
-        elif isinstance(action, actions.LinkChange | actions.Cut):
-            self._change_links(action)
-        else:
-            machine = self._target(action.node)
-            if machine is None:
-                self._say("client", 0, f"nobody leads: {action.action} was not done")
-            elif isinstance(action, actions.OnNode):
-                self._act_on_node(machine, action)
-            elif isinstance(action, actions.Skew):
-                machine.skew(self.now, action.permille)
-                self._say("fault", machine.id, f"the clock of n{machine.id} runs at {action.permille / 10:g} %")
-                self._looked(machine, clock=action.permille)
-                machine.tick_at = 0
-                self._set_timer(machine)
-            elif isinstance(action, actions.DiskChange):
-                self._change_disk(machine, action)
-            else:
-                self._ask(machine, action)
+        try:
+            match action:
+                case actions.Partition() | actions.Cut() | actions.LinkChange():
+                    self._change_links(action)
+                case actions.Whole():
+                    self._heal()
+                case actions.OnNode():
+                    self._act_on_node(self._target(action.node), action)
+                case actions.Skew():
+                    self._skew(self._target(action.node), action.permille)
+                case actions.DiskChange():
+                    self._change_disk(self._target(action.node), action)
+                case _:
+                    self._ask(self._target(action.node), action)
+        except actions.NotDone as error:
+            self._say("client", 0, f"{error}: {action.action} was not done")
 
     def _act_on_node(self, machine: Machine, action: actions.OnNode) -> None:
         match action.action:
@@ -143,11 +134,13 @@ class _Branch(SimulatedLab):
             case "resume":
                 self._resume(machine)
             case "isolate":
-                self._isolate(machine)
+                self._change_links(actions.isolation(machine.id, self._machines))
             case "transfer":
-                self._transfer(machine)
+                leader = self._target("leader")
+                self._request_id += 1
+                self._feed(leader, TransferLeadership(self._request_id, machine.id))
             case "campaign":
-                self._campaign(machine)
+                self._feed(machine, Campaign())
             case "snapshot":
                 self._snapshot(machine)
 
@@ -162,35 +155,15 @@ class _Branch(SimulatedLab):
             self._reads[self._request_id] = action.key
             self._feed(machine, Read(self._request_id, False))
 
-    def _partition(self, groups: list[list[int]], text: str) -> None:
-        for group in groups:
-            for number in group:
-                self._target(number)
-        self._links.split(self._machines, groups)
-        self._links_changed("fault", f"the network is split: {text}")
+    def _change_links(self, action: actions.Partition | actions.Cut | actions.LinkChange) -> None:
+        self._links_changed(*actions.change_links(action, self._links, self._machines, lambda t: self._target(t).id))
 
-    def _change_links(self, action: "actions.LinkChange | actions.Cut") -> None:
-        ends = [self._target(end) for end in (action.from_, action.to)]
-        if isinstance(action, actions.Cut):
-            a, b = ends
-            if a is None or b is None or a is b:
-                self._say("fault", 0, "a link goes from one node to another: nothing was cut")
-                return
-            for x, y in [(a, b), (b, a)] if action.both else [(a, b)]:
-                self._links.link(x.id, y.id).is_cut = action.action == "cut"
-            kind, done = ("fault", "is cut") if action.action == "cut" else ("heal", "passes again")
-            self._links_changed(kind, f"n{a.id} {'↔' if action.both else '→'} n{b.id} {done}")
-            return
-        everybody = list(self._machines)
-        sources, targets = (
-            everybody if wanted is None else [end.id] if end is not None else []
-            for wanted, end in zip((action.from_, action.to), ends, strict=True)
-        )
-        for source in sources:
-            for target in targets:
-                if source != target:
-                    action.change(self._links.link(source, target))
-        self._links_changed("fault", action.text())
+    def _skew(self, machine: Machine, permille: int) -> None:
+        machine.skew(self.now, permille)
+        self._say("fault", machine.id, f"the clock of n{machine.id} runs at {permille / 10:g} %")
+        self._looked(machine, clock=permille)
+        machine.tick_at = 0
+        self._set_timer(machine)
 
     def _change_disk(self, machine: Machine, action: actions.DiskChange) -> None:
         disk = machine.disk
@@ -243,18 +216,3 @@ class _Branch(SimulatedLab):
             self._feed(machine, event)
         machine.tick_at = 0
         self._set_timer(machine)
-
-    def _isolate(self, machine: Machine) -> None:
-        others = [number for number in self._machines if number != machine.id]
-        self._partition([[machine.id], others], f"n{machine.id} is alone")
-
-    def _campaign(self, machine: Machine) -> None:
-        self._feed(machine, Campaign())
-
-    def _transfer(self, machine: Machine) -> None:
-        leader = self._leader()
-        if leader is None:
-            self._say("member", machine.id, "nobody leads, and hands over")
-            return
-        self._request_id += 1
-        self._feed(leader, TransferLeadership(self._request_id, machine.id))

@@ -50,12 +50,8 @@ class Operator:
                     return await self._add(action)
                 case actions.OnNode():
                     text = await self._on_node(action)
-                case actions.Partition():
-                    text = self._partition(action)
-                case actions.Cut():
-                    text = self._cut(action)
-                case actions.LinkChange():
-                    text = self._link(action)
+                case actions.Partition() | actions.Cut() | actions.LinkChange():
+                    text = self._change_links(action)
                 case actions.Whole():
                     text = await self._whole(action)
                 case actions.Skew():
@@ -96,8 +92,7 @@ class Operator:
                 await _told(self.cluster.leader_runner().transfer(number, self._timeout_s))
                 return self._say("member", number, f"the leadership was handed over to n{number}")
             case "isolate":
-                others = [other for other in self.cluster.nodes if other != number]
-                self._partition(actions.Partition(action="partition", groups=[[number], others]))
+                self._change_links(actions.isolation(number, self.cluster.nodes))
                 return f"n{number} hears nobody and is heard by nobody"
             case "remove":
                 return await self._remove(number)
@@ -186,34 +181,14 @@ class Operator:
 
     # --- Links
 
-    def _partition(self, action: actions.Partition) -> str:
-        for group in action.groups:
-            for number in group:
-                self._node(number)
-        self.cluster.network.split(self.cluster.nodes, action.groups)
-        return self._links_changed("fault", f"the network is split: {action.text()}")
-
-    def _cut(self, action: actions.Cut) -> str:
-        a, b = self._number(action.from_), self._number(action.to)
-        if a == b:
-            raise HttpProblem(422, "a link goes from one node to another")
-        is_cut = action.action == "cut"
-        for x, y in [(a, b), (b, a)] if action.both else [(a, b)]:
-            self.cluster.network.link(x, y).is_cut = is_cut
-        arrow = "↔" if action.both else "→"
-        text = f"n{a} {arrow} n{b} {'is cut' if is_cut else 'passes again'}"
-        return self._links_changed("fault" if is_cut else "heal", text)
-
-    def _link(self, action: actions.LinkChange) -> str:
-        numbers = list(self.cluster.nodes)
-        sources = numbers if action.from_ is None else [self._number(action.from_)]
-        targets = numbers if action.to is None else [self._number(action.to)]
-        for a in sources:
-            for b in targets:
-                if a == b:
-                    continue
-                action.change(self.cluster.network.link(a, b))
-        return self._links_changed("fault", action.text())
+    def _change_links(self, action: actions.Partition | actions.Cut | actions.LinkChange) -> str:
+        try:
+            kind, text = actions.change_links(action, self.cluster.network, self.cluster.nodes, self._number)
+        except actions.NotDone as error:
+            raise HttpProblem(422, str(error)) from None
+        self._say(kind, 0, text)
+        self.cluster.links_changed()
+        return text
 
     # --- Clocks and disks
 
@@ -365,11 +340,6 @@ class Operator:
         """Broadcast a message to all viewers and return it."""
         core = self.cluster.nodes[node].core if node in self.cluster.nodes else None
         self.cluster.say(LabEvent(kind, node, core.term if core is not None else 0, text))
-        return text
-
-    def _links_changed(self, kind: str, text: str) -> str:
-        self._say(kind, 0, text)
-        self.cluster.links_changed()
         return text
 
 
