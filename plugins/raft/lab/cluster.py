@@ -24,6 +24,7 @@ from plugins.raft.lab.recording import BOOT, MARK, STOP, RecordedNode, Recorder,
 from plugins.raft.lab.sentences import Before, sentence, started
 from plugins.raft.lab.watch import Watch
 from plugins.raft.settings import Settings
+from plugins.raft.sim.plan import NODE_VERSION
 from quartet_raft.clock import now_us
 from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
@@ -208,7 +209,8 @@ class Cluster:
     def _recorded_scene(self) -> dict[str, Any]:
         looks = {str(number): look.fields() for number, look in self.looks().items()}
         clocks = {str(number): lab_node.clock.read() for number, lab_node in self.nodes.items()}
-        return {"looks": looks, "links": self.links(), "cluster": self.cluster(), "clocks": clocks}
+        scene = {"looks": looks, "links": self.links(), "cluster": self.cluster(), "clocks": clocks}
+        return scene | {"node_version": NODE_VERSION}
 
     # --- Who leads
 

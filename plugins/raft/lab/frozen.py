@@ -20,9 +20,11 @@ from quartet_raft.core.log import Log
 from quartet_raft.core.node import Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.progress import Progress
+from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode
 from quartet_raft.core.rounds import ReadRounds
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
+from quartet_raft.core.sized_log import SizedLog
 from quartet_raft.core.transfer import Transfer
 
 DEPTH_MAX: Final = 40
@@ -50,6 +52,8 @@ _RECORDS: Final[dict[int, type[Any]]] = {
     18: effects.Changed,
     19: effects.Persist,
     20: inputs.Propose,
+    21: Loss,
+    22: Contradiction,
 }
 _OBJECTS: Final[dict[int, type[Any]]] = {
     64: Node,
@@ -61,6 +65,8 @@ _OBJECTS: Final[dict[int, type[Any]]] = {
     70: Durable,
     71: ReadRounds,
     72: Transfer,
+    73: ResponsiveNode,
+    74: SizedLog,
 }
 _NUMBERS: Final = {kind: number for number, kind in (_RECORDS | _OBJECTS).items()}
 _ATOMS: Final = frozenset({int, bool, bytes, str, type(None), Role})
@@ -86,7 +92,9 @@ def _format() -> str:
 
 
 FORMAT: Final = _format()
-FORMATS: Final = frozenset({FORMAT, first_release.FORMAT})
+SECOND_FORMAT: Final = "fca4aaa5a498727f"
+"""The second release's format. It lacked `ResponsiveNode` and its parts; the other types are unchanged."""
+FORMATS: Final = frozenset({FORMAT, SECOND_FORMAT, first_release.FORMAT})
 """Bytes of any other format are not read."""
 
 

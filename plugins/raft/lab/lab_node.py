@@ -9,6 +9,8 @@ from pathlib import Path
 import trio
 
 from plugins.raft.lab.sentences import Before
+from plugins.raft.sim.plan import NODE_VERSION
+from plugins.raft.sim.rules import NODES
 from quartet_raft.clock import Clock
 from quartet_raft.core.base import Durable
 from quartet_raft.core.kv import KeyValue
@@ -96,6 +98,7 @@ class LabNode:
             snapshot_every=snapshot_every,
             observer=observer,
             threads=threads,
+            node_class=NODES[NODE_VERSION],
         )
         self.core = self.runner.node
         self.before = Before(commit=self.core.commit_index)

@@ -84,8 +84,9 @@ class Links:
             a, b = name.split(">")
             self.links[int(a), int(b)] = Link(
                 bool(fields["cut"]),
-                int(fields["delay_ms"]) * 1000,
-                int(fields["jitter_ms"]) * 1000,
-                int(fields["loss"]),
-                int(fields["duplicate"]),
+                # Lessons and runs of the simulation record only whether a link is cut.
+                int(fields.get("delay_ms", self.usual.delay_us // 1000)) * 1000,
+                int(fields.get("jitter_ms", self.usual.jitter_us // 1000)) * 1000,
+                int(fields.get("loss", 0)),
+                int(fields.get("duplicate", 0)),
             )

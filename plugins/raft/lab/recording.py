@@ -18,6 +18,7 @@ from typing import Any, Final, NamedTuple
 
 from plugins.raft.lab import frozen
 from plugins.raft.lab.frozen import FORMAT, NotFrozen
+from plugins.raft.sim.rules import FIRST_NODE_VERSION
 from quartet_raft.core.base import Durable
 from quartet_raft.core.codec import encode, encode_entries, encode_persist
 from quartet_raft.core.effects import Accepted, Changed, Effects, ReadReady, Refused
@@ -83,6 +84,11 @@ class Recording:
     def steps(self) -> list[Step]:
         """All steps."""
         return self.segment.steps
+
+    @property
+    def node_version(self) -> int:
+        """The version of the node that made the recording, and that replays it (`rules.NODES`)."""
+        return int(self.segment.scene.get("node_version", FIRST_NODE_VERSION))
 
 
 def chained(before: bytes, step: Step, effects: Effects | None) -> bytes:

@@ -37,10 +37,14 @@ class Replay:
     """Nodes that go through a recording again. Not for concurrent use; knows no clock and no loop."""
 
     def __init__(self, recording: Recording) -> None:
+        """Raises NotFrozen if the recording needs a node that this version does not have."""
         self.recording = recording
         segment = recording.segment
-        self._is_simulated = bool(segment.scene.get("is_simulated"))
-        self._node = node_class(str(segment.scene.get("rule", "")))
+        self.is_simulated = bool(segment.scene.get("is_simulated"))
+        try:
+            self.node_class = node_class(str(segment.scene.get("rule", "")), recording.node_version)
+        except NONSENSE as error:
+            raise NotFrozen(f"the recording cannot be played: {error}") from None
         self.hash = segment.hash
         self.at_us = segment.start_us
         self.done = 0
@@ -94,7 +98,7 @@ class Replay:
                 raise ValueError(f"node {step.node} is not up")
             event = decode(step.data)
             effects = core.handle(step.clock_us, event)
-            self.results = carry_out(self.machines[step.node], effects, is_simulated=self._is_simulated)
+            self.results = carry_out(self.machines[step.node], effects, is_simulated=self.is_simulated)
         elif step.kind == BOOT:
             self._boot(step)
         elif step.kind == STOP:
@@ -109,7 +113,7 @@ class Replay:
         durable, seed, settings = frozen.decode(step.data)
         if type(durable) is not Durable or type(settings) is not Settings:
             raise Malformed("a node starts from its disk and its settings")
-        self.cores[step.node] = self._node(step.node, settings, durable, Prng(seed), step.clock_us)
+        self.cores[step.node] = self.node_class(step.node, settings, durable, Prng(seed), step.clock_us)
         machine: Any = Sessions(KeyValue())
         self.machines[step.node] = machine
         self.is_up[step.node] = True

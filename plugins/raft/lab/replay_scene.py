@@ -53,11 +53,10 @@ class ReplayScene:
         self._take_scene(recording.segment.scene)
         for number, core in self.replay.cores.items():
             if core is not None:
-                self.watch.started(core)
                 self._before[number] = Before(core.role, core.commit_index)
                 clock_us = int(recording.segment.scene.get("clocks", {}).get(str(number), core.now_us))
                 self._clocks[number] = (recording.segment.start_us, clock_us)
-        self.watch.explainer.join(core for core in self.replay.cores.values() if core is not None)
+        self.watch.joined([core for core in self.replay.cores.values() if core is not None])
         self.picture = Picture(self)
 
     def _take_scene(self, scene: dict[str, Any]) -> None:
@@ -225,6 +224,7 @@ def replay_document(recording: Recording) -> dict[str, Any]:
         "hash": recording.hash.hex(),
         "replayed_hash": scene.replay.hash.hex(),
         "verified": scene.replay.is_same,
+        "node_version": recording.node_version,
         "steps": len(recording.steps),
         "from_ms": recording.segment.start_us // 1000,
         "to_ms": recording.end_us // 1000,

@@ -332,6 +332,8 @@ class LabRoutes:
                 plan = decode_link(wish.link)
             except LinkError as error:
                 raise HttpProblem(422, str(error)) from None
+            if plan.is_wide:
+                raise HttpProblem(422, "the page cannot show a wide run: use `quartet raft sim --link`")
             if plan.duration_ms + plan.settle_ms > RUN_MS_MAX:
                 raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
             recording = await self._in_thread(recording_of, plan)

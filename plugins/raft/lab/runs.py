@@ -20,7 +20,7 @@ class _RecordedWorld(World):
     is_noted = True
 
     def __init__(self, plan: Plan) -> None:
-        self.writer = StepWriter(range(1, plan.nodes + 1), plan.settings(), plan.rule)
+        self.writer = StepWriter(range(1, plan.nodes + 1), plan.settings(), plan.rule, plan.node_version)
         self._cut: list[tuple[int, int]] = []
         super().__init__(plan, spec=False)
 

@@ -49,9 +49,18 @@ def _tick(node: Node, event: Any, effects: Effects) -> str:
 
 
 def _append(node: Node, event: Any, effects: Effects) -> str:
-    leader = f"n{event.sender}"
     if event.term < node.term or node.leader != event.sender:
-        return f"n{node.id} ignored entries of {leader} from term {event.term}"
+        return f"n{node.id} ignored entries of n{event.sender} from term {event.term}"
+    text = _appended(node, event, effects)
+    for answer in effects.send:
+        is_early = type(answer) is messages.AppendResponse and answer.success and answer.index == node.log.durable
+        if is_early and node.log.durable < node.log.last_index:
+            text += f"; it confirms up to entry {node.log.durable} now, and the rest after the write"
+    return text
+
+
+def _appended(node: Node, event: Any, effects: Effects) -> str:
+    leader = f"n{event.sender}"
     if not event.entries:
         return f"n{node.id} heard its leader, {leader}"
     first, last = event.entries[0].index, event.entries[-1].index

@@ -61,6 +61,8 @@ class SimulatedLab:
         replay = scene.replay
         self.now = replay.at_us
         self._hash = replay.hash
+        self._node_class = replay.node_class
+        self._is_simulated = replay.is_simulated
         self._prng = Prng(seed)
         self._links = Links(USUAL)
         self._links.take(scene.links())
@@ -80,7 +82,13 @@ class SimulatedLab:
         looks = {str(number): look.fields() for number, look in self._looks.items()}
         self._machines = {number: self._machine(scene, number) for number in self._looks}
         clocks = {str(number): machine.clock(self.now) for number, machine in self._machines.items()}
-        begin = {"looks": looks, "links": self._links.document(), "cluster": scene.cluster(), "clocks": clocks}
+        begin: dict[str, Any] = {
+            "looks": looks,
+            "links": self._links.document(),
+            "cluster": scene.cluster(),
+            "clocks": clocks,
+        }
+        begin |= {"node_version": replay.recording.node_version, "is_simulated": replay.is_simulated}
         self._segment = Segment(self.now, self._hash, nodes, begin, self._steps)
         for at_us, message in under_way:
             self._put(at_us, _MESSAGE, message.to, message)
@@ -175,7 +183,7 @@ class SimulatedLab:
         clock_us = machine.clock(self.now)
         effects = node.handle(clock_us, event)
         takes = tuple(self._send(message) for message in effects.send)
-        carry_out(self._stores[number], effects)
+        carry_out(self._stores[number], effects, is_simulated=self._is_simulated)
         self._record(Step(INPUT, self.now, number, clock_us, encode(event), takes), effects)
         self._answered(node, effects.answers)
         if effects.persist is not None:
@@ -257,7 +265,7 @@ class SimulatedLab:
             return
         durable, seed, clock_us = disk.recover(), self._prng.next() >> 1, machine.clock(self.now)
         settings = self._settings.get(machine.id) or next(iter(self._settings.values()), Settings())
-        machine.started(Node(machine.id, settings, durable, Prng(seed), clock_us))
+        machine.started(self._node_class(machine.id, settings, durable, Prng(seed), clock_us))
         self._stores[machine.id] = Sessions(KeyValue())
         self._record(Step(BOOT, self.now, machine.id, clock_us, encode_boot(durable, seed, settings)), None)
         self._looked(machine, state="up", reason="")

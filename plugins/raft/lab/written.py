@@ -19,6 +19,7 @@ from plugins.raft.lab.recording import (
     chained,
     encode_boot,
 )
+from plugins.raft.sim.plan import NODE_VERSION
 from quartet_raft.core.base import Durable
 from quartet_raft.core.codec import encode
 from quartet_raft.core.effects import Effects
@@ -32,7 +33,7 @@ STEPS_MAX = 20_000
 class StepWriter:
     """Takes down steps in their order."""
 
-    def __init__(self, numbers: Sequence[int], settings: Settings, rule: str) -> None:
+    def __init__(self, numbers: Sequence[int], settings: Settings, rule: str, node_version: int = NODE_VERSION) -> None:
         cluster: dict[str, Any] = {"leader": 0, "led": False, "term": 0, "commit": 0, "viewers": 0}
         cluster |= {"voters": list(numbers), "outgoing": [], "learners": []}
         for name in ("elections", "survived", "leaderless_total_ms", "failovers", "acknowledged", "lost"):
@@ -45,6 +46,7 @@ class StepWriter:
         cluster["heartbeat_ms"] = settings.heartbeat_us // 1000
         looks = {str(number): Look("down", None).fields() for number in numbers}
         scene = {"looks": looks, "links": {}, "cluster": cluster, "clocks": {}, "rule": rule, "is_simulated": True}
+        scene["node_version"] = node_version
         nodes = {number: RecordedNode(None, None, False) for number in numbers}
         self._segment = Segment(0, bytes(32), nodes, scene, [])
         self._hash = bytes(32)

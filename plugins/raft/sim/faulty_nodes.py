@@ -1,7 +1,7 @@
 """Nodes that each lack one rule of Raft; `rules` says which, and who had that bug in public.
 
 The rules are taken out by overriding methods in subclasses, here: the node that ships has no switch that could be left
-on.
+on. `rules.node_class` puts such a class in front of the shipped node, or of the released node that a link names.
 """
 
 from quartet_raft.core.base import CANDIDATE, LEADER, Durable

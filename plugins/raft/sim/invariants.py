@@ -40,7 +40,7 @@ Value = TypeVar("Value")
 
 
 class Observed(Protocol):
-    """One node as it was after its previous step. Its owner resets the fields at a start, and the checks update them."""
+    """One node as it was after its previous step. Its owner resets the fields at a start; the checks update them."""
 
     node: Node | None
     term: int

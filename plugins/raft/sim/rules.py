@@ -3,15 +3,26 @@
 `quartet raft rules` looks for the first seed whose run breaks a promise, and writes docs/raft-rules.md.
 """
 
+from functools import cache
 from typing import Final, NamedTuple
 
 from plugins.raft.sim import faulty_nodes
 from plugins.raft.sim.days import LATER
+from plugins.raft.sim.plan import NODE_VERSION
 from quartet_raft.core.node import Node
+from quartet_raft.core.responsive_node import ResponsiveNode
+
+NODES: Final[dict[int, type[Node]]] = {1: Node, 2: ResponsiveNode}
+"""The node of each version. Recordings and links name their version and replay on it, message for message.
+
+A released node therefore never changes what it does. A change of behaviour is a subclass with the next number.
+"""
+FIRST_NODE_VERSION: Final = 1
+"""The version of recordings and links that name none."""
 
 
 class Rule(NamedTuple):
-    """A removable rule: its name, the node class without it, its source, and a public bug that broke it."""
+    """A removable rule: its name, the class that takes it out, its source, and a public bug that broke it."""
 
     name: str
     without: type[Node]
@@ -238,6 +249,13 @@ def rule_named(name: str) -> Rule:
     return _BY_NAME[name]
 
 
-def node_class(rule: str) -> type[Node]:
-    """The nodes of a plan: those without `rule`, or the real ones for ""."""
-    return rule_named(rule).without if rule else Node
+@cache
+def node_class(rule: str, version: int = NODE_VERSION) -> type[Node]:
+    """The node of that version without `rule`, or with all rules for "". Raises ValueError if either is unknown."""
+    if version not in NODES:
+        raise ValueError(f"this version of Quartet has no node of version {version}; its newest is {NODE_VERSION}")
+    node = NODES[version]
+    if not rule:
+        return node
+    without = rule_named(rule).without
+    return without if issubclass(without, node) else type(without.__name__, (without, node), {"__slots__": ()})

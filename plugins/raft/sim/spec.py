@@ -9,13 +9,18 @@ node's. The first step that has no explanation is a Violation with the step's pl
 Where nodes do more than the specification knows, the mapping is:
 - a pre-vote, a lease, a promise not to vote, a read: nothing happens, or a message is dropped (`Stutter`);
 - an `AppendEntries` with n entries is n messages with one; a snapshot is the message with all entries up to its index;
+- a follower whose disk is busy answers twice: first as if it had got a heartbeat after its last durable entry, and
+  then, when the disk has them, for the new entries. The specification lets a leader send that heartbeat at any time;
+- an answer that is left out, or merged into a later one, is a dropped message;
+- a leader that finds a follower's acknowledged entries gone counts less than matchIndex allows, and sends them again;
+- a node whose committed entries contradict its leader's drops every message from then on;
 - commitIndex does not fall on an old message, which the specification would let it do;
 - `StepDown` (etcd-io/raft's specification has it too): a leader or a candidate becomes a follower in its term, which is
   always safe: it only does less from then on;
 - votes for oneself are counted when the disk has them, as if they were messages;
 - members are those of the newest configuration in the log, so `Quorum` is that of the node that counts;
 - `Restart` may lose what was not fsynced, but nothing that was promised in a message: no vote, no acknowledged entry.
-  That is checked, and the known gap of etcd's trace validation.
+  That is checked, and the known gap of etcd's trace validation. It may keep a commitIndex that was true.
 """
 
 from collections.abc import Iterable, Sequence
@@ -40,6 +45,7 @@ from quartet_raft.core.messages import (
 )
 from quartet_raft.core.node import Node
 from quartet_raft.core.quorum import joint_index, joint_vote
+from quartet_raft.core.responsive_node import ResponsiveNode
 
 
 class Action(NamedTuple):
@@ -94,6 +100,7 @@ class Spec:
             for entry in entries
             if entry.kind == CONFIGURATION and entry.index > index
         ]
+        self._follow_commit(number, server, node.commit_index)
         if known is None:
             return
         server.votes, server.stood, server.acked = known.votes, known.stood, known.acked
@@ -113,7 +120,9 @@ class Spec:
         server = self.servers[number]
         self.actions = []
         kind = type(event)
-        if kind in _MESSAGES:
+        if kind in _MESSAGES and isinstance(node, ResponsiveNode) and node.contradiction is not None:
+            self._did("DropMessage", number)
+        elif kind in _MESSAGES:
             self._receive(number, server, event, node)  # type: ignore[arg-type]
         elif kind is Persisted and server.state == CANDIDATE and server.term == node.term:
             server.granted[number] = True

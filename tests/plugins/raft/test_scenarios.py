@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from plugins.raft.sim.faulty_nodes import NoSessions, SameAfterLostDisk
-from plugins.raft.sim.rules import RULES, Rule
+from plugins.raft.sim.rules import RULES, Rule, node_class
 from tests.plugins.raft.scenario import Scenario, Stage, read_scenarios
 
 SCENARIOS = list(read_scenarios(Path(__file__).parent / "scenarios"))
@@ -28,7 +28,7 @@ def test_scenario_names_its_source_and_expects_something(scenario: Scenario) -> 
 def test_node_that_lacks_a_rule_fails_a_scenario(rule: Rule) -> None:
     def fails(scenario: Scenario) -> bool:
         stage = Stage()
-        stage.node_class = rule.without
+        stage.node_class = node_class(rule.name)
         try:
             stage.run(scenario)
         except AssertionError:
