@@ -6,6 +6,7 @@ import signal
 import ssl
 import sys
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
+from codecs import BOM_UTF8
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -19,7 +20,9 @@ GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
 GC_INTERVAL_S: Final = 600.0
 
 if TYPE_CHECKING:
+    from plugins.raft.process.client_port import ClientPort
     from plugins.raft.process.node import NodeOptions, NodeProcess
+    from quartet_raft.core.store import Limits
     from quartet_raft.network.directory import Address
 
 _EXAMPLE: Final = """example, three nodes on one machine, each in a terminal of its own (N is 1, 2 and 3):
@@ -68,6 +71,34 @@ def secret_of(text: str) -> bytes:
     return secret
 
 
+def users_of(text: str) -> dict[bytes, bytes]:
+    """The passwords in a file with lines of `name:password`. Empty lines and lines that start with # do not count."""
+    try:
+        lines = Path(text).read_bytes().removeprefix(BOM_UTF8).splitlines()
+    except OSError as error:
+        raise ArgumentTypeError(f"{text} cannot be read: {error.strerror}") from None
+    users: dict[bytes, bytes] = {}
+    for number, line in enumerate(lines, start=1):
+        if not line.strip() or line.startswith(b"#"):
+            continue
+        name, _, password = line.partition(b":")
+        if not name or not password:
+            raise ArgumentTypeError(f"line {number} of {text} must be name:password")
+        if name in users:
+            raise ArgumentTypeError(f"line {number} of {text} repeats a name")
+        users[name] = password
+    if not users:
+        raise ArgumentTypeError(f"{text} has no users: write lines of name:password")
+    return users
+
+
+def positive(text: str) -> int:
+    """A count or a size on the command line."""
+    if not text.isascii() or not text.isdigit() or not 0 < int(text) < 1 << 62:
+        raise ArgumentTypeError(f"{text!r} is not a positive whole number")
+    return int(text)
+
+
 def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--id", type=int, required=True, help="this node's number, one of those in --peers")
     parser.add_argument("--peers", type=peers_of, required=True, help="all members: 1=host:port,2=host:port,…")
@@ -81,9 +112,19 @@ def _arguments(parser: ArgumentParser) -> None:
     files = {"cert": "this node's certificate", "key": "its key", "ca": "the certificate authority"}
     for name, text in files.items():
         parser.add_argument(f"--tls-{name}", type=Path, default=None, help=f"TLS between nodes: {text} (PEM)")
+    parser.add_argument("--http-cert", type=Path, default=None, help="TLS for clients: the certificate chain (PEM)")
+    parser.add_argument("--http-key", type=Path, default=None, help="TLS for clients: its key (PEM)")
+    parser.add_argument("--users-file", type=users_of, default={}, help="require a login: lines of name:password")
+    parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long a login lasts; default 3600")
     parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
     parser.add_argument("--heartbeat-ms", type=int, default=50, help="time between heartbeats; default 50")
     parser.add_argument("--snapshot-every", type=int, default=50_000, help="log entries; default 50,000")
+    for name, text in (
+        ("snapshot", "a log of this size starts a snapshot; default 64 MiB"),
+        ("quota", "the store refuses to grow beyond this; default 2 GiB"),
+        ("history", "past changes kept for watches and older revisions; default 64 MiB"),
+    ):
+        parser.add_argument(f"--{name}-bytes", type=positive, default=None, help=text)
     parser.epilog = _EXAMPLE
 
 
@@ -105,9 +146,23 @@ def _tls(given: Namespace) -> tuple[ssl.SSLContext | None, ssl.SSLContext | None
     return contexts[0], contexts[1]
 
 
+def _client_port(given: Namespace) -> "ClientPort":
+    """The options of the client port. Raises ValueError, OSError."""
+    from plugins.raft.process.client_port import ClientPort  # as above
+    from plugins.raft.process.login import TOKEN_TTL_S
+
+    if bool(given.http_cert) != bool(given.http_key):
+        raise ValueError("they come together")
+    if given.http_cert:
+        # A function, because without a password OpenSSL would ask the terminal.
+        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(given.http_cert, given.http_key, lambda: "")
+    return ClientPort(given.http_cert, given.http_key, given.users_file, given.token_ttl_s or TOKEN_TTL_S)
+
+
 async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     """Run the node until SIGTERM or SIGINT, which exit with 0. Prints one JSON line once it listens."""
-    from quartet_raft.network.options import PROCESS_SETTINGS, NodeOptions  # as above
+    from quartet_raft.core.store import Limits  # as above
+    from quartet_raft.network.options import PROCESS_SETTINGS, SNAPSHOT_BYTES, NodeOptions
 
     settings = PROCESS_SETTINGS._replace(
         election_timeout_us=arguments.election_timeout_ms * 1000, heartbeat_us=arguments.heartbeat_ms * 1000
@@ -122,6 +177,10 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         tls_server, tls_client = _tls(arguments)
     except (ValueError, OSError) as error:
         problems.append(f"TLS cannot be used: {error}")
+    try:
+        port = _client_port(arguments)
+    except (ValueError, OSError) as error:
+        problems.append(f"--http-cert and --http-key cannot be used: {error}")
     if problems:
         sys.stderr.write("".join(f"{problem}\n" for problem in problems))
         return 2
@@ -139,15 +198,22 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         secret=arguments.secret_file,
         tls_server=tls_server,
         tls_client=tls_client,
+        snapshot_bytes=arguments.snapshot_bytes or SNAPSHOT_BYTES,
     )
-    return await run_node(options, ctx)
+    if port.users and not options.secret and tls_server is None:
+        ctx.log.warning("clients need a login, but the peer port is open to anybody: set --secret-file")
+    usual = Limits()
+    limits = Limits(arguments.quota_bytes or usual.quota_bytes, arguments.history_bytes or usual.history_bytes)
+    return await run_node(options, ctx, port, limits)
 
 
-async def run_node(options: "NodeOptions", ctx: PluginContext) -> int:
+async def run_node(
+    options: "NodeOptions", ctx: PluginContext, port: "ClientPort | None" = None, limits: "Limits | None" = None
+) -> int:
     """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1."""
     from plugins.raft.process.node import NodeProcess  # as above
 
-    process = NodeProcess(options, ctx.log.warning)
+    process = NodeProcess(options, ctx.log.warning, port, limits)
     gc.set_threshold(*GC_THRESHOLDS)
     failure: BaseException | None = None
     try:

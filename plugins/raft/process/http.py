@@ -13,6 +13,7 @@ from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.process.backup import send_backup
+from plugins.raft.process.login import Login
 from plugins.raft.process.probes import READY_TIMEOUT_S as READY_TIMEOUT_S
 from plugins.raft.process.probes import add_probes
 from plugins.raft.process.probes import status_of as status_of
@@ -104,15 +105,19 @@ def make_app(
     transport: TcpTransport,
     options: NodeOptions,
     health: Health | None = None,
+    login: Login | None = None,
 ) -> Router:
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
     router = Router()
     store = ProcessStore(runner, directory, options.timeout_s)
-    StoreRoutes(store, machine, feed, members.all_upgraded).add_to(router)
+    StoreRoutes(store, machine, feed, members.all_upgraded, members.all_current).add_to(router)
     add_probes(router, runner, machine, transport, health)
 
     def admit(request: Request) -> None:
-        """Where there is a secret, only those who know it change the members."""
+        """Where there is a secret, only those who know it or can log in change the members."""
+        if login is not None:
+            login.admit(request.scope)
+            return
         given = request.headers.get("authorization", "").removeprefix("Bearer ").encode()
         if options.secret and not hmac.compare_digest(given, options.secret):
             raise HttpProblem(401, "this needs the group's secret: set --secret-file", type="secret")

@@ -2,8 +2,10 @@
 
 import json
 import secrets
+import ssl
 import sys
 from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
+from base64 import b64encode
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,7 +13,7 @@ import httpx
 import trio
 
 from host.api import Command, PluginContext, open_client
-from plugins.raft.process.command import address, secret_of
+from plugins.raft.process.command import address, secret_of, users_of
 
 URL: Final = "http://127.0.0.1:8101"
 POLL_S: Final = 0.3
@@ -28,19 +30,38 @@ def number(text: str) -> int:
     return int(text)
 
 
+def authority_of(text: str) -> ssl.SSLContext:
+    """A context that trusts the certificates in a file."""
+    try:
+        return ssl.create_default_context(cafile=text)
+    except OSError as error:
+        raise ArgumentTypeError(f"{text} cannot be used as a certificate authority: {error}") from None
+
+
 def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
     """Add the options that select a group. `is_repeated` re-adds them so they can follow the subcommand."""
-    url, secret = (SUPPRESS, SUPPRESS) if is_repeated else (URL, b"")
+    url, secret, nothing = (SUPPRESS, SUPPRESS, SUPPRESS) if is_repeated else (URL, b"", None)
     parser.add_argument("--url", default=url, help=f"HTTP address of any node; default {URL}")
     parser.add_argument("--secret-file", type=secret_of, default=secret, help="the group's secret, if it has one")
+    parser.add_argument("--users-file", type=users_of, default=nothing, help="log in as its first name:password")
+    parser.add_argument("--http-ca", type=authority_of, default=nothing, help="trust this authority for https (PEM)")
+
+
+def open_node_client(given: Namespace) -> httpx.AsyncClient:
+    """A client with the login and the authority that `add_node_options` read."""
+    headers = {}
+    if given.secret_file:
+        headers["authorization"] = f"Bearer {given.secret_file.decode()}"
+    elif given.users_file:
+        headers["authorization"] = f"Basic {b64encode(b':'.join(next(iter(given.users_file.items())))).decode()}"
+    return open_client(headers=headers, verify=given.http_ca or True)
 
 
 async def ask(given: Namespace, method: str, path: str, body: Any = None) -> tuple[int, dict[str, Any]]:
     """Send a request, follow redirects and wait out an election. Raises httpx.TransportError, httpx.InvalidURL."""
-    headers = {"authorization": f"Bearer {given.secret_file.decode()}"} if given.secret_file else {}
     url = given.url.rstrip("/")
     may_be_done = False
-    async with open_client(headers=headers) as client:
+    async with open_node_client(given) as client:
         for _ in range(RETRIES_MAX):
             status, document = await _ask_leader(client, method, url + path, body)
             if may_be_done and document.get("type") == "no-member":

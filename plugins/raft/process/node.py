@@ -1,15 +1,21 @@
 """The node of `quartet raft node`: a replica whose state machine is the store, with HTTP around it."""
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 import trio
 
 from host.api import ASGIApp, Receive, Scope, Send, serve
+from plugins.raft.process.client_port import ClientPort, behind_login
+from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
+from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.http import listen, make_app, waiting_app
-from plugins.raft.process.store_routes import run_expiry
+from plugins.raft.process.login import Login
+from plugins.raft.process.store_client import StoreClient
+from plugins.raft.process.upkeep import run_upkeep
 from plugins.raft.process.watch import Feed
-from quartet_raft.core.store import Store
+from quartet_raft.core.store import Limits, Store
 from quartet_raft.network.directory import Address
 from quartet_raft.network.members import Members
 from quartet_raft.network.options import PROCESS_SETTINGS as PROCESS_SETTINGS
@@ -24,12 +30,21 @@ WILDCARDS: Final = ("0.0.0.0", "::", "")
 class NodeProcess(Replica):
     """A running node. `run` first."""
 
-    def __init__(self, options: NodeOptions, log: Callable[[str], None]) -> None:
-        self._feed = Feed()
-        self._store = Store(self._feed)
+    def __init__(
+        self,
+        options: NodeOptions,
+        log: Callable[[str], None],
+        port: ClientPort | None = None,
+        limits: Limits | None = None,
+    ) -> None:
+        self._port = port or ClientPort()
+        self._limits = limits or Limits()
+        self._store = Store()
+        self._feed = Feed(self._store)
         super().__init__(options, self._store, log)
         self._feed.index = lambda: self.machine.applied_index
         self._app: ASGIApp = waiting_app(options.id)
+        self._gateway: ASGIApp = serve_starting
 
     async def _listen(self, nursery: trio.Nursery) -> dict[str, Any]:
         """As a replica does, and for HTTP."""
@@ -38,7 +53,7 @@ class NodeProcess(Replica):
         if options.http is not None and http is not None and not self.http_url:
             # A wildcard is no address that a client could be sent to; the one by which peers reach this node is.
             host = options.peers[options.id].host if options.http.host in WILDCARDS else options.http.host
-            self.http_url = f"http://{Address(host, http.getsockname()[1])}"
+            self.http_url = f"{'https' if self._port.cert else 'http'}://{Address(host, http.getsockname()[1])}"
         try:
             where = await super()._listen(nursery)
         except BaseException:
@@ -46,16 +61,25 @@ class NodeProcess(Replica):
                 http.close()
             raise
         if http is not None:
-            await nursery.start(serve, self._serve_http, [http])
+            await nursery.start(
+                partial(serve, certfile=self._port.cert, keyfile=self._port.key), self._serve_http, [http]
+            )
         return where | {"http": self.http_url}
 
     async def _serve_http(self, scope: Scope, receive: Receive, send: Send) -> None:
-        await self._app(scope, receive, send)
+        await (self._gateway if is_for_gateway(scope) else self._app)(scope, receive, send)
 
     def _on_started(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
         assert self.directory is not None
         assert self.transport is not None
-        self._app = make_app(
-            runner, self._store, self._feed, members, self.directory, self.transport, self.options, self.health
+        assert self.health is not None
+        port, options = self._port, self.options
+        login = Login(port.users, self.directory.group, options.secret, port.token_ttl_s) if port.users else None
+        app = make_app(
+            runner, self._store, self._feed, members, self.directory, self.transport, options, self.health, login
         )
-        nursery.start_soon(run_expiry, runner, self._store)
+        self._app = app if login is None else behind_login(app, login)
+        member = Member(runner, self.directory, members, self._store)
+        self._gateway = gateway = Gateway(StoreClient(self, self._store, self._feed), member, self.health, login)
+        nursery.start_soon(gateway.run)
+        nursery.start_soon(run_upkeep, runner, self._store, members, self._limits)

@@ -62,7 +62,8 @@ def _writes_of(branch: tuple[Operation, ...]) -> tuple[set[bytes], list[DeleteRa
     deletes = [operation for operation in branch if type(operation) is DeleteRange]
 
     def add(keys: set[bytes]) -> None:
-        if puts & keys or any(key == one.key or one.key < key < one.end for key in keys for one in deletes):
+        # As in etcd, a range without an upper bound conflicts with nothing.
+        if puts & keys or any(one.key <= key < (one.end or one.key + b"\0") for key in keys for one in deletes):
             raise StoreError("duplicate-key")
         puts.update(keys)
 

@@ -1,0 +1,150 @@
+"""Writes the store's results as etcd's gateway does: 64-bit integers in quotes, bytes in base64, zero values left out.
+
+Results can be as large as the store, so they are written in pieces. None of their parts needs escaping.
+"""
+
+from binascii import b2a_base64
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+import trio
+
+from host.api import Response, Send
+from plugins.raft.process.etcd.errors import JSON
+from quartet_raft.core.store.records import (
+    DeleteResult,
+    Event,
+    LeaseList,
+    LeaseResult,
+    OperationResult,
+    PutResult,
+    RangeResult,
+    Record,
+)
+
+PART_BYTES: Final = 64 * 1024
+"""Other tasks run after this much of an answer has been written, which takes about 2 ms."""
+
+_RESPONSE_NAMES: Final = {RangeResult: b"range", PutResult: b"put", DeleteResult: b"delete_range"}
+
+
+async def send_pieces(send: Send, pieces: Iterable[bytes]) -> None:
+    """Send an answer. A long one goes out in parts, each when the client has taken the one before."""
+    part: list[bytes] = []
+    size = 0
+    has_begun = False
+    for piece in pieces:
+        part.append(piece)
+        size += len(piece)
+        if size >= PART_BYTES:
+            if not has_begun:
+                await send({"type": "http.response.start", "status": 200, "headers": [JSON]})
+                has_begun = True
+            await send({"type": "http.response.body", "body": b"".join(part), "more_body": True})
+            await trio.lowlevel.checkpoint()
+            part, size = [], 0
+    if has_begun:
+        await send({"type": "http.response.body", "body": b"".join(part)})
+    else:
+        await Response(200, b"".join(part), [JSON]).send(send)
+
+
+class Stream:
+    """The answer of a call that streams. Each message is one line and one HTTP chunk, which etcd3gw relies on."""
+
+    def __init__(self, send: Send) -> None:
+        self._send = send
+        self.has_begun = False
+
+    async def send(self, *pieces: bytes) -> None:
+        """Send one message with these fields. Waits while the client does not read."""
+        await self._write(b"".join((b'{"result":{', *pieces, b"}}\n")), is_last=False)
+        await trio.lowlevel.checkpoint()
+
+    async def end(self, error: bytes = b"") -> None:
+        """End the answer."""
+        await self._write(error, is_last=True)
+
+    async def _write(self, body: bytes, *, is_last: bool) -> None:
+        if not self.has_begun:
+            self.has_begun = True
+            await self._send({"type": "http.response.start", "status": 200, "headers": [JSON]})
+        await self._send({"type": "http.response.body", "body": body, "more_body": not is_last})
+
+
+def number(name: bytes, value: int) -> bytes:
+    """A further field with a 64-bit integer; nothing for 0."""
+    return b',"%b":"%d"' % (name, value) if value else b""
+
+
+def write_operation(header: bytes, result: OperationResult) -> Iterator[bytes]:
+    """The answer to a range, a put, a deletion or a transaction."""
+    if isinstance(result, PutResult):
+        yield b'{%b,"prev_kv":%b}' % (header, _record(result.previous)) if result.previous else b"{%b}" % header
+    elif isinstance(result, RangeResult):
+        yield b"{" + header
+        yield from _list(b"kvs", map(_record, result.records))
+        yield b"%b%b}" % (b',"more":true' if result.more else b"", number(b"count", result.count))
+    elif isinstance(result, DeleteResult):
+        yield b"{" + header + number(b"deleted", result.deleted)
+        yield from _list(b"prev_kvs", map(_record, result.previous))
+        yield b"}"
+    else:
+        yield b"{" + header + (b',"succeeded":true' if result.succeeded else b"")
+        for place, inner in enumerate(result.results):
+            name = _RESPONSE_NAMES.get(type(inner), b"txn")
+            yield b'%b{"response_%b":' % (b"," if place else b',"responses":[', name)
+            revision = b"" if name == b"txn" else b'"revision":"%d"' % inner.revision
+            yield from write_operation(b'"header":{%b}' % revision, inner)
+            yield b"}"
+        yield b"]}" if result.results else b"}"
+
+
+def write_lease(header: bytes, lease: LeaseResult) -> bytes:
+    """The fields of the answer to a grant or a keep-alive."""
+    return header + number(b"ID", lease.id) + number(b"TTL", -(-lease.ttl_ms // 1000))
+
+
+def write_time_to_live(header: bytes, lease: LeaseResult) -> Iterator[bytes]:
+    """The answer to a time-to-live."""
+    lifetimes = number(b"TTL", lease.remaining_ms // 1000) + number(b"grantedTTL", -(-lease.ttl_ms // 1000))
+    yield b"{" + header + number(b"ID", lease.id) + lifetimes
+    yield from _list(b"keys", (b'"%b"' % b2a_base64(key, newline=False) for key in lease.keys))
+    yield b"}"
+
+
+def write_leases(header: bytes, leases: LeaseList) -> Iterator[bytes]:
+    """The list of all leases."""
+    yield b"{" + header
+    yield from _list(b"leases", (b'{"ID":"%d"}' % lease for lease in leases.ids))
+    yield b"}"
+
+
+def write_event(event: Event, *, with_previous: bool) -> bytes:
+    """One event of a watch."""
+    previous = b',"prev_kv":' + _record(event.previous) if with_previous and event.previous else b""
+    if event.record is not None:
+        return b'{"kv":%b%b}' % (_record(event.record), previous)
+    key = b2a_base64(event.key, newline=False)
+    return b'{"type":"DELETE","kv":{"key":"%b","mod_revision":"%d"}%b}' % (key, event.revision, previous)
+
+
+def _record(record: Record) -> bytes:
+    return b'{"key":"%b","create_revision":"%d","mod_revision":"%d","version":"%d"%b%b}' % (
+        b2a_base64(record.key, newline=False),
+        record.create_revision,
+        record.mod_revision,
+        record.version,
+        b',"value":"%b"' % b2a_base64(record.value, newline=False) if record.value else b"",
+        number(b"lease", record.lease),
+    )
+
+
+def _list(name: bytes, items: Iterable[bytes]) -> Iterator[bytes]:
+    """A further field with a list; nothing for an empty one."""
+    before = b',"%b":[' % name
+    for item in items:
+        yield before + item
+        before = b","
+    if before == b",":
+        yield b"]"

@@ -1,0 +1,235 @@
+"""Turns etcd's requests (its rpc.proto) into the store's. Readers raise EtcdError and StoreError."""
+
+import secrets
+from typing import Any, Final, NamedTuple
+
+from plugins.raft.process.etcd.errors import INVALID_ARGUMENT, RESOURCE_EXHAUSTED, TOO_LARGE, EtcdError
+from plugins.raft.process.etcd.fields import Message, array, binary, boolean, enum, int64, parse, string
+from quartet_raft.core.store.records import (
+    ASCEND,
+    CREATE,
+    DESCEND,
+    EQUAL,
+    GREATER,
+    KEY,
+    LEASE,
+    LESS,
+    MOD,
+    NOT_EQUAL,
+    UNSORTED,
+    VALUE,
+    VERSION,
+    Compact,
+    Compare,
+    DeleteRange,
+    Grant,
+    Operation,
+    Put,
+    Range,
+    StoreError,
+    Txn,
+)
+
+WRITE_BYTES_MAX: Final = 1536 * 1024
+"""Keys and values in a request that writes: etcd's --max-request-bytes."""
+REQUEST_BYTES_MAX: Final = 2 * 1024 * 1024
+"""Keys and values in any request, as in etcd. A log entry of this size also has room for the largest write."""
+BODY_BYTES_MAX: Final = 2 * REQUEST_BYTES_MAX
+"""Leaves room for base64 and the names of fields."""
+NESTING_MAX: Final = 128
+"""Transactions inside each other. etcd's limit on operations allows no more."""
+OBJECTS_MAX: Final = 30_000
+"""JSON objects in one transaction. Two full levels of nesting stay below it, and reading it takes about 0.1 s."""
+TTL_S_MIN: Final = 2
+"""A shorter lease gets this lifetime, as in etcd with its default election timeout."""
+TTL_S_MAX: Final = 9_000_000_000
+
+NOPUT, NODELETE = range(2)
+
+
+class WatchCreate(NamedTuple):
+    """Start a watch. A `watch_id` of 0 lets the server choose one."""
+
+    key: bytes = b""
+    range_end: bytes = b""
+    start_revision: int = 0
+    progress_notify: bool = False
+    filters: frozenset[int] = frozenset()
+    prev_kv: bool = False
+    watch_id: int = 0
+    fragment: bool = False
+
+
+class WatchCancel(NamedTuple):
+    """End a watch."""
+
+    watch_id: int = 0
+
+
+class WatchProgress(NamedTuple):
+    """Ask up to which revision all watches of the stream have been served."""
+
+
+WatchRequest = WatchCreate | WatchCancel | WatchProgress
+
+_KEYS: Final = {"key": binary, "range_end": binary}
+_RANGE: Final = Message(
+    "RangeRequest",
+    _KEYS
+    | dict.fromkeys(("limit", "revision", "min_mod_revision", "max_mod_revision"), int64)
+    | dict.fromkeys(("min_create_revision", "max_create_revision"), int64)
+    | dict.fromkeys(("serializable", "keys_only", "count_only"), boolean)
+    | {
+        "sort_order": enum(NONE=UNSORTED, ASCEND=ASCEND, DESCEND=DESCEND),
+        "sort_target": enum(KEY=KEY, VERSION=VERSION, CREATE=CREATE, MOD=MOD, VALUE=VALUE),
+    },
+)
+_PUT: Final = Message(
+    "PutRequest",
+    {"key": binary, "value": binary, "lease": int64}
+    | dict.fromkeys(("prev_kv", "ignore_value", "ignore_lease"), boolean),
+)
+_DELETE: Final = Message("DeleteRangeRequest", _KEYS | {"prev_kv": boolean})
+_OPERANDS: Final = {VERSION: "version", CREATE: "create_revision", MOD: "mod_revision", LEASE: "lease"}
+_COMPARE: Final = Message(
+    "Compare",
+    _KEYS
+    | dict.fromkeys(_OPERANDS.values(), int64)
+    | {
+        "value": binary,
+        "result": enum(EQUAL=EQUAL, GREATER=GREATER, LESS=LESS, NOT_EQUAL=NOT_EQUAL),
+        "target": enum(VERSION=VERSION, CREATE=CREATE, MOD=MOD, VALUE=VALUE, LEASE=LEASE),
+    },
+)
+_TXN: Final = Message("TxnRequest", dict.fromkeys(("compare", "success", "failure"), array))
+_COMPACT: Final = Message("CompactionRequest", {"revision": int64, "physical": boolean})
+_GRANT: Final = Message("LeaseGrantRequest", {"TTL": int64, "ID": int64})
+_FILTER: Final = enum(NOPUT=NOPUT, NODELETE=NODELETE)
+_WATCH_CREATE: Final = Message(
+    "WatchCreateRequest",
+    _KEYS
+    | dict.fromkeys(("start_revision", "watch_id"), int64)
+    | dict.fromkeys(("progress_notify", "prev_kv", "fragment"), boolean)
+    | {"filters": lambda value: frozenset(map(_FILTER, array(value)))},
+)
+_WATCH_CANCEL: Final = Message("WatchCancelRequest", {"watch_id": int64})
+_WATCH_PROGRESS: Final = Message("WatchProgressRequest", {})
+
+REVOKE: Final = Message("LeaseRevokeRequest", {"ID": int64})
+KEEP_ALIVE: Final = Message("LeaseKeepAliveRequest", {"ID": int64})
+TIME_TO_LIVE: Final = Message("LeaseTimeToLiveRequest", {"ID": int64, "keys": boolean})
+LEASES: Final = Message("LeaseLeasesRequest", {})
+MEMBER_LIST: Final = Message("MemberListRequest", {"linearizable": boolean})
+STATUS: Final = Message("StatusRequest", {})
+AUTHENTICATE: Final = Message("AuthenticateRequest", {"name": string, "password": string})
+WATCH: Final = Message(
+    "WatchRequest",
+    {
+        "create_request": lambda value: WatchCreate(**_WATCH_CREATE.read(value)),
+        "cancel_request": lambda value: WatchCancel(**_WATCH_CANCEL.read(value)),
+        "progress_request": lambda value: WatchProgress(**_WATCH_PROGRESS.read(value)),
+    },
+)
+
+
+def read_range(document: Any) -> tuple[Range, bool]:
+    """A range, and whether it may be answered from this node's copy alone."""
+    fields = _RANGE.read(document)
+    is_serializable = fields.pop("serializable", False)
+    return Range(fields.pop("key", b""), fields.pop("range_end", b""), **fields), is_serializable
+
+
+def read_put(document: Any) -> Put:
+    """A put."""
+    fields = _PUT.read(document)
+    return Put(fields.pop("key", b""), **fields)
+
+
+def read_delete(document: Any) -> DeleteRange:
+    """A deletion."""
+    fields = _DELETE.read(document)
+    return DeleteRange(fields.pop("key", b""), fields.pop("range_end", b""), **fields)
+
+
+def read_txn(body: bytes) -> tuple[Txn, bool]:
+    """The transaction in a body, and whether it has operations and all of them are serializable ranges."""
+    if body.count(b"{") > OBJECTS_MAX:
+        raise StoreError("too-many-operations")
+    serializable: set[bool] = set()
+    return _read_txn(parse(body), 0, serializable), serializable == {True}
+
+
+def read_compaction(document: Any) -> Compact:
+    """A compaction. It is always complete when it is answered, so `physical` changes nothing."""
+    return Compact(_COMPACT.read(document).get("revision", 0))
+
+
+def read_grant(document: Any) -> Grant:
+    """A new lease, with a random id unless the client chose one."""
+    fields = _GRANT.read(document)
+    ttl_s = max(fields.get("TTL", 0), TTL_S_MIN)
+    if ttl_s > TTL_S_MAX:
+        raise StoreError("ttl-too-large")
+    return Grant(fields.get("ID") or 1 + secrets.randbelow((1 << 63) - 1), ttl_s * 1000)
+
+
+def check_size(operation: Operation, *, is_write: bool) -> None:
+    """Refuse an operation whose keys and values are too large."""
+    size = _size_of(operation)
+    if size > REQUEST_BYTES_MAX:
+        raise EtcdError(RESOURCE_EXHAUSTED, f"grpc: received message larger than max ({size} vs. {REQUEST_BYTES_MAX})")
+    if is_write and size > WRITE_BYTES_MAX:
+        raise EtcdError(*TOO_LARGE)
+
+
+def _size_of(part: Any) -> int:
+    if isinstance(part, tuple):
+        return sum(map(_size_of, part))
+    return len(part) if isinstance(part, bytes) else 0
+
+
+_OPERATION: Final = Message(
+    "RequestOp",
+    {
+        "request_range": read_range,
+        "request_put": lambda value: (read_put(value), False),
+        "request_delete_range": lambda value: (read_delete(value), False),
+        # `_read_txn` reads it, because it counts the depth.
+        "request_txn": lambda value: (value, None),
+    },
+)
+
+
+def _read_txn(document: Any, depth: int, serializable: set[bool]) -> Txn:
+    """Read a transaction, and add to `serializable` what each of its operations says."""
+    fields = _TXN.read(document)
+    if depth > NESTING_MAX or sum(map(len, fields.values())) > OBJECTS_MAX:
+        raise StoreError("too-many-operations")
+    branches: dict[str, list[Operation]] = {"success": [], "failure": []}
+    for name, branch in branches.items():
+        for item in fields.get(name, ()):
+            found = _OPERATION.read_one_of(item)
+            if found is None:
+                # This is how etcd refuses an empty operation.
+                raise StoreError("key-not-found")
+            operation, is_serializable = found
+            if is_serializable is None:
+                operation = _read_txn(operation, depth + 1, serializable)
+            serializable.add(bool(is_serializable))
+            branch.append(operation)
+    compare = tuple(map(_read_compare, fields.get("compare", ())))
+    return Txn(compare, tuple(branches["success"]), tuple(branches["failure"]))
+
+
+def _read_compare(document: Any) -> Compare:
+    if document is None:
+        raise EtcdError(INVALID_ARGUMENT, "Compare must be a JSON object")
+    fields = _COMPARE.read(document)
+    key, end = fields.pop("key", b""), fields.pop("range_end", b"")
+    target, result = fields.pop("target", VERSION), fields.pop("result", EQUAL)
+    if len(fields) > 1:
+        raise EtcdError(INVALID_ARGUMENT, f"Compare takes only one of {', '.join(fields)}")
+    # As in etcd, an operand that does not belong to the target counts as zero.
+    if target == VALUE:
+        return Compare(key, end, target, result, value=fields.get("value", b""))
+    return Compare(key, end, target, result, fields.get(_OPERANDS[target], 0))
