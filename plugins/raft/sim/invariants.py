@@ -25,6 +25,7 @@ pair of logs then agrees up to any common entry follows by induction, which is t
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final, Protocol, TypeVar
+from zlib import crc32
 
 from plugins.raft.sim.violation import Violation
 from quartet_raft.core.effects import Effects, Persist, Role
@@ -109,11 +110,11 @@ class Invariants:
         self._leaders: dict[int, int] = _Window(window) if window else {}
         self._votes: dict[tuple[int, int], int] = _Window(window) if window else {}
         self._entries: dict[tuple[int, int], tuple[int, int]] = _Window(window) if window else {}
-        """By index and term, the hash of the entry and the term before it."""
+        """By index and term, the checksum of the entry and the term before it."""
         self._committed: dict[int, tuple[int, int]] = _Window(window) if window else {}
         """By index, the term of the committed entry and the term of the node that first knew it committed."""
-        self._applied: dict[int, int] = _Window(window) if window else {}
-        """By index, the hash of the entry and its result."""
+        self._applied: dict[int, tuple[int, int, int]] = _Window(window) if window else {}
+        """By index, the entry's term and the checksums of the entry and its result."""
 
     def check(self, machine: Observed, node: Node, effects: Effects) -> None:
         """Check a step that `node` has just taken."""
@@ -155,7 +156,7 @@ class Invariants:
         """Check that a node's state machine got the same entries as all others, and gave the same results."""
         self.checked["StateMachineSafety"] += len(entries)
         for entry, result in zip(entries, results, strict=True):
-            mine = hash((entry, result))
+            mine = (entry.term, crc32(entry.data, entry.kind), crc32(result))
             if self._applied.setdefault(entry.index, mine) != mine:
                 self._report("StateMachineSafety", f"node {node} has another entry or result at {entry.index}")
 
@@ -187,7 +188,7 @@ class Invariants:
         self.checked["LogMatching"] += len(entries)
         before = node.log.term_at(first - 1)
         for entry in entries:
-            mine = (hash(entry), before)
+            mine = (crc32(entry.data, entry.kind), before)
             if self._entries.setdefault((entry.index, entry.term), mine) != mine:
                 self._report("LogMatching", f"node {node.id} has another entry {entry.index} of term {entry.term}")
             before = entry.term
