@@ -2,7 +2,7 @@
 
 import contextlib
 from collections.abc import Awaitable, Callable
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import trio
 
@@ -16,6 +16,9 @@ from quartet_raft.runner import NodeRunner, NodeStopped
 
 PROBE_TIMEOUT_S: Final = 1.0
 PROBE_KEY: Final = b"heartbeat"
+PROOF_KEY: Final = b"failover"
+STORE_KEYS_MAX: Final = 2000
+"""An entry has at most 4 KiB, so this keeps the store and each of its snapshots near 8 MiB at most."""
 
 Result = TypeVar("Result")
 
@@ -35,6 +38,10 @@ class LabStore:
     async def write(self, operation: Operation, session: Session | None, node: int | None) -> Answer:
         """Write, or anything else that goes through the log. Raises HttpProblem."""
         runner = self.runner_of(node)
+        store: Any = runner.machine.machine
+        is_new = operation.kind != "delete" and operation.key not in store.values and operation.key != PROOF_KEY
+        if is_new and len(store.values) >= STORE_KEYS_MAX:
+            raise HttpProblem(409, f"the lab's store has {STORE_KEYS_MAX:,} keys: use or delete one of them")
         return await self._judged(operation, 0, lambda: kv_client.write(runner, operation, session, self._timeout_s))
 
     async def read(self, key: bytes, node: int | None, *, is_stale: bool, lease: bool = False) -> Answer:
@@ -44,9 +51,21 @@ class LabStore:
             raise HttpProblem(409, problem)
         if is_stale:
             await trio.lowlevel.checkpoint()
-            return kv_client.stale_read(runner, key)
+            return self._stale_read(runner, key)
         operation = Operation("get", key)
         return await self._judged(operation, 1, lambda: kv_client.read(runner, key, self._timeout_s, lease=lease))
+
+    def _stale_read(self, runner: NodeRunner, key: bytes) -> Answer:
+        """Read what a node has applied. Raises HttpProblem 503 for a missing key that may be on its disk."""
+        answer = kv_client.stale_read(runner, key)
+        lab_node = self._cluster.nodes.get(runner.id)
+        on_disk = min(lab_node.last_at_start, runner.node.log.last_index) if lab_node is not None else 0
+        if kv_client.is_missing(answer) and answer.index < on_disk:
+            detail = (
+                f"n{runner.id} has restarted and applied {answer.index} of its {on_disk} entries: wait for a leader"
+            )
+            raise HttpProblem(503, detail, headers={"Retry-After": "1"})
+        return answer
 
     def _lease_problem(self, runner: NodeRunner) -> str:
         """Why a lease of this node says nothing; "" when it does. Clocks that differ break it (thesis §6.4.1)."""

@@ -8,13 +8,12 @@ import trio
 
 from host.api import HttpProblem
 from plugins.raft.lab import actions
-from plugins.raft.lab.clients import LabStore
+from plugins.raft.lab.clients import PROOF_KEY, LabStore
 from plugins.raft.lab.cluster import Cluster
 from plugins.raft.lab.operate import Operator
 from quartet_raft.core.kv import Operation
 
 LED_TIMEOUT_S: Final = 5.0
-PROOF_KEY: Final = b"failover"
 
 
 async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) -> dict[str, Any]:
