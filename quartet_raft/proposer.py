@@ -7,7 +7,9 @@ import trio
 
 from host.api import OutcomeUnknown
 from quartet_raft.core.sessions import EXPIRED, register_command, session_command
+from quartet_raft.machine import result_of
 from quartet_raft.network.forward import Forwarder
+from quartet_raft.network.wire import ENTRY_BYTES_MAX
 from quartet_raft.requests import Applied, NotTaken
 from quartet_raft.runner import NodeRunner
 
@@ -34,13 +36,20 @@ class Proposer:
         self._slots = trio.Semaphore(SESSIONS_MAX)
 
     async def propose(self, command: bytes, deadline: float) -> bytes:
-        """Apply a command at most once and return its result. Raises NotTaken, OutcomeUnknown."""
-        if len(session_command(0, 0, command)) > self._runner.node.settings.entry_bytes_max:
+        """Apply a command at most once and return its result. Raises NotTaken, OutcomeUnknown, MachineError."""
+        node = self._runner.node
+        size = len(session_command(0, 0, command))
+        if size > node.settings.entry_bytes_max or (
+            size > ENTRY_BYTES_MAX and node.configuration.members != (node.id,)
+        ):
             raise NotTaken("too-large", 0)
-        with trio.move_on_at(deadline) as waiting:
-            await self._slots.acquire()
-        if waiting.cancelled_caught:
-            raise NotTaken("overloaded", 0)
+        try:
+            self._slots.acquire_nowait()
+        except trio.WouldBlock:
+            with trio.move_on_at(deadline) as waiting:
+                await self._slots.acquire()
+            if waiting.cancelled_caught:
+                raise NotTaken("overloaded", 0) from None
         try:
             session = await self._take_session(deadline)
             try:
@@ -48,7 +57,7 @@ class Proposer:
                 applied = await self._send(session_command(session.id, session.sequence, command), deadline)
                 if applied.result == EXPIRED:
                     await self._confirm_session(session, applied.index, deadline)
-                return applied.result
+                return result_of(applied.result)
             finally:
                 self._idle.append(session)
         finally:
@@ -84,7 +93,8 @@ class Proposer:
             except (NotTaken, OutcomeUnknown) as error:
                 if isinstance(error, OutcomeUnknown):
                     unknown, attempt_s = error, attempt_s * 2
-                if deadline - trio.current_time() <= 2 * RETRY_S:
+                is_final = isinstance(error, NotTaken) and error.reason == "too-large"
+                if is_final or deadline - trio.current_time() <= 2 * RETRY_S:
                     raise unknown or error from None
             await trio.sleep(RETRY_S)
 

@@ -13,6 +13,8 @@ import trio
 from host.api import HostError, OutcomeUnknown
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Reason
+from quartet_raft.core.sessions import Sessions
+from quartet_raft.machine import MachineError
 
 
 class Outcome(IntEnum):
@@ -63,15 +65,30 @@ Sink = Callable[[int, Outcome, int, bytes | Reason, int], None]
 """Called as sink(tag, outcome, index, result or reason, leader hint). Must not raise or await."""
 
 
+def reading(machine: Sessions, query: bytes, sink: Sink) -> Sink:
+    """A sink for a read, which gives `sink` the machine's result. A mistake in `read` is a refusal with its text."""
+
+    def served(tag: int, outcome: Outcome, index: int, value: bytes | Reason, leader: int) -> None:
+        if outcome is Outcome.READY:
+            try:
+                value = machine.read(query)
+            except MachineError as error:
+                outcome, value = Outcome.REFUSED, str(error).encode(errors="replace")
+        sink(tag, outcome, index, value, leader)
+
+    return served
+
+
 class Call:
     """One request of a task: hand `finish` to the runner, then `wait`."""
 
-    __slots__ = ("_done", "_read", "index", "leader", "outcome", "value")
+    __slots__ = ("_done", "_mistake", "_read", "index", "leader", "outcome", "value")
 
     def __init__(self, read: Callable[[], bytes] | None = None) -> None:
         """`read` is called at the very moment when a read may be served, and gives its result."""
         self._done = trio.Event()
         self._read = read
+        self._mistake: MachineError | None = None
         self.outcome = Outcome.UNKNOWN
         self.index = 0
         self.value: bytes | Reason = b""
@@ -81,7 +98,10 @@ class Call:
         """Take the answer."""
         self.outcome, self.index, self.value, self.leader = outcome, index, value, leader
         if outcome is Outcome.READY and self._read is not None:
-            self.value = self._read()
+            try:
+                self.value = self._read()
+            except MachineError as error:
+                self._mistake = error
         self._done.set()
 
     async def wait(self, timeout_s: float) -> Applied:
@@ -90,9 +110,12 @@ class Call:
         Raises:
             NotTaken: it was refused; nothing happened.
             OutcomeUnknown: it may have happened, or may yet: also when the time is over, or the wait is cancelled.
+            MachineError: the state machine's `read` failed.
         """
         with trio.move_on_after(timeout_s):
             await self._done.wait()
+        if self._mistake is not None:
+            raise self._mistake
         if self.outcome is Outcome.REFUSED:
             raise NotTaken(self.value, self.leader)  # type: ignore[arg-type]
         if self.outcome is Outcome.UNKNOWN:

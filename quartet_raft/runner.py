@@ -1,50 +1,51 @@
 """Runs a `core` node on Trio, with its timer, disk, state machine and clients.
 
-One task feeds the core, one input after the other, so that there is no other order of events than that in which they
-were fed (hashicorp/raft #695 is what comes of two). It has one deadline, the core's own, asked anew at each pass.
-A second task writes to the disk: all that waits becomes one batch with one fsync, in a thread, and what arrives
-meanwhile becomes the next. The core goes on while the disk works.
+Only `work` feeds the core. It never waits and never runs twice at once, so there is no other order of events than that
+in which they were fed (hashicorp/raft #695 is what comes of two). The runner's own task calls it for whatever is
+queued. The disk and the network call it directly, which saves each step of a commit a turn of the loop.
 """
 
-from collections import deque
+from collections.abc import Callable
 from typing import Final, Protocol
 
 import trio
 
 from host.api import HostError
+from quartet_raft.callers import PROPOSALS_MAX as PROPOSALS_MAX
+from quartet_raft.callers import PROPOSE_ITEMS as PROPOSE_ITEMS
+from quartet_raft.callers import Callers
 from quartet_raft.clock import Clock
 from quartet_raft.core.base import Durable
-from quartet_raft.core.effects import Accepted, Answer, Changed, Effects, Persist, ReadReady, Reason, Refused, Role
+from quartet_raft.core.configuration import number_of
+from quartet_raft.core.effects import Effects, Persist, Role, Status
 from quartet_raft.core.inputs import (
     AUTO,
     Campaign,
     ChangeMembership,
     Input,
     Persisted,
-    Propose,
     Read,
-    SnapshotTaken,
     Tick,
     TransferLeadership,
     Unreachable,
 )
-from quartet_raft.core.messages import Entry, Message
+from quartet_raft.core.messages import COMMAND, Message
 from quartet_raft.core.node import Node
 from quartet_raft.core.prng import Prng
+from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
-from quartet_raft.requests import Applied, Call, Outcome, Sink
-from quartet_raft.snapshot_task import Frozen, freeze, store
-from quartet_raft.storage import Storage
+from quartet_raft.disk_task import DiskWriter
+from quartet_raft.inbox import INBOX_MAX as INBOX_MAX
+from quartet_raft.inbox import Inbox
+from quartet_raft.requests import Applied, Call, Outcome, Sink, reading
+from quartet_raft.snapshot_task import Snapshotter
+from quartet_raft.storage import Storage, StorageFailed
 
-INBOX_MAX: Final = 8192
-"""Messages that wait for the core; more are lost, as a network may."""
-PROPOSALS_MAX: Final = 32_768
-"""Commands that wait for the core; more are refused as "overloaded"."""
 PASS_INPUTS: Final = 128
 """The number of inputs processed before yielding to other tasks."""
-PROPOSE_ITEMS: Final = 512
-"""Commands in one `Propose`."""
+NOTE_APPLIED_S: Final = 0.1
+"""How often a node notes on disk how far it has applied its log."""
 
 _TICK: Final = Tick()
 
@@ -67,6 +68,10 @@ class NodeStopped(HostError):
     """The node is not running."""
 
 
+class LogContradicted(StorageFailed):
+    """The leader lacks an entry that is committed on this node."""
+
+
 class NodeRunner:
     """One running node. All methods but `run` may be called by any task of the loop; none but the async ones waits."""
 
@@ -85,45 +90,63 @@ class NodeRunner:
         threads: trio.CapacityLimiter | None = None,
         member: int = 0,
         in_background: bool = False,
-        node_class: type[Node] = Node,
+        node_class: type[Node] = ResponsiveNode,
         snapshot_bytes: int = 0,
     ) -> None:
-        """A node that starts from `durable`, which is what `storage` holds. `snapshot_every` is in entries.
+        """A node that starts from `durable`, which is what `storage` holds.
 
-        `member` is its id in the group when that is not the number of the storage. `in_background` takes snapshots
-        while the node goes on, as large ones need; when exactly they are taken is then up to the disk.
+        `snapshot_every` entries or `snapshot_bytes` (0 is no limit) start a snapshot. `member` is the node's id in the
+        group when that is not the number of the storage. `in_background` takes snapshots while the node goes on, as
+        large ones need, and notes what was applied for the next start; when exactly is then up to the disk.
         """
         self.clock = clock
-        self.node = node_class(member or storage.node, settings, durable, Prng(seed), clock.read())
+        self.node = node = node_class(member or storage.node, settings, durable, Prng(seed), clock.read())
         self.machine = machine
         self.storage = storage
         self.started = False
         self.results: list[bytes] = []
         """The state machine's results for the entries of the last input, for an observer."""
+        self.persisted = 0
+        """The token of the last durable write. The disk has work while it is below `node.token`."""
+        self.inbox = Inbox()
+        self.on_status: Callable[[Status], None] = lambda status: None
+        """Called when the role, term, leader or configuration changes."""
+        self.snapshots = Snapshotter(
+            node, machine, storage, self._post, snapshot_every, snapshot_bytes, in_background, threads
+        )
         self._transport = transport
         self._observer = observer
-        self._threads = threads
-        self._snapshot_every = snapshot_every
-        self._inbox: deque[Input] = deque()
-        self._proposals: deque[tuple[bytes, Sink, int]] = deque()
-        self._persists: list[Persist] = []
-        self._requests: dict[int, tuple[Sink, int]] = {}
-        self._waiting: dict[int, tuple[int, Sink, int]] = {}
-        self._request_id = 0
-        self._wake = trio.Event()
-        self._disk_wake = trio.Event()
-        self._resumed: trio.Event | None = None
-        self._was_leader = False
-        self._snapshot_asked = 0
         self._in_background = in_background
-        self._frozen: Frozen | None = None
-        self._snapshot_wake = trio.Event()
+        self._callers = Callers()
+        self._disk = DiskWriter(storage, self._on_persisted)
+        self._persists: list[Persist] = []
+        self._idle = trio.lowlevel.ParkingLot()
+        self._timer = trio.CancelScope()
+        self._timer_us = 0
+        self._is_paused = self._is_working = self._was_leader = False
+        self._failure: Exception | None = None
+        self._found_last = node.log.last_index
+        if isinstance(node, ResponsiveNode):
+            node.recall_commit(*storage.applied)
         self.machine.restore(b"")
 
     @property
     def id(self) -> int:
         """The node's number."""
         return self.node.id
+
+    @property
+    def has_unapplied_writes(self) -> bool:
+        """Whether the disk holds commands that may be committed, although the state machine does not have them.
+
+        That is so after a restart, and without a leader. A stale read must not claim that something is missing then.
+        """
+        node, applied = self.node, self.machine.applied_index
+        log = node.log
+        last = min(self._found_last, log.durable) if node.leader else log.durable
+        return applied < min(last, log.start_index) or any(
+            log.entry(index).kind == COMMAND for index in range(applied + 1, last + 1)
+        )
 
     # --- Running
 
@@ -132,81 +155,73 @@ class NodeRunner:
 
         Raises:
             StorageFailed: the disk took nothing more. What it holds is what the node had promised; start it anew.
+            LogContradicted: the group has lost entries that are committed here.
         """
-        self.started = True
-        try:
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._run_disk)
+        async with trio.open_nursery() as nursery:
+            self.started = True
+            try:
+                nursery.start_soon(self._disk.run)
+                nursery.start_soon(self._run_timer)
                 if self._in_background:
-                    nursery.start_soon(self._run_snapshots)
+                    nursery.start_soon(self.snapshots.run)
+                    nursery.start_soon(self._run_notes)
                 task_status.started()
                 await self._run_core()
-        finally:
-            self.started = False
-            self._abandon()
+            finally:
+                self.started = False
+                if self._in_background:
+                    self._note_applied()
+                self._disk.close()
+                self._callers.abandon(self.node.leader)
 
     async def _run_core(self) -> None:
-        node, inbox = self.node, self._inbox
-        # What was committed before the start is in the snapshot: a new node restores it with its first input.
+        # A new node restores its snapshot, and applies what it knows to be committed, with its first input.
         self._feed(_TICK)
         while True:
-            if inbox or self._proposals:
+            self.work()
+            if self._failure is not None:
+                raise self._failure
+            if (self.inbox.events or self._callers.queued) and not self._is_paused:
                 await trio.lowlevel.checkpoint()
             else:
-                self._wake = trio.Event()
-                with trio.move_on_after(self.clock.seconds_until(node.deadline_us)):
-                    await self._wake.wait()
-            while self._resumed is not None:
-                await self._resumed.wait()
-            for _ in range(min(len(inbox), PASS_INPUTS)):
-                self._feed(inbox.popleft())
-            if self._proposals:
-                self._feed_proposals()
-            if self.clock.read() >= node.deadline_us:
-                self._feed(_TICK)
-            self._transport.flush()
+                await self._idle.park()
 
-    async def _run_disk(self) -> None:
+    async def _run_timer(self) -> None:
+        """Wake the core at its deadline. Most inputs put the deadline off, and the timer then just rings early."""
         while True:
-            while not self._persists:
-                self._disk_wake = trio.Event()
-                await self._disk_wake.wait()
-            batch = self.storage.prepare(self._persists)
-            self._persists = []
-            # Not abandoned on a cancellation: the store is whole when the thread is done, and only then.
-            await trio.to_thread.run_sync(self.storage.write, batch, limiter=self._threads)
-            self._post(Persisted(batch.token))
+            self._timer_us = self.clock.true_us(self.node.deadline_us)
+            with trio.move_on_after(self.clock.seconds_until(self.node.deadline_us)) as self._timer:
+                await trio.sleep_forever()
+            self.work()
+            if self._is_paused or self._failure is not None:
+                self._timer_us = 1 << 63
+                with trio.CancelScope() as self._timer:
+                    await trio.sleep_forever()
 
-    async def _run_snapshots(self) -> None:
+    async def _run_notes(self) -> None:
+        noted = 0
         while True:
-            while self._frozen is None:
-                self._snapshot_wake = trio.Event()
-                await self._snapshot_wake.wait()
-            taken = await store(self._frozen, self.storage, self._threads)
-            self._frozen = None
-            self._post(taken)
+            await trio.sleep(NOTE_APPLIED_S)
+            if self.node.last_applied != noted:
+                noted = self.node.last_applied
+                self._note_applied()
 
-    def _abandon(self) -> None:
-        for sink, tag in self._requests.values():
-            sink(tag, Outcome.UNKNOWN, 0, b"", 0)
-        self._requests.clear()
-        self._abandon_waiting()
-        for _, sink, tag in self._proposals:
-            sink(tag, Outcome.REFUSED, 0, "no-leader", 0)
-        self._proposals.clear()
-
-    def _abandon_waiting(self) -> None:
-        """Report an unknown outcome to callers whose commands are in the log."""
-        waiting, self._waiting = self._waiting, {}
-        for index, (_, sink, tag) in waiting.items():
-            sink(tag, Outcome.UNKNOWN, index, b"", self.node.leader)
+    def _note_applied(self) -> None:
+        node = self.node
+        self._disk.note_applied(node.last_applied, node.log.term_at(node.last_applied))
 
     # --- Inputs
 
     def receive(self, message: Message) -> None:
         """Take a message of a peer; lost when too many wait."""
-        if len(self._inbox) < INBOX_MAX:
-            self._post(message)
+        self.inbox.add_message(message)
+        self._wake()
+
+    def receive_now(self, messages: list[Message]) -> None:
+        """Take messages of a peer, and handle them before returning if the node can."""
+        for message in messages:
+            self.inbox.add_message(message)
+        self.work()
 
     def unreachable(self, peer: int) -> None:
         """The transport lost messages to a peer."""
@@ -218,35 +233,32 @@ class NodeRunner:
 
     def take_snapshot(self) -> None:
         """Snapshot the applied state if anything was applied since the last snapshot."""
-        if self.machine.applied_index > max(self.node.snapshot.index, self._snapshot_asked):
-            self._snapshot_asked = self.machine.applied_index
-            self._post(SnapshotTaken(self.machine.applied_index, self.machine.snapshot()))
+        self.snapshots.take()
 
     def pause(self) -> None:
         """Pause, like a stopped process or a long garbage collection. Inputs are queued meanwhile."""
-        if self._resumed is None:
-            self._resumed = trio.Event()
+        self._is_paused = True
 
     def resume(self) -> None:
         """Go on after `pause`."""
-        if self._resumed is not None:
-            self._resumed.set()
-            self._resumed = None
+        self._is_paused = False
+        self._wake()
 
     @property
     def is_paused(self) -> bool:
         """Whether the node is paused."""
-        return self._resumed is not None
+        return self._is_paused
 
     def submit(self, command: bytes, sink: Sink, tag: int) -> None:
         """Submit a command; `sink` is notified once. Commands pending at the same time are batched."""
         if not self.started:
             sink(tag, Outcome.REFUSED, 0, "no-leader", 0)
-        elif len(self._proposals) >= PROPOSALS_MAX:
-            sink(tag, Outcome.REFUSED, 0, "overloaded", self.node.leader)
+        elif len(command) > self.node.settings.entry_bytes_max:
+            sink(tag, Outcome.REFUSED, 0, "too-large", 0)
+        elif self._callers.queue(command, sink, tag):
+            self._wake()
         else:
-            self._proposals.append((command, sink, tag))
-            self._wake.set()
+            sink(tag, Outcome.REFUSED, 0, "overloaded", self.node.leader)
 
     async def propose(self, command: bytes, timeout_s: float) -> Applied:
         """Have a command applied and wait for its result. Raises NotTaken, OutcomeUnknown."""
@@ -255,144 +267,120 @@ class NodeRunner:
         return await call.wait(timeout_s)
 
     async def read(self, query: bytes, timeout_s: float, *, lease: bool = False) -> Applied:
-        """Serve a linearizable read of a key from here. Raises NotTaken; OutcomeUnknown means only: no answer."""
+        """Serve a linearizable read from here. Raises NotTaken, MachineError; OutcomeUnknown means only: no answer."""
         machine = self.machine
         call = Call(lambda: machine.read(query))
-        self._ask(Read(self._next_request(call), lease))
+        self._post(Read(self._register(call.finish), lease))
         return await call.wait(timeout_s)
 
     def read_into(self, query: bytes, sink: Sink, tag: int) -> None:
         """Like `read`, for callers with many concurrent reads: `sink` gets the result. Raises NodeStopped."""
-        machine = self.machine
-
-        def served(tag: int, outcome: Outcome, index: int, value: bytes | Reason, leader: int) -> None:
-            sink(tag, outcome, index, machine.read(query) if outcome is Outcome.READY else value, leader)
-
-        if not self.started:
-            raise NodeStopped(f"node {self.id} is not running")
-        self._request_id += 1
-        self._requests[self._request_id] = (served, tag)
-        self._post(Read(self._request_id, False))
+        self._post(Read(self._register(reading(self.machine, query, sink), tag), False))
 
     async def change_members(
         self, voters: tuple[int, ...], learners: tuple[int, ...], timeout_s: float, transition: int = AUTO
     ) -> None:
         """Make these the members. Raises NotTaken, OutcomeUnknown."""
         call = Call()
-        self._ask(ChangeMembership(self._next_request(call), transition, voters, learners))
+        self._post(ChangeMembership(self._register(call.finish), transition, voters, learners))
         await call.wait(timeout_s)
 
     async def transfer(self, target: int, timeout_s: float) -> None:
         """Hand the leadership over. Raises NotTaken, OutcomeUnknown."""
         call = Call()
-        self._ask(TransferLeadership(self._next_request(call), target))
+        self._post(TransferLeadership(self._register(call.finish), target))
         await call.wait(timeout_s)
 
-    def _ask(self, event: Input) -> None:
+    def _register(self, sink: Sink, tag: int = 0) -> int:
         if not self.started:
             raise NodeStopped(f"node {self.id} is not running")
-        self._post(event)
-
-    def _next_request(self, call: Call) -> int:
-        self._request_id += 1
-        self._requests[self._request_id] = (call.finish, 0)
-        return self._request_id
+        return self._callers.register(sink, tag)
 
     def _post(self, event: Input) -> None:
-        self._inbox.append(event)
-        self._wake.set()
+        self.inbox.add(event)
+        self._wake()
+
+    def _wake(self) -> None:
+        if not self._is_working and self._idle:
+            self._idle.unpark()
+
+    def _on_persisted(self, token: int) -> None:
+        self.persisted = token
+        self.inbox.add(Persisted(token))
+        self.work()
 
     # --- The core
 
+    def work(self) -> None:
+        """Feed the core one pass of what waits. Never raises: an error ends `run` instead."""
+        if self._is_working or self._is_paused or not self.started or self._failure is not None:
+            return
+        self._is_working = True
+        try:
+            self._pass()
+        except Exception as error:
+            self._failure = error
+        finally:
+            self._is_working = False
+        if self.inbox.events or self._callers.queued or self._failure is not None:
+            self._wake()
+
+    def _pass(self) -> None:
+        node, inbox, clock = self.node, self.inbox, self.clock
+        for _ in range(min(len(inbox.events), PASS_INPUTS)):
+            self._feed(inbox.take())
+        if self._callers.queued:
+            self._feed(self._callers.next_proposal())
+        deadline_us = node.deadline_us
+        if clock.read() >= deadline_us:
+            self._feed(_TICK)
+            deadline_us = node.deadline_us
+        self._transport.flush()
+        self.snapshots.start_if_due()
+        # While a snapshot cannot keep up, the log waits for it as for a slow disk, and so the writers do.
+        if self._persists and not self.snapshots.is_overdue:
+            self._disk.write(self._persists)
+            self._persists = []
+        if clock.true_us(deadline_us) < self._timer_us:
+            self._timer.cancel(reason="the deadline is earlier")
+
     def _feed(self, event: Input) -> None:
-        now = self.clock.read()
-        effects = self.node.handle(now, event)
+        node, now = self.node, self.clock.read()
+        effects = node.handle(now, event)
         self._execute(effects)
         if self._observer is not None:
-            self._observer.fed(self.node, now, event, effects)
-
-    def _feed_proposals(self) -> None:
-        """Put all that waits into one `Propose`, within its limit."""
-        proposals, requests = self._proposals, self._requests
-        items: list[tuple[int, bytes]] = []
-        request = self._request_id
-        size = 0
-        while proposals and len(items) < PROPOSE_ITEMS and size < 1 << 20:
-            command, sink, tag = proposals.popleft()
-            request += 1
-            requests[request] = (sink, tag)
-            items.append((request, command))
-            size += len(command)
-        self._request_id = request
-        self._feed(Propose(tuple(items)))
+            self._observer.fed(node, now, event, effects)
+        if isinstance(node, ResponsiveNode) and (found := node.contradiction) is not None:
+            raise LogContradicted(
+                f"entry {found.index} is committed on node {number_of(node.id)}, but its leader, node "
+                f"{number_of(found.leader)}, has another: disks of the group lost acknowledged writes, or went back to "
+                f"an older copy. Only {self.storage.folder} may still hold them. Move it away, and the group refills "
+                "this node"
+            )
 
     def _execute(self, effects: Effects) -> None:
         persist, send, restore, apply, answers, status = effects
-        self.results = []
+        machine = self.machine
         if persist is not None:
             self._persists.append(persist)
-            self._disk_wake.set()
         for message in send:
             self._transport.send(message)
         if restore is not None:
-            self.machine.restore(restore.data[:])
+            machine.restore(restore.data[:])
             if not restore.data:
                 # The empty machine of a new group does not say at which index it stands.
-                self.machine.applied_index = restore.index
+                machine.applied_index = restore.index
+        self.results = [machine.apply(entry) for entry in apply]
         if apply:
-            self._apply(apply)
+            self._callers.applied(apply, self.results, self.node.leader)
         for answer in answers:
-            self._answer(answer)
+            self._callers.answer(answer, machine.applied_index)
         if status is not None:
             is_leader = status.role is Role.LEADER
             if self._was_leader and not is_leader:
-                self._abandon_waiting()
+                self._callers.abandon_waiting(self.node.leader)
             self._was_leader = is_leader
-
-    def _apply(self, entries: tuple[Entry, ...]) -> None:
-        machine, waiting, results = self.machine, self._waiting, self.results
-        for entry in entries:
-            result = machine.apply(entry)
-            results.append(result)
-            if waiting:
-                found = waiting.pop(entry.index, None)
-                if found is not None:
-                    term, sink, tag = found
-                    if term == entry.term:
-                        sink(tag, Outcome.APPLIED, entry.index, result, 0)
-                    else:
-                        # Another entry stands there: this command has not happened and never will.
-                        sink(tag, Outcome.REFUSED, 0, "stepped-down", self.node.leader)
-        if machine.applied_index - max(self.node.snapshot.index, self._snapshot_asked) >= self._snapshot_every:
-            if not self._in_background:
-                self.take_snapshot()
-            elif self._frozen is None:
-                self._snapshot_asked = machine.applied_index
-                self._frozen = freeze(self.node, machine)
-                self._snapshot_wake.set()
-
-    def _answer(self, answer: Answer) -> None:
-        requests = self._requests
-        if type(answer) is Accepted:
-            index, term, ids = answer
-            waiting = self._waiting
-            for request in ids:
-                sink, tag = requests.pop(request)
-                waiting[index] = (term, sink, tag)
-                index += 1
-        elif type(answer) is Refused:
-            # "stepped-down" alone leaves open what became of a request.
-            outcome = Outcome.UNKNOWN if answer.reason == "stepped-down" else Outcome.REFUSED
-            for request in answer.request_ids:
-                sink, tag = requests.pop(request)
-                sink(tag, outcome, 0, answer.reason, answer.leader)
-        elif type(answer) is ReadReady:
-            for request in answer.request_ids:
-                sink, tag = requests.pop(request)
-                sink(tag, Outcome.READY, self.machine.applied_index, b"", 0)
-        elif type(answer) is Changed:
-            sink, tag = requests.pop(answer.request_id)
-            sink(tag, Outcome.CHANGED, 0, b"", 0)
+            self.on_status(status)
 
 
 Shell = NodeRunner

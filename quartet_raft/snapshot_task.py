@@ -1,10 +1,10 @@
-"""Takes a large snapshot while the node runs: built incrementally on the loop, written in a thread.
+"""Decides when a node takes a snapshot, and takes a large one in parts while the node runs.
 
 Half a second without a heartbeat costs a leader its term, and a store of a gigabyte takes longer than that to write.
 """
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
 import trio
@@ -13,6 +13,7 @@ from quartet_raft.core.configuration import encode_configuration
 from quartet_raft.core.inputs import SnapshotTaken
 from quartet_raft.core.node import Node
 from quartet_raft.core.sessions import Sessions
+from quartet_raft.core.sized_log import SizedLog
 from quartet_raft.storage import Storage
 
 WRITE_BYTES: Final = 1024 * 1024
@@ -21,6 +22,8 @@ PAUSE_FACTOR: Final = 5
 
 Without pauses, each step of a request waits for one part, and the snapshot occupies a whole core.
 """
+BACKLOG_BYTES_MIN: Final = 32 * 1024 * 1024
+"""While a snapshot is written, the log may grow by the size that starts a snapshot, and always by this much."""
 
 
 class Frozen(NamedTuple):
@@ -32,6 +35,89 @@ class Frozen(NamedTuple):
     parts: Iterator[bytes]
 
 
+class Snapshotter:
+    """Starts a snapshot after `entries_max` entries or `bytes_max` bytes (0 is no limit), and gives it to `taken`."""
+
+    def __init__(
+        self,
+        node: Node,
+        machine: Sessions,
+        storage: Storage,
+        taken: Callable[[SnapshotTaken], None],
+        entries_max: int,
+        bytes_max: int,
+        in_background: bool,
+        threads: trio.CapacityLimiter | None,
+    ) -> None:
+        self._node = node
+        self._machine = machine
+        self._storage = storage
+        self._taken = taken
+        self._entries_max = entries_max
+        self._bytes_max = bytes_max
+        self._in_background = in_background
+        self._threads = threads
+        self._asked = 0
+        self._frozen: Frozen | None = None
+        self._wake = trio.Event()
+
+    @property
+    def log_bytes(self) -> int:
+        """The size of the entries in memory."""
+        return self._bytes_between(0, self._node.log.last_index)
+
+    @property
+    def is_overdue(self) -> bool:
+        """Whether the log has grown by all that it may since the snapshot under way began."""
+        return self._frozen is not None and self._backlog() >= 1
+
+    def start_if_due(self) -> None:
+        """Start a snapshot if the applied entries since the last one are too many or too large."""
+        since, applied = max(self._node.snapshot.index, self._asked), self._machine.applied_index
+        if applied <= since or self._frozen is not None:
+            return
+        is_large = self._bytes_max > 0 and self._bytes_between(since, applied) >= self._due_bytes()
+        if not is_large and applied - since < self._entries_max:
+            return
+        if self._in_background:
+            self._asked = applied
+            self._frozen = freeze(self._node, self._machine)
+            self._wake.set()
+        else:
+            self.take()
+
+    def take(self) -> None:
+        """Take a snapshot at once, if anything was applied since the last one."""
+        applied = self._machine.applied_index
+        if applied > max(self._node.snapshot.index, self._asked):
+            self._asked = applied
+            self._taken(SnapshotTaken(applied, self._machine.snapshot()))
+
+    async def run(self) -> None:
+        """Write the snapshots that start in the background. Raises StorageFailed, MachineError."""
+        while True:
+            while self._frozen is None:
+                self._wake = trio.Event()
+                await self._wake.wait()
+            taken = await store(self._frozen, self._storage, self._threads, lambda: self._backlog() >= 1 / 4)
+            self._frozen = None
+            self._taken(taken)
+
+    def _due_bytes(self) -> int:
+        """A large state waits for a log of half its size, so that snapshots write about twice what the log does."""
+        return max(self._bytes_max, len(self._node.snapshot.data) // 2)
+
+    def _backlog(self) -> float:
+        """The share of its allowed growth that the log has used since the last snapshot began."""
+        if not self._bytes_max:
+            return 0
+        return self._bytes_between(self._asked, self._node.log.last_index) / max(self._due_bytes(), BACKLOG_BYTES_MIN)
+
+    def _bytes_between(self, after: int, last: int) -> int:
+        log = self._node.log
+        return log.bytes_between(after, last) if isinstance(log, SizedLog) else 0
+
+
 def freeze(node: Node, machine: Sessions) -> Frozen:
     """The present state; takes no longer for a large store than for a small one."""
     index = machine.applied_index
@@ -39,8 +125,13 @@ def freeze(node: Node, machine: Sessions) -> Frozen:
     return Frozen(index, node.log.term_at(index), configuration, machine.freeze())
 
 
-async def store(frozen: Frozen, storage: Storage, threads: trio.CapacityLimiter | None) -> SnapshotTaken:
-    """Write a snapshot to disk and return the event to feed to the core.
+async def store(
+    frozen: Frozen,
+    storage: Storage,
+    threads: trio.CapacityLimiter | None,
+    is_urgent: Callable[[], bool] = lambda: False,
+) -> SnapshotTaken:
+    """Write a snapshot to disk and return the event to feed to the core. It makes no pauses while `is_urgent`.
 
     Raises StorageFailed. After a cancellation a part of a file is left, which the next start deletes.
     """
@@ -52,7 +143,7 @@ async def store(frozen: Frozen, storage: Storage, threads: trio.CapacityLimiter 
         size = 0
         began_s = time.thread_time()
         for part in frozen.parts:
-            await trio.sleep((time.thread_time() - began_s) * PAUSE_FACTOR)
+            await trio.sleep(0 if is_urgent() else (time.thread_time() - began_s) * PAUSE_FACTOR)
             gathered.append(part)
             size += len(part)
             if size >= WRITE_BYTES:

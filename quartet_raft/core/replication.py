@@ -75,7 +75,7 @@ class Replication(Base):
                 self._begin_snapshot(peer)
                 return
             entries: tuple[Entry, ...] = ()
-            may_carry = not peer.is_paused if state == PROBE else len(peer.inflight) < settings.inflight_max
+            may_carry = not peer.is_paused if state == PROBE else self._has_room(peer)
             if may_carry and first <= log.last_index:
                 entries = log.batch(first, settings.batch_entries_max, settings.batch_bytes_max)
             elif not is_heartbeat:
@@ -95,6 +95,10 @@ class Replication(Base):
             if peer.next > log.last_index:
                 return
             is_heartbeat = False
+
+    def _has_room(self, peer: Progress) -> bool:
+        """Whether more entries may be on their way to `peer`."""
+        return len(peer.inflight) < self.settings.inflight_max
 
     def _send_commit(self) -> None:
         """Tell of a new commit index, with entries where there are any."""

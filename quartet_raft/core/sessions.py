@@ -83,7 +83,7 @@ class Sessions:
             return EXPIRED
         client, sequence = _COMMAND.unpack_from(data)
         if client == -1:
-            return self.machine.apply(data[_COMMAND.size :])
+            return self._apply_command(data[_COMMAND.size :])
         clients = self.clients
         if client == 0:
             clients[entry.index] = (0, b"")
@@ -94,7 +94,7 @@ class Sessions:
         if last is None:
             return EXPIRED
         if sequence > last[0]:
-            last = (sequence, self.machine.apply(data[_COMMAND.size :]))
+            last = (sequence, self._apply_command(data[_COMMAND.size :]))
             result = last[1]
         else:
             result = last[1] if sequence == last[0] else STALE
@@ -107,13 +107,13 @@ class Sessions:
 
     def snapshot(self) -> bytes:
         """Clients in the order of their use, then the machine."""
-        return self._head() + self.machine.snapshot()
+        return self._head() + self._snapshot_machine()
 
     def freeze(self) -> Iterator[bytes]:
         """The snapshot of this moment in parts, made when they are asked for if the machine can do that."""
         head = self._head()
         freeze: Callable[[], Iterator[bytes]] | None = getattr(self.machine, "freeze", None)
-        rest = freeze() if freeze is not None else iter((self.machine.snapshot(),))
+        rest = self._freeze_machine(freeze) if freeze is not None else iter((self._snapshot_machine(),))
 
         def parts() -> Iterator[bytes]:
             yield head
@@ -132,7 +132,7 @@ class Sessions:
         clients: dict[int, tuple[int, bytes]] = {}
         if not data:
             self.applied_index, self.clients = 0, clients
-            self.machine.restore(b"")
+            self._restore_machine(b"")
             return
         if len(data) < 12:
             raise ValueError("a snapshot of sessions is cut short")
@@ -147,4 +147,18 @@ class Sessions:
             at += size
         # The index comes first, because a machine may ask for it while it restores.
         self.applied_index, self.clients = applied_index, clients
-        self.machine.restore(data[at:])
+        self._restore_machine(data[at:])
+
+    # --- The calls of the machine, which `quartet_raft.machine` checks
+
+    def _apply_command(self, command: bytes) -> bytes:
+        return self.machine.apply(command)
+
+    def _snapshot_machine(self) -> bytes:
+        return self.machine.snapshot()
+
+    def _freeze_machine(self, freeze: Callable[[], Iterator[bytes]]) -> Iterator[bytes]:
+        return freeze()
+
+    def _restore_machine(self, data: bytes) -> None:
+        self.machine.restore(data)

@@ -35,8 +35,12 @@ class Snapshots(Follower):
         self.snapshot = Snapshot(event.index, self.log.term_at(event.index), configuration, event.data)
         self._snapshot_dirty = True
         self._forget_configurations(event.index)
-        self._compact_to = min(event.index - self.settings.snapshot_trailing_entries, self._wanted_by_peers())
+        self._compact_to = self._compaction_limit(event.index)
         self._compact()
+
+    def _compaction_limit(self, index: int) -> int:
+        """Up to where the log may be forgotten after a snapshot at `index`."""
+        return min(index - self.settings.snapshot_trailing_entries, self._wanted_by_peers())
 
     def _compact(self) -> None:
         """Discard part of the log covered by a snapshot; the rest follows with later disk writes.

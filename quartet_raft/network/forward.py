@@ -6,6 +6,7 @@ from typing import Final
 import trio
 
 from host.api import OutcomeUnknown
+from quartet_raft.core.effects import Reason
 from quartet_raft.network.directory import Directory, parse_address
 from quartet_raft.network.lane import Lane
 from quartet_raft.network.transport import BROKEN
@@ -13,6 +14,8 @@ from quartet_raft.network.wire import Told, WireError
 from quartet_raft.requests import Applied, NotTaken, Outcome
 
 LOST: Final = Told(0, Outcome.UNKNOWN, 0, 0, b"")
+REASONS: Final[dict[bytes, Reason]] = {b"overloaded": "overloaded", b"too-large": "too-large"}
+"""The leader's refusals that mean the same on this node."""
 
 
 class _Link:
@@ -55,7 +58,7 @@ class Forwarder:
             finally:
                 link.waiting.pop(tag, None)
             if answers[0].outcome == Outcome.REFUSED:
-                raise NotTaken("overloaded" if answers[0].value == b"overloaded" else "no-leader", 0)
+                raise NotTaken(REASONS.get(answers[0].value, "no-leader"), 0)
             if answers[0].outcome == Outcome.APPLIED:
                 return Applied(answers[0].index, answers[0].value)
         raise OutcomeUnknown("the leader did not answer: the command may have been applied, or may still be")

@@ -8,7 +8,7 @@ import trio
 from quartet_raft.network.directory import Address
 from quartet_raft.network.handshake import Greeting, call, new_nonce
 from quartet_raft.network.transport import connect
-from quartet_raft.network.wire import Frames, Told, decode_answers, encode_commands, encode_read, framed
+from quartet_raft.network.wire import PIECE, Frames, Told, decode_answers, encode_commands, encode_read, framed
 
 READ_BYTES = 256 * 1024
 
@@ -20,6 +20,7 @@ class Lane:
     def __init__(self, stream: trio.abc.Stream) -> None:
         self._stream = stream
         self._frames = Frames()
+        self._pieces: list[bytes] = []
 
     @classmethod
     async def open(cls, address: Address, node: int, secret: bytes = b"", tls: ssl.SSLContext | None = None) -> "Lane":
@@ -46,7 +47,16 @@ class Lane:
             data = await self._stream.receive_some(READ_BYTES)
             if not data:
                 raise trio.EndOfChannel("the node closed the connection")
-            found = [told for payload in self._frames.feed(bytes(data)) for told in decode_answers(payload)]
+            found = []
+            for payload in self._frames.feed(bytes(data)):
+                for told in decode_answers(payload):
+                    if told.outcome == PIECE:
+                        self._pieces.append(told.value)
+                    elif self._pieces:
+                        found.append(told._replace(value=b"".join([*self._pieces, told.value])))
+                        self._pieces = []
+                    else:
+                        found.append(told)
             if found:
                 return found
 

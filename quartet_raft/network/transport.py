@@ -3,6 +3,7 @@
 A peer that takes nothing fills its buffer; what comes then is lost, which Raft mends, and the core is told.
 """
 
+import os
 import random
 import ssl
 from collections.abc import Callable
@@ -28,13 +29,15 @@ BROKEN: Final = (OSError, trio.BrokenResourceError, trio.ClosedResourceError, tr
 
 
 class _Peer:
-    __slots__ = ("address", "buffer", "complaint", "is_connected", "is_old", "member", "parts", "scope", "size", "wake")
+    __slots__ = ("address", "complaint", "idle", "is_connected", "is_old", "member", "parts", "scope", "size", "wake")
 
     def __init__(self, address: str) -> None:
         self.address = address
         self.parts: list[bytes] = []
         self.size = 0
         self.wake = trio.Event()
+        self.idle: trio.SocketStream | None = None
+        """The connection while its writer has nothing to send, unless it uses TLS."""
         self.is_connected = False
         self.member = 0
         """The member that last responded at this address; 0 if none."""
@@ -106,9 +109,20 @@ class TcpTransport:
         peer.size += len(payload)
 
     def flush(self) -> None:
-        """Let the writers go."""
+        """Send what the sockets take at once, and leave the rest to the writers."""
         for peer in self._peers.values():
+            if not peer.parts:
+                continue
+            if peer.idle is not None:
+                data = b"".join(peer.parts)
+                try:
+                    # Trio has no send that does not wait. The writer finds any error again.
+                    rest = data[os.write(peer.idle.socket.fileno(), data) :]
+                except OSError:
+                    rest = data
+                peer.parts, peer.size = [rest] if rest else [], len(rest)
             if peer.parts:
+                peer.idle = None
                 peer.wake.set()
 
     def connected(self) -> dict[int, bool]:
@@ -155,8 +169,6 @@ class TcpTransport:
             while True:
                 if await self._connect_once(number, peer):
                     pause_s = PAUSE_S[0]
-                    # Whatever waits was meant for a state of the peer that may be gone.
-                    peer.parts, peer.size = [], 0
                     self._unreachable(peer.member)
                 await trio.sleep(pause_s * random.uniform(0.5, 1))
                 pause_s = min(PAUSE_S[1], pause_s * 2)
@@ -182,7 +194,8 @@ class TcpTransport:
         except BROKEN:
             return False
         finally:
-            peer.is_connected = False
+            # Whatever waits may begin in the middle of a frame, and was meant for a state of the peer that may be gone.
+            peer.is_connected, peer.parts, peer.size = False, [], 0
             await trio.aclose_forcefully(stream)
         return True
 
@@ -215,7 +228,11 @@ class TcpTransport:
                 while True:
                     if not peer.parts:
                         peer.wake = trio.Event()
-                        await peer.wake.wait()
+                        peer.idle = stream if isinstance(stream, trio.SocketStream) else None
+                        try:
+                            await peer.wake.wait()
+                        finally:
+                            peer.idle = None
                     data = b"".join(peer.parts)
                     peer.parts, peer.size = [], 0
                     with trio.fail_after(SEND_TIMEOUT_S):

@@ -3,12 +3,14 @@
 peer      a message, as in `core.codec`
 client →  b"W" and a `Propose` as in `core.codec` (tags are the client's own), or b"R" tag i64, key
 → client  b"A" answers, each: tag i64, outcome u8, index i64, leader u32, size u32, result or reason
+An answer that does not fit into a frame comes in pieces with the same tag; all but the last have the outcome `PIECE`.
 
 Nodes of the first release began with a `Hello` instead, and are still understood:
 hello     b"QRAFT1" kind(1: P peer, C client) from u32, to u32, HTTP URL of the sender
 """
 
 import struct
+from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from host.api import HostError
@@ -17,6 +19,10 @@ from quartet_raft.core.inputs import Propose
 
 FRAME_BYTES_MAX: Final = 4 * 1024 * 1024
 """A larger frame ends the connection. Batches and chunks of snapshots are far below."""
+ENTRY_BYTES_MAX: Final = FRAME_BYTES_MAX - 1024
+"""The largest command, or piece of an answer, that a frame has room for."""
+PIECE: Final = 255
+"""Earlier releases take this outcome for "unknown", which fails that request alone."""
 PEER: Final = b"P"
 CLIENT: Final = b"C"
 MAGIC: Final = b"QRAFT1"
@@ -126,6 +132,26 @@ def encode_answers(answers: list[Told]) -> bytes:
         parts.append(_ANSWER.pack(tag, outcome, index, leader, len(value)))
         parts.append(value)
     return b"".join(parts)
+
+
+def frame_answers(answers: list[Told]) -> Iterator[bytes]:
+    """Answers of any size to a client, in frames that it accepts."""
+    batch: list[Told] = []
+    size = 0
+    for told in answers:
+        for piece in (told,) if len(told.value) <= ENTRY_BYTES_MAX else _pieces(told):
+            if batch and size + len(piece.value) > ENTRY_BYTES_MAX:
+                yield framed(encode_answers(batch))
+                batch, size = [], 0
+            batch.append(piece)
+            size += _ANSWER.size + len(piece.value)
+    yield framed(encode_answers(batch))
+
+
+def _pieces(told: Told) -> Iterator[Told]:
+    for at in range(0, len(told.value), ENTRY_BYTES_MAX):
+        end = at + ENTRY_BYTES_MAX
+        yield told._replace(outcome=PIECE if end < len(told.value) else told.outcome, value=told.value[at:end])
 
 
 def decode_answers(payload: bytes) -> list[Told]:

@@ -13,6 +13,7 @@ Invariants, and what stands on them:
   acknowledged (the classic loss of "Protocol-Aware Recovery for Consensus-Based Storage", FAST'18).
 - The number of the last fsynced frame is also noted in a file of its own (`synced`), without an fsync: it may be too
   old, never too new. What it covers and cannot be read was damaged, even at the very end.
+- The file `applied` names a committed entry, also without an fsync. A node that restarts applies its log up to there.
 - A snapshot is fsynced and renamed before the frame that refers to it is written.
 - (term, vote) stand in every record, as one.
 - The first write or fsync that fails poisons the store: it takes nothing more, and tells nobody that anything is

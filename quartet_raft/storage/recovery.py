@@ -21,6 +21,7 @@ from quartet_raft.storage.frames import (
 )
 
 _MARK: Final = struct.Struct("<QI")
+_PLACE: Final = struct.Struct("<qq")
 _MENDING: Final = "restore the node from another, under a new id"
 
 
@@ -85,6 +86,22 @@ def read_mark(path: Path) -> int:
     except (OSError, struct.error):
         return 0
     return int(sequence) if crc == crc32(sequence.to_bytes(8, "little")) else 0
+
+
+def encode_applied(index: int, term: int) -> bytes:
+    """The content of the file `applied`."""
+    place = _PLACE.pack(index, term)
+    return place + crc32(place).to_bytes(4, "little")
+
+
+def read_applied(path: Path) -> tuple[int, int]:
+    """The index and term of an entry that the node has applied; (0, 0) when that is not known (any more)."""
+    try:
+        data = path.read_bytes()
+        index, term = _PLACE.unpack_from(data)
+    except (OSError, struct.error):
+        return 0, 0
+    return (index, term) if data == encode_applied(index, term) else (0, 0)
 
 
 def recover(folder: Path, node: int) -> Recovered:

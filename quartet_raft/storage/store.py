@@ -4,7 +4,7 @@ import fcntl
 import os
 import secrets
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
@@ -21,7 +21,7 @@ from quartet_raft.storage.frames import (
     encode_record,
     encode_segment_head,
 )
-from quartet_raft.storage.recovery import Recovered, Segment, encode_mark, recover
+from quartet_raft.storage.recovery import Recovered, Segment, encode_applied, encode_mark, read_applied, recover
 from quartet_raft.storage.snapshot_files import (
     SnapshotWriter,
     read_snapshot,
@@ -59,6 +59,8 @@ class Storage:
         self.is_poisoned = False
         self.syncs = 0
         self.bytes_written = 0
+        self.applied = (0, 0)
+        """The index and term that `note_applied` had last written when the store was opened."""
         self._lock = -1
         self._mark = -1
         self._descriptor = -1
@@ -113,6 +115,7 @@ class Storage:
         self._segments = found.segments
         self._sequence = found.sequence
         self._snapshot, self._compact_to = found.snapshot, found.compact_to
+        self.applied = read_applied(self.folder / "applied")
         self._cut_tail()
         # What a crash left in the page cache was read, but is not on the disk yet; the node would count it as such.
         self.files.sync(self._descriptor)
@@ -125,6 +128,7 @@ class Storage:
         """Write the first frame of a new log, removing leftovers from an earlier attempt that crashed."""
         for segment in found.segments:
             segment.path.unlink()
+        (self.folder / "applied").unlink(missing_ok=True)
         persist = Persist(0, first.term, first.vote, 0, False, first.snapshot, first.entries)
         self._write(self.prepare([persist]))
         return first
@@ -169,6 +173,18 @@ class Storage:
         except OSError as error:
             self.is_poisoned = True
             raise StorageFailed(f"writing to {self.folder} failed: {error.strerror or error}") from error
+
+    def note_applied(self, index: int, term: int) -> None:
+        """Note that this entry is committed, without an fsync. Blocks.
+
+        A node that loses the note only waits for its leader after a restart, so a failure is ignored.
+        """
+        with suppress(OSError):
+            descriptor = os.open(self.folder / "applied", os.O_WRONLY | os.O_CREAT, 0o600)
+            try:
+                os.pwrite(descriptor, encode_applied(index, term), 0)
+            finally:
+                os.close(descriptor)
 
     # --- A snapshot that is written while batches go on, in other threads
 

@@ -10,6 +10,7 @@ from host.api import Request, Response, Router
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.store import Store
+from quartet_raft.health import Health
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.runner import NodeRunner
 
@@ -19,7 +20,8 @@ CONTENT_TYPE = b"text/plain; version=0.0.4; charset=utf-8"
 class _Node(Collector):
     """Reads the node when Prometheus asks."""
 
-    def __init__(self, runner: NodeRunner, store: Store, transport: TcpTransport) -> None:
+    def __init__(self, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health | None) -> None:
+        self._health = health
         self._runner = runner
         self._store = store
         self._transport = transport
@@ -39,6 +41,12 @@ class _Node(Collector):
             "voters": ("Members with a vote", len(node.configuration.voters)),
             "learners": ("Members without a vote", len(node.configuration.learners)),
             "keys": ("Keys in the store", len(self._store)),
+            "log_size_bytes": ("The size of the log in memory", self._runner.snapshots.log_bytes),
+            "snapshot_size_bytes": ("The size of the newest snapshot", len(node.snapshot.data)),
+            "store_size_bytes": ("The size of the store, as the quota counts it", self._store.size_bytes),
+            "store_quota_bytes": ("The size at which the store refuses writes", self._store.quota_bytes),
+            "revision": ("The revision of the store", self._store.revision),
+            "leases": ("Leases in the store", self._store.lease_count),
         }
         for name, (text, value) in gauges.items():
             yield GaugeMetricFamily(f"quartet_raft_{name}", text, value)
@@ -49,6 +57,12 @@ class _Node(Collector):
         }
         for name, (text, value) in counters.items():
             yield CounterMetricFamily(f"quartet_raft_{name}", text, value)
+        if (health := self._health) is not None:
+            text = "1 while the node cannot commit or catch up; /status says why"
+            yield GaugeMetricFamily("quartet_raft_is_stalled", text, int(bool(health.problem)))
+            text = "For how long the disk has finished no write that waits"
+            yield GaugeMetricFamily("quartet_raft_disk_wait_seconds", text, health.disk_wait_s)
+            yield CounterMetricFamily("quartet_raft_leader_changes", "Leaders seen", health.leader_changes)
         connected = GaugeMetricFamily("quartet_raft_peer_connected", "1 while a peer can be reached", labels=["peer"])
         for number, is_there in self._transport.connected().items():
             connected.add_metric([str(number)], int(is_there))
@@ -61,10 +75,12 @@ class _Node(Collector):
         yield behind
 
 
-def add_metrics(router: Router, runner: NodeRunner, store: Store, transport: TcpTransport) -> None:
+def add_metrics(
+    router: Router, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health | None = None
+) -> None:
     """Add `GET /metrics`."""
     registry = CollectorRegistry()
-    registry.register(_Node(runner, store, transport))
+    registry.register(_Node(runner, store, transport, health))
 
     @router.get("/metrics")
     async def metrics(request: Request) -> Response:

@@ -20,11 +20,11 @@ def add_probes(
     router: Router, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health | None = None
 ) -> None:
     """Add all of them to a router."""
-    add_metrics(router, runner, store, transport)
+    add_metrics(router, runner, store, transport, health)
 
     @router.get("/status")
     async def status(request: Request) -> Response:
-        return json_response(status_of(runner, transport.connected()))
+        return json_response(status_of(runner, transport.connected(), health))
 
     @router.get("/livez")
     async def livez(request: Request) -> Response:
@@ -33,18 +33,24 @@ def add_probes(
     @router.get("/readyz")
     async def readyz(request: Request) -> Response:
         node = runner.node
-        try:
-            # A linearizable read shows that a majority answers and that this node has caught up.
-            await runner.read(b"", READY_TIMEOUT_S)
-            problem = "" if node.id in node.configuration.voters else "this node has no vote yet"
-        except (NotTaken, OutcomeUnknown, NodeStopped):
-            problem = "this node is behind, or no majority answers" if node.leader else "no leader is known"
+        # Reads go on while disks hang, so only `health` knows of that.
+        problem = f"this node cannot commit: {health.problem}" if health and health.problem else await _try_read(runner)
         if problem:
             raise HttpProblem(503, problem, type="not-ready", headers={"Retry-After": "1"})
         return json_response({"id": number_of(runner.id), "leader": number_of(node.leader)})
 
 
-def status_of(runner: NodeRunner, connected: dict[int, bool]) -> dict[str, Any]:
+async def _try_read(runner: NodeRunner) -> str:
+    """Why the node is not ready, or "". A linearizable read shows that a majority answers and that it has caught up."""
+    node = runner.node
+    try:
+        await runner.read(b"", READY_TIMEOUT_S)
+    except (NotTaken, OutcomeUnknown, NodeStopped):
+        return "this node is behind, or no majority answers" if node.leader else "no leader is known"
+    return "" if node.id in node.configuration.voters else "this node has no vote yet"
+
+
+def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health | None = None) -> dict[str, Any]:
     """A node's status."""
     node = runner.node
     return {
@@ -62,4 +68,6 @@ def status_of(runner: NodeRunner, connected: dict[int, bool]) -> dict[str, Any]:
         "connected": [number for number, is_there in connected.items() if is_there],
         "syncs": runner.storage.syncs,
         "bytes_written": runner.storage.bytes_written,
+        "log_bytes": runner.snapshots.log_bytes,
+        "problem": health.problem if health is not None else "",
     }
