@@ -55,7 +55,7 @@ def _append(node: Node, event: Any, effects: Effects) -> str:
     for answer in effects.send:
         is_early = type(answer) is messages.AppendResponse and answer.success and answer.index == node.log.durable
         if is_early and node.log.durable < node.log.last_index:
-            text += f"; it confirms up to entry {node.log.durable} now, and the rest after the write"
+            text += f"; so far it confirms entry {node.log.durable}"
     return text
 
 

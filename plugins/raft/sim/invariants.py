@@ -73,7 +73,7 @@ class _Window(OrderedDict[Key, Value]):
         super().__init__()
         self._size = size
 
-    def setdefault(self, key: Key, value: Value, /) -> Value:  # type: ignore[override]
+    def setdefault(self, key: Key, value: Value, /) -> Value:
         known = super().setdefault(key, value)
         if len(self) > self._size:
             self.popitem(last=False)
@@ -220,7 +220,7 @@ class Invariants:
         self.checked["LeaderCompleteness"] += 1
         known = self._committed.get(index)
         if known is not None and index > node.log.start_index and node.log.term_at(index) != known[0]:
-            detail = f"leader {node.id} of term {node.term} lacks entry {index} of term {known[1]}"
+            detail = f"leader {node.id} of term {node.term} lacks entry {index} of term {known[0]}"
             self._report("LeaderCompleteness", detail)
 
     def _check_commit(self, machine: Observed, node: Node) -> None:

@@ -88,7 +88,7 @@ async def test_lab_and_its_branches_run_the_shipped_node(tmp_path: Path, clock: 
         replay = Replay(recording)
         assert replay.run()
         assert {type(core) for core in replay.cores.values()} == {NODES[NODE_VERSION]} == {ResponsiveNode}
-    assert any("and the rest after the write" in step["text"] for step in steps_between(branch, 0, 500))
+    assert any("so far it confirms entry" in step["text"] for step in steps_between(branch, 0, 500))
 
 
 def test_copy_of_the_shipped_node_has_all_its_fields() -> None:
