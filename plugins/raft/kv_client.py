@@ -92,9 +92,13 @@ async def read(runner: NodeRunner, key: bytes, timeout_s: float, *, lease: bool 
 
 
 def stale_read(runner: NodeRunner, key: bytes) -> Answer:
-    """Read this node's applied state, which may be stale."""
+    """Read this node's applied state, which may be stale. Raises HttpProblem 503 rather than deny a key on its disk."""
     machine = runner.machine
-    return _answer(runner, machine.applied_index, machine.read(key), trio.current_time())
+    output = machine.read(key)
+    if output == MISSING and runner.has_unapplied_writes:
+        detail = "this node holds writes that may be committed, and needs a leader to find out"
+        raise HttpProblem(503, detail, type="behind", headers={"Retry-After": "1"})
+    return _answer(runner, machine.applied_index, output, trio.current_time())
 
 
 def _answer(runner: NodeRunner, index: int, output: bytes, started: float) -> Answer:

@@ -8,7 +8,7 @@ from host.api import OutcomeUnknown
 from plugins.raft.process.upkeep import wait_for_upgrade
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, StoreError, check, encode_command, is_read
-from quartet_raft.core.store.records import Request, Result
+from quartet_raft.core.store.records import Range, Request, Result
 from quartet_raft.replica import Replica
 
 
@@ -49,9 +49,14 @@ class StoreClient:
             await self.wait_for_upgrade()
         if not is_read(request):
             return await self._write(request)
-        if not stale:
+        if not stale or self._could_deny_its_disk(request):
             await self._replica.read(b"", self._replica.options.timeout_s)
         return self.store.query(request)
+
+    def _could_deny_its_disk(self, request: Request) -> bool:
+        """Whether a stale answer could lack a key that is in this node's log."""
+        is_found = type(request) is Range and not request.end and self.store.value_of(request.key) is not None
+        return not is_found and self._replica.runner is not None and self._replica.runner.has_unapplied_writes
 
     async def wait_for_upgrade(self) -> None:
         """Wait until the store has revisions. Raises StoreError while older members prevent that, or NotTaken."""

@@ -33,7 +33,7 @@ class Feed:
         self._history = History() if store is None else store.history
         self._woken: trio.Event | None = None
         if store is not None:
-            store.listener, store.index = self, lambda: self.index()
+            store.listener, store.index = self, lambda: self.index()  # noqa: PLW0108 - `index` is set later
 
     def changed(self, key: bytes, value: bytes | None) -> None:
         """Wake the watchers."""
