@@ -51,21 +51,13 @@ class LabStore:
             raise HttpProblem(409, problem)
         if is_stale:
             await trio.lowlevel.checkpoint()
-            return self._stale_read(runner, key)
+            answer = kv_client.stale_read(runner, key)
+            if kv_client.is_missing(answer) and runner.has_unapplied_writes:
+                detail = f"n{runner.id} has not yet applied all that is on its disk: ask again when it has a leader"
+                raise HttpProblem(503, detail, headers={"Retry-After": "1"})
+            return answer
         operation = Operation("get", key)
         return await self._judged(operation, 1, lambda: kv_client.read(runner, key, self._timeout_s, lease=lease))
-
-    def _stale_read(self, runner: NodeRunner, key: bytes) -> Answer:
-        """Read what a node has applied. Raises HttpProblem 503 for a missing key that may be on its disk."""
-        answer = kv_client.stale_read(runner, key)
-        lab_node = self._cluster.nodes.get(runner.id)
-        on_disk = min(lab_node.last_at_start, runner.node.log.last_index) if lab_node is not None else 0
-        if kv_client.is_missing(answer) and answer.index < on_disk:
-            detail = (
-                f"n{runner.id} has restarted and applied {answer.index} of its {on_disk} entries: wait for a leader"
-            )
-            raise HttpProblem(503, detail, headers={"Retry-After": "1"})
-        return answer
 
     def _lease_problem(self, runner: NodeRunner) -> str:
         """Why a lease of this node says nothing; "" when it does. Clocks that differ break it (thesis §6.4.1)."""

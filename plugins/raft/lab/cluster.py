@@ -128,7 +128,7 @@ class Cluster:
             storage, found, self.core_settings, self.network, self, seed, self.settings.snapshot_every, self.threads
         )
         node = runner.node
-        data = encode_boot(found, seed, self.core_settings, node.commit_index)
+        data = encode_boot(found, seed, self.core_settings)
         self.recorder.add(Step(BOOT, self.now_us(), number, node.now_us, data), None)
         self.watch.started(node)
         if self.feed.is_watched:

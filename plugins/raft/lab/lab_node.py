@@ -59,8 +59,6 @@ class LabNode:
         self.runner: NodeRunner | None = None
         self.before = Before()
         """Where its node stood after the last step."""
-        self.last_at_start = 0
-        """The last entry on its disk when its node started."""
         self.flipped: tuple[Path, int] | None = None
         self._scope = trio.CancelScope()
         self._ended = ended
@@ -103,7 +101,6 @@ class LabNode:
             node_class=NODES[NODE_VERSION],
         )
         self.core = self.runner.node
-        self.last_at_start = self.core.log.last_index
         self.before = Before(commit=self.core.commit_index)
         self.state, self.reason = "up", ""
         self._scope = trio.CancelScope()

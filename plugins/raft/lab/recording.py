@@ -124,9 +124,9 @@ def effects_bytes(effects: Effects) -> bytes:
     return b"".join(parts)
 
 
-def encode_boot(durable: Durable, seed: int, settings: tuple[Any, ...], recalled: int = 0) -> bytes:
-    """The content of a BOOT step. `recalled` is the commit index that the node found on its disk, if any."""
-    return frozen.encode((durable, seed, settings, recalled) if recalled else (durable, seed, settings))
+def encode_boot(durable: Durable, seed: int, settings: tuple[Any, ...]) -> bytes:
+    """The content of a BOOT step."""
+    return frozen.encode((durable, seed, settings))
 
 
 class Recorder:

@@ -15,7 +15,6 @@ from quartet_raft.core.inputs import Input
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.node import Node
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
 
@@ -111,12 +110,10 @@ class Replay:
         return Played(self.done, step, event, effects)
 
     def _boot(self, step: Step) -> None:
-        durable, seed, settings, *recalled = frozen.decode(step.data)
+        durable, seed, settings = frozen.decode(step.data)
         if type(durable) is not Durable or type(settings) is not Settings:
             raise Malformed("a node starts from its disk and its settings")
-        core = self.cores[step.node] = self.node_class(step.node, settings, durable, Prng(seed), step.clock_us)
-        if recalled and isinstance(core, ResponsiveNode):
-            core.recall_commit(recalled[0], core.log.term_at(recalled[0]))
+        self.cores[step.node] = self.node_class(step.node, settings, durable, Prng(seed), step.clock_us)
         machine: Any = Sessions(KeyValue())
         self.machines[step.node] = machine
         self.is_up[step.node] = True
