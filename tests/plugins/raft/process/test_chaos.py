@@ -11,7 +11,8 @@ from typing import Any
 
 import pytest
 
-from plugins.raft.process.chaos import Run, run_chaos, verdict_of
+from plugins.raft.process.chaos import Run, main, verdict_of
+from plugins.raft.process.judge.faults import FAULTS
 from plugins.raft.process.local import LocalGroup, local_group
 from plugins.raft.sim.history import Seen
 from quartet_raft.core.kv import Operation
@@ -52,12 +53,13 @@ def insist(group: LocalGroup, number: int, method: str, body: Any = None) -> Any
 
 
 @pytest.mark.chaos
-@pytest.mark.slow
-def test_processes_killed_at_random_lose_no_acknowledged_write(tmp_path: Path) -> None:
-    found = run_chaos(tmp_path, 4, seed=1)
-    assert found["verdict"] == "holds", found
-    assert found["acknowledged"] > 10
-    assert found["kills"] > 0
+def test_group_that_is_broken_in_every_way_keeps_its_promises(capsys: pytest.CaptureFixture[str]) -> None:
+    code = main(["--seconds", "0", "--clients", "4", "--seed", "1"])
+    found = json.loads(capsys.readouterr().out)
+    assert (code, found["verdict"]) == (0, "holds"), found
+    assert set(found["broken"]) == set(FAULTS)
+    assert found["acknowledged"] > 100
+    assert {"get", "put", "cas", "watched", "lease_ended"} <= set(found["counts"])
 
 
 @pytest.mark.chaos
