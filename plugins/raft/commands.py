@@ -18,11 +18,11 @@ from plugins.raft.sim.days import LATER, plan_of
 from plugins.raft.sim.link import LinkError, decode_link, encode_link
 from plugins.raft.sim.outcome import Outcome
 from plugins.raft.sim.plan import Plan
-from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.rules import RULES, rule_named
 from plugins.raft.sim.shrink import RUNS_MAX, shrink
-from plugins.raft.sim.soak import Found, Total, search, soak
+from plugins.raft.sim.soak import Found, Total, search, soak, world_of
 from plugins.raft.sim.violation import Violation
+from plugins.raft.sim.wide.days import wide_plan_of
 from plugins.raft.sim.world import World
 
 T = TypeVar("T")
@@ -62,6 +62,16 @@ def _add_rule(parser: ArgumentParser) -> None:
     parser.add_argument("--rule", type=_rule, default="", metavar="NAME", help="run nodes without this rule")
 
 
+def _chosen_plan(arguments: Namespace) -> Plan:
+    """The plan of the link, or else of the seed. Nodes that lack a rule run without the store, as in `rules`."""
+    plan: Plan = arguments.link or (plan_of if arguments.rule else wide_plan_of)(arguments.seed, arguments.rule)
+    return plan
+
+
+def _outcome_document(outcome: Outcome) -> dict[str, Any]:
+    return {**outcome._asdict(), "exercised": dict(outcome.exercised)}
+
+
 async def _each(steps: Iterator[T]) -> T:
     """Go through all steps and return the last; other tasks, and Ctrl-C, get their turn in between."""
     last = next(steps)
@@ -99,7 +109,7 @@ def _run_steps(world: World, steps_max: int | None, *, trace: bool) -> Outcome:
         while steps_max is None or world.events < steps_max:
             before = world.spec_steps
             if not world.step():
-                check_end(world)
+                world.check_end()
                 break
             if trace and (line := _trace_line(world, before)) is not None:
                 sys.stdout.write(line + "\n")
@@ -110,14 +120,14 @@ def _run_steps(world: World, steps_max: int | None, *, trace: bool) -> Outcome:
 
 async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
     """Run one plan and print the result. Exit code 0 if no guarantee was violated, else 1."""
-    plan = arguments.link or plan_of(arguments.seed, arguments.rule)
+    plan = _chosen_plan(arguments)
     # The specification objects to what a node without a rule does, before anything comes of it: `--trace` shows that.
-    world = World(plan, spec=arguments.trace or not plan.rule)
+    world = world_of(plan, spec=arguments.trace or not plan.rule)
     if arguments.trace or arguments.steps is not None:
         outcome = _run_steps(world, arguments.steps, trace=arguments.trace)
     else:
         outcome = world.run()
-    _print({"link": encode_link(plan), **outcome._asdict(), "faults": len(plan.faults), "nodes": plan.nodes})
+    _print({"link": encode_link(plan), **_outcome_document(outcome), "faults": len(plan.faults), "nodes": plan.nodes})
     return 1 if outcome.violation else 0
 
 
@@ -145,7 +155,7 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     """Run many seeds and print the sum. Exit code 0 when every promise was kept in each, else 1."""
     started, total = time.process_time(), Total()
     has_spec = not arguments.no_spec
-    drawn = soak(arguments.first, arguments.seeds, arguments.rule, spec=has_spec)
+    drawn = soak(arguments.first, arguments.seeds, arguments.rule, spec=has_spec, is_wide=not arguments.rule)
     later = soak(LATER + arguments.first, -(-arguments.seeds // 4), arguments.rule, spec=has_spec)
     for plan, outcome in chain(drawn, later):
         total = total.plus(plan, outcome)
@@ -177,14 +187,14 @@ def _shrink_arguments(parser: ArgumentParser) -> None:
 
 async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
     """Shorten a failing run; prints it with its link. Exit code 2 when it breaks none."""
-    plan = arguments.link or plan_of(arguments.seed, arguments.rule)
+    plan = _chosen_plan(arguments)
     try:
         small = shrink(plan, runs_max=arguments.runs)
     except ValueError as error:
         sys.stderr.write(f"{error}\n")
         return 2
-    outcome = World(small, spec=False).run()
-    document = {"link": encode_link(small), **outcome._asdict()}
+    outcome = world_of(small, spec=False).run()
+    document = {"link": encode_link(small), **_outcome_document(outcome)}
     document["faults"] = [f"{fault.at_us / 1000:g} ms {fault.kind.name} {fault.a} {fault.b}" for fault in small.faults]
     _print(document)
     return 0

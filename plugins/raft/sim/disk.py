@@ -34,6 +34,11 @@ class Disk:
         self.term, self.vote, self.snapshot, self.entries = 0, 0, durable.snapshot, []
         self.is_damaged = False
 
+    def load(self, durable: Durable) -> None:
+        """Replace all that is on the disk of a stopped node."""
+        self.term, self.vote, self.snapshot = durable.term, durable.vote, durable.snapshot
+        self.entries = list(durable.entries)
+
     def synced(self) -> int:
         """The fsync under way is done. Returns the last token that it covers."""
         count, self.syncing = self.syncing, 0

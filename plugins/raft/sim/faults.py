@@ -24,6 +24,7 @@ ON_A_NODE: Final = frozenset(
         FaultKind.SLOW_DISK,
         FaultKind.CAMPAIGN,
         FaultKind.PROPOSE,
+        *(kind for kind in FaultKind if kind >= FaultKind.WALL_CLOCK),
     }
 )
 """Faults of one node."""

@@ -20,12 +20,13 @@ from typing import Any, Final
 from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.plan import FAULTS_MAX, Fault, FaultKind, Plan
 from plugins.raft.sim.rules import FIRST_NODE_VERSION, node_class
+from plugins.raft.sim.wide.days import wide_plan_of
 
 LINK_CHARACTERS_MAX: Final = 8192
 """More than the longest plan needs."""
 SEED_MAX: Final = (1 << 62) - 1
 
-_DRAWN: Final = re.compile(r"(?:v([0-9]{1,3}))?([s])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
+_DRAWN: Final = re.compile(r"(?:v([0-9]{1,3}))?([sw])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
 _NUMBERS: Final = {
     "p1.": Plan._fields[: Plan._fields.index("rule")],
     "p2.": tuple(name for name in Plan._fields if name not in ("rule", "faults")),
@@ -87,7 +88,7 @@ def decode_link(link: str) -> Plan:
 
 
 def _drawn(letter: str, seed: int, rule: str, node_version: int) -> Plan:
-    return plan_of(seed, rule, node_version)
+    return (wide_plan_of if letter == "w" else plan_of)(seed, rule, node_version)
 
 
 def _bytes_of(text: str) -> bytes:

@@ -14,3 +14,5 @@ class Outcome(NamedTuple):
     committed: int
     operations: int
     trace_hash: str
+    exercised: tuple[tuple[str, int], ...] = ()
+    """How often a wide run met each feature and fault."""

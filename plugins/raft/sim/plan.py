@@ -17,6 +17,8 @@ NODES_MAX: Final = 9
 CLIENTS_MAX: Final = 16
 FAULTS_MAX: Final = 200
 DURATION_MS_MAX: Final = 60_000
+WALL_RIGHT: Final = 30_000
+"""The `b` of WALL_CLOCK that sets a clock right."""
 
 
 class FaultKind(IntEnum):
@@ -71,6 +73,18 @@ class FaultKind(IntEnum):
     """Node `a` is a voter no longer, in a single step."""
     DEMOTE = 23
     """Voter `a` becomes a learner, in a single step."""
+    WALL_CLOCK = 24
+    """The wall clock of node `a` jumps to `b` - WALL_RIGHT seconds off. This and all below need a wide plan."""
+    DISK_HANG = 25
+    """The disk of node `a` finishes no write for `b` ms."""
+    DISK_LOST = 26
+    """Node `a` loses its disk, and starts with an empty one after `b` ms. `wide.storage` says when."""
+    DISK_COPY = 27
+    """The disk of node `a` is copied."""
+    DISK_RESTORE = 28
+    """Node `a` starts from the copy of its disk. `wide.storage` says when."""
+    OTHER_GROUP = 29
+    """For `b` ms, the address of node `a` is swapped with that of node `a` of a group with the same name."""
 
 
 class Fault(NamedTuple):
@@ -124,6 +138,17 @@ class Plan(NamedTuple):
     """Which of `rules.NODES` runs. Released links replay on version 1."""
     is_wide: bool = False
     """Whether every machine also runs the store, with its clients, watchers and leases, and has an identity."""
+    holders: int = 0
+    """Clients that hold leases. This and the fields below count only in a wide plan."""
+    watchers: int = 0
+    upgrade_ms: int = 0
+    """From when on a leader upgrades the store."""
+    quota_bytes: int = 1 << 20
+    history_bytes: int = 1 << 20
+    log_bytes: int = 0
+    """The node's limits on entries in flight, below a snapshot, and kept for a refill; 0 leaves the shipped ones."""
+    probe_ms: int = 2
+    """The longest time between two probes of a node that looks for its group."""
 
     def settings(self) -> Settings:
         """The settings of the nodes."""
@@ -131,7 +156,7 @@ class Plan(NamedTuple):
             pre_vote=self.pre_vote,
             check_quorum=self.check_quorum,
             lease_reads=self.lease_reads,
-            snapshot_chunk_bytes=256,
+            snapshot_chunk_bytes=2048 if self.is_wide else 256,
             snapshot_trailing_entries=self.trailing,
             batch_entries_max=self.batch,
             inflight_max=self.window,
@@ -158,6 +183,13 @@ class Plan(NamedTuple):
             "window": (1, 1024),
             "trailing": (0, 1_000_000),
             "node_version": (1, NODE_VERSION),
+            "holders": (0, CLIENTS_MAX),
+            "watchers": (0, CLIENTS_MAX),
+            "upgrade_ms": (0, DURATION_MS_MAX),
+            "quota_bytes": (0, 1 << 40),
+            "history_bytes": (0, 1 << 40),
+            "log_bytes": (0, 1 << 40),
+            "probe_ms": (1, 1000),
             "stubborn": (0, CLIENTS_MAX),
         }
         values = self._asdict()
@@ -185,7 +217,10 @@ class Plan(NamedTuple):
             found.append(f"there is no node {fault.a}")
         if kind in (FaultKind.CUT, FaultKind.MEND) and not 0 <= fault.b <= self.nodes:
             found.append(f"there is no node {fault.b}")
-        if kind == FaultKind.SKEW and not 900 <= fault.b <= 1100:
+        if kind >= FaultKind.WALL_CLOCK and not self.is_wide:
+            found.append(f"{kind.name} needs a wide plan")
+        slowest, fastest = (500, 2000) if self.is_wide else (900, 1100)
+        if kind == FaultKind.SKEW and not slowest <= fault.b <= fastest:
             found.append(f"a clock does not run at {fault.b} permille")
         if not 0 <= fault.b <= DURATION_MS_MAX:
             found.append(f"{fault.b} is out of range")

@@ -8,6 +8,20 @@ from plugins.raft.sim.soak import Found, Total
 
 SHOWN_MAX = 100
 """Failures that are listed; all are counted."""
+WIDE_LIMITS = """\
+In a wide run, every machine runs the shipped node, store, watcher, lease clock and decisions about identity. A model of
+etcd's semantics judges each result. The Trio code around them (HTTP, TCP, files) is not simulated.
+
+| fault | what is promised |
+| --- | --- |
+| outage | Time without a leader never counts against a lease. With a leader that is paused or cut off, at most two \
+election time-outs and two ticks (500 ms here) count. |
+| wrong clock | Wall clocks do not matter after the upgrade. A monotonic clock that is more than 1 % fast shortens a \
+lease in proportion. |
+| lost disk | It is injected while a majority of the voters keeps theirs. Otherwise the group needs `recover`. |
+| older copy | A copy from an earlier run is injected when a peer can notice it. A copy from the latest run is \
+injected when a majority of the others holds all that it forgets, and no election is under way. Raft is not safe \
+against other copies. |"""
 
 
 class SoakRun(NamedTuple):
@@ -33,6 +47,7 @@ def soak_document(run: SoakRun) -> dict[str, Any]:
         "elections": total.elections,
         "committed_entries": total.committed,
         "client_operations": total.operations,
+        "exercised": dict(total.exercised),
         "specification": run.has_spec,
         "python": run.python,
         "cpu_s": round(run.seconds, 1),
@@ -59,7 +74,7 @@ def soak_page(run: SoakRun) -> str:
         "",
         "| what | how many |",
         "| --- | --- |",
-        f"| runs: seeds {run.first:,} to {last:,}, and a quarter as many with member and disk faults |"
+        f"| runs: wide seeds {run.first:,} to {last:,}, and a quarter as many with inherited changes and slow disks |"
         f" {total.runs:,} |",
         f"| **violations** | **{len(total.failures):,}** |",
         f"| simulated events, the invariants checked after each | {total.events:,} |",
@@ -75,6 +90,10 @@ def soak_page(run: SoakRun) -> str:
             "The specification is the transcription of the published `raft.tla` in `plugins/raft/sim/spec.py`. It was",
             "not checked against the original by TLC, only by reading both.",
         ]
+    if total.exercised:
+        lines += ["", "## What the wide runs exercised", "", "| what | how often |", "| --- | --- |"]
+        lines += [f"| {name} | {count:,} |" for name, count in total.exercised]
+        lines += ["", WIDE_LIMITS]
     lines += [
         f"- `{encode_link(plan)}` {outcome.violation}: {outcome.detail}" for plan, outcome in total.failures[:SHOWN_MAX]
     ]

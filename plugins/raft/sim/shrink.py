@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from plugins.raft.sim.plan import MS, Fault, Plan
-from plugins.raft.sim.world import World
+from plugins.raft.sim.soak import world_of
 
 RUNS_MAX: Final = 600
 
@@ -19,7 +19,7 @@ Judge = Callable[[Plan], str]
 
 def violation_of(plan: Plan) -> str:
     """Run a plan and return the violation's name. Skips the specification check, which would fail first."""
-    return World(plan, spec=False).run().violation
+    return world_of(plan, spec=False).run().violation
 
 
 def shrink(plan: Plan, judge: Judge = violation_of, runs_max: int = RUNS_MAX) -> Plan:
@@ -71,10 +71,14 @@ def _simpler(plan: Plan) -> Iterator[Plan]:
     for duration in (end, plan.duration_ms // 2, plan.duration_ms * 3 // 4):
         if 0 < duration < plan.duration_ms:
             yield plan._replace(duration_ms=duration)
-    if plan.settle_ms:
+    if plan.settle_ms and not plan.is_wide:  # A wide run ends by itself, and less time only makes it fail to recover.
         yield plan._replace(settle_ms=0)
         yield plan._replace(settle_ms=plan.settle_ms // 2)
     yield plan._replace(clients=0, stubborn=0)
+    yield plan._replace(holders=0)
+    yield plan._replace(watchers=0)
+    yield plan._replace(upgrade_ms=0)
+    yield plan._replace(log_bytes=0)
     yield plan._replace(loss=0)
     yield plan._replace(duplicate=0)
     yield plan._replace(late=0)

@@ -1,5 +1,6 @@
 """Many runs: a soak over seeds, and the search for the first seed that catches a rule's absence."""
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -7,6 +8,8 @@ from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.outcome import Outcome
 from plugins.raft.sim.plan import Plan
 from plugins.raft.sim.rules import Rule
+from plugins.raft.sim.wide.days import wide_plan_of
+from plugins.raft.sim.wide.world import WideWorld
 from plugins.raft.sim.world import World
 
 
@@ -19,6 +22,7 @@ class Total(NamedTuple):
     committed: int = 0
     operations: int = 0
     failures: tuple[tuple[Plan, Outcome], ...] = ()
+    exercised: tuple[tuple[str, int], ...] = ()
 
     def plus(self, plan: Plan, outcome: Outcome) -> "Total":
         """With one run more."""
@@ -29,14 +33,22 @@ class Total(NamedTuple):
             self.committed + outcome.committed,
             self.operations + outcome.operations,
             (*self.failures, (plan, outcome)) if outcome.violation else self.failures,
+            tuple(sorted((Counter(dict(self.exercised)) + Counter(dict(outcome.exercised))).items())),
         )
 
 
-def soak(first: int, count: int, rule: str = "", *, spec: bool = True) -> Iterator[tuple[Plan, Outcome]]:
+def world_of(plan: Plan, *, spec: bool = True) -> World:
+    """The world that runs a plan. Raises ValueError for a plan that has problems."""
+    return (WideWorld if plan.is_wide else World)(plan, spec=spec)
+
+
+def soak(
+    first: int, count: int, rule: str = "", *, spec: bool = True, is_wide: bool = False
+) -> Iterator[tuple[Plan, Outcome]]:
     """Run seeds starting at `first`. Yields after each run so the caller can inspect it or stop."""
     for seed in range(first, first + count):
-        plan = plan_of(seed, rule)
-        yield plan, World(plan, spec=spec).run()
+        plan = (wide_plan_of if is_wide else plan_of)(seed, rule)
+        yield plan, world_of(plan, spec=spec).run()
 
 
 class Found(NamedTuple):

@@ -15,7 +15,7 @@ from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.network import Network
 from plugins.raft.sim.oracle import Oracle
 from plugins.raft.sim.outcome import Outcome
-from plugins.raft.sim.plan import MS, Fault, Plan
+from plugins.raft.sim.plan import MS, Fault, FaultKind, Plan
 from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.spec import Spec
 from plugins.raft.sim.violation import Violation
@@ -29,6 +29,7 @@ from quartet_raft.core.inputs import (
     Tick,
 )
 from quartet_raft.core.messages import Entry, Message, Snapshot
+from quartet_raft.core.node import Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import NEVER_US
 
@@ -147,10 +148,14 @@ class World(Loop):
             self._applied(machine, applied)
         if answers:
             self._answered(machine, answers)
-        if status is not None and node.role is LEADER:
-            self.elections += 1
+        if status is not None:
+            self._status_changed(machine, node)
         if status is not None or node.role is LEADER or event is _TICK:
             self.set_timer(machine)
+
+    def _status_changed(self, machine: Machine, node: Node) -> None:
+        if node.role is LEADER:
+            self.elections += 1
 
     def set_timer(self, machine: Machine) -> None:
         """Tick a node when it next wants to be."""
@@ -170,6 +175,7 @@ class World(Loop):
         """Start a node from its disk."""
         durable, seed, clock_us = machine.disk.recover(), self._prng.next(), machine.clock(self.now)
         node = self.node_class(machine.member, self.settings, durable, Prng(seed), clock_us)
+        self._prepare(machine, node)
         if self.is_noted:
             self._note_start(machine.id, clock_us, durable, seed)
         machine.started(node)
@@ -177,6 +183,9 @@ class World(Loop):
         if self.spec is not None:
             self.spec.started(node.id, node, machine.disk.entries)
         self.feed(machine, _TICK)
+
+    def _prepare(self, machine: Machine, node: Node) -> None:
+        """Tell a new node what its machine knows beside the log."""
 
     def restart(self, machine: Machine) -> None:
         """Start a node that is down, if its disk is well. One that lost its disk never comes back as who it was."""
@@ -192,8 +201,11 @@ class World(Loop):
         machine.stopped()
         self.invariants.check_disk(machine.member, machine.disk)
 
-    def _restored(self, machine: Machine, snapshot: Snapshot) -> None:
+    def _restore(self, machine: Machine, snapshot: Snapshot) -> None:
         self.oracle.check_snapshot(snapshot.index, snapshot.data[:], machine.id)
+
+    def _restored(self, machine: Machine, snapshot: Snapshot) -> None:
+        self._restore(machine, snapshot)
         machine.applied = snapshot.index
         machine.waiting = {index: known for index, known in machine.waiting.items() if index > snapshot.index}
 
@@ -360,7 +372,10 @@ class World(Loop):
             a = self.leader()
             if not a:
                 return
-        do_fault(self, fault.kind, a, fault.b)
+        self._inject(fault.kind, a, fault.b)
+
+    def _inject(self, kind: FaultKind, a: int, b: int) -> None:
+        do_fault(self, kind, a, b)
 
     def _heal(self) -> None:
         """Everything is well again: links, disks with room, and all nodes whose disk is not damaged."""

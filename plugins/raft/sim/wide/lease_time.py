@@ -1,0 +1,64 @@
+"""The time that may count against a lease, measured by the world's true time.
+
+- Time without any leader does not count at all.
+- When every leader is paused or cut off from its majority, only the beginning of that outage counts: two election
+  time-outs and two ticks. A leader learns of an outage only from a gap between its confirmations.
+- While a leader's monotonic clock is more than 1 % fast, time counts faster by as much. Wall clocks play no part.
+"""
+
+from typing import TYPE_CHECKING, Final
+
+from plugins.raft.sim.machine import Machine
+from quartet_raft.core.configuration import number_of
+from quartet_raft.core.store import TICK_US
+
+if TYPE_CHECKING:
+    from plugins.raft.sim.world import World
+
+TOLERATED_PERMILLE: Final = 1010
+
+
+class LeaseTime:
+    """A clock that stands still during outages. Call `update` after each change of leaders, links, pauses or clocks."""
+
+    def __init__(self, world: "World") -> None:
+        self._world = world
+        self._counted_us = 0
+        self._at_us = 0
+        self._permille = 0
+        """The fastest rate of a leader's clock, at least the tolerated one; 0 while nobody leads."""
+        self._outage_left_us: int | None = None
+        """How much more of the present outage may count; None while a leader can serve."""
+
+    def counted_us(self) -> int:
+        """The time that has counted since the beginning of the run."""
+        return self._counted_us + self._since_update_us()
+
+    def _since_update_us(self) -> int:
+        passed_us = -((self._at_us - self._world.now) * self._permille // TOLERATED_PERMILLE)
+        return passed_us if self._outage_left_us is None else min(passed_us, self._outage_left_us)
+
+    def update(self) -> None:
+        """Look at the world again."""
+        world, passed_us = self._world, self._since_update_us()
+        self._counted_us, self._at_us = self._counted_us + passed_us, world.now
+        leaders = [machine for machine in world.machines if machine.led_term]
+        self._permille = max((max(leader.clock_permille, TOLERATED_PERMILLE) for leader in leaders), default=0)
+        if any(self._can_serve(leader) for leader in leaders):
+            self._outage_left_us = None
+        elif self._outage_left_us is None or not leaders:
+            self._outage_left_us = 2 * (world.settings.election_timeout_us + TICK_US)
+        else:
+            self._outage_left_us -= passed_us
+
+    def _can_serve(self, leader: Machine) -> bool:
+        world, links = self._world, self._world.network.links
+        if leader.node is None or world.now < leader.paused_until:
+            return False
+        voters = [world.machines[number_of(voter)] for voter in leader.node.configuration.voters]
+        reached = [
+            other is leader or (links[leader.id][other.id] is not None and links[other.id][leader.id] is not None)
+            for other in voters
+            if other.node is not None and world.now >= other.paused_until
+        ]
+        return 2 * sum(reached) > len(voters)
