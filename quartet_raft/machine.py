@@ -1,10 +1,11 @@
 """Checks what a user's state machine does, and names the method and the entry of a mistake.
 
 A mistake that leaves the state intact fails one request: a result that is no bytes, or any mistake in `read`. Any other
-stops the node, because the state may be half changed, or could never be saved.
+stops the node, because the state may be half changed, or could never be saved. None from `apply` counts as b"".
 """
 
 import inspect
+import logging
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
@@ -16,6 +17,8 @@ _MISTAKE: Final = _MARK + b"!"
 _LITERAL: Final = _MARK + b"="
 """A result travels as bytes, through sessions and snapshots. It is a mistake's text after `_MISTAKE`. A machine's own
 result that begins with `_MARK` gets `_LITERAL` before it."""
+
+_log = logging.getLogger("quartet_raft")
 
 
 class MachineError(HostError):
@@ -34,11 +37,12 @@ def result_of(data: bytes) -> bytes:
 class CheckedSessions(Sessions):
     """Sessions whose methods raise MachineError for the machine's mistakes."""
 
-    __slots__ = ()
+    __slots__ = ("_has_warned",)
 
     def __init__(self, machine: Machine) -> None:
         """Raises TypeError for a method that is `async def`. The node would never run its body."""
         super().__init__(machine)
+        self._has_warned = False
         for method in ("apply", "snapshot", "restore", "freeze"):
             if inspect.iscoroutinefunction(found := getattr(machine, method, None)) or inspect.isasyncgenfunction(
                 found
@@ -53,6 +57,11 @@ class CheckedSessions(Sessions):
             raise MachineError(f"{self._raised('apply', self.applied_index, error)}. {hint}") from error
         if type(result) is bytes and not result.startswith(_MARK):
             return result
+        if result is None:
+            if not self._has_warned:
+                self._has_warned = True
+                _log.warning('%s; it counts as b""', self._returned("apply", self.applied_index, None, "bytes"))
+            return b""
         try:
             data = self._bytes("apply", self.applied_index, result)
         except MachineError as error:
