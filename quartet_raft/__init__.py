@@ -22,9 +22,19 @@ log, `network` connects the nodes, `replica` puts them together.
 from host.api import OutcomeUnknown as OutcomeUnknown
 from quartet_raft.core.sessions import Machine as Machine
 from quartet_raft.core.settings import Settings as Settings
+from quartet_raft.machine import MachineError as MachineError
 from quartet_raft.network.members import MembershipError as MembershipError
 from quartet_raft.replica import Replica as Replica
 from quartet_raft.replica import open_replica as open_replica
 from quartet_raft.requests import NotTaken as NotTaken
 
-__all__ = ["Machine", "MembershipError", "NotTaken", "OutcomeUnknown", "Replica", "Settings", "open_replica"]
+__all__ = [
+    "Machine",
+    "MachineError",
+    "MembershipError",
+    "NotTaken",
+    "OutcomeUnknown",
+    "Replica",
+    "Settings",
+    "open_replica",
+]

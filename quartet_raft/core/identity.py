@@ -106,7 +106,7 @@ def decide_start(node: Newcomer, reports: Mapping[int, Report], has_waited: bool
         return _join(node, begun, len(reports) + 1 == len(node.numbers), has_waited)
     if node.joins and not node.is_restored:
         return Wait(node.founder, "waits for a member of the group to answer" + _strangers(node, reports))
-    fresh = {number: r for number, r in reports.items() if not r.has_begun and r.group.origin == node.origin}
+    fresh = {number: r for number, r in reports.items() if not r.has_begun and _is_for(node, r)}
     for number, report in reports.items():
         if number not in fresh and not report.has_begun and not node.is_restored and node.number in report.members:
             return Wait(node.founder, f"is empty, but node {number} was restored from a backup: restore this one, too")
@@ -126,17 +126,24 @@ def decide_start(node: Newcomer, reports: Mapping[int, Report], has_waited: bool
 
 
 def decide_upgrade(
-    member: int, group: Group, own: Founder, members: tuple[int, ...], reports: Mapping[int, Report], random_id: str
+    member: int,
+    group: Group,
+    own: Founder,
+    members: tuple[int, ...],
+    reports: Mapping[int, Report],
+    random_id: str,
 ) -> Group | Founder:
     """Take one step towards the identity of a group of an earlier version. All `members`, by number, must answer.
 
-    Returns the group once it has an identity, and until then the record to save.
+    Returns the group once it has an identity, and until then the record to save. A node that was sent no log yet knows
+    no members.
     """
     number = number_of(member)
     ours = {other: report for other, report in reports.items() if report.group.id == group.id}
     for report in ours.values():
         # The id alone proves nothing. The token does, and so does the random part of a member that joined later.
-        if report.group.identity and ((number, own.token) in report.group.founders or number != member == report.met):
+        is_proven = (number, own.token) in report.group.founders or number != member == report.met
+        if report.group.identity and (is_proven or not members):
             return report.group
     others = {other: r.founder for other, r in ours.items() if other in members and r.founder is not None}
     if {number, *others} != set(members):
@@ -159,9 +166,14 @@ def is_older_copy(starts: int, remembered: Iterable[int]) -> bool:
     return any(count > starts for count in remembered)
 
 
+def _is_for(node: Newcomer, report: Report) -> bool:
+    """Whether a peer was started for the same name, first members and backup."""
+    return report.group.origin == node.origin and not (node.is_restored and report.name not in (None, node.name))
+
+
 def _may_join(node: Newcomer, report: Report) -> bool:
     """Whether a group that is under way can be the one that the node was started for."""
-    if report.group.origin == node.origin:
+    if _is_for(node, report):
         return True
     if node.is_restored or report.name not in (None, node.name):
         return False

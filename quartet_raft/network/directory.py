@@ -3,6 +3,8 @@
 Operators number nodes. The algorithm must tell a node from its predecessor, whose disk was lost and who may have voted:
 a *member* is therefore the number, with a generation above its lowest 32 bits. The first members of a group have
 generation 0; each later one draws its own when its folder is made.
+
+Release 0.1.1 ignores fields that it does not know, so it reads the file until the group has an identity.
 """
 
 import json
@@ -10,13 +12,18 @@ import secrets
 from dataclasses import asdict, dataclass, field
 from hashlib import sha256
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from host.api import sync_file, sync_folder
 from quartet_raft.core.configuration import Configuration, number_of
+from quartet_raft.core.identity import Founder, Founders, Group, Proposal
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed
 
 FILE: Final = "node.json"
+FOUNDER_FILE: Final = "founding.json"
+"""Exists while the node helps to choose its group's identity. Release 0.1.1 leaves it alone."""
+TOO_OLD: Final = "KEEP THIS FOLDER: it needs a later version than 0.1.1"
+"""As a key among the peers, this makes release 0.1.1 refuse the folder, and appears in its error."""
 
 
 class Address(NamedTuple):
@@ -42,8 +49,13 @@ def new_member(number: int) -> int:
     return (1 + secrets.randbelow((1 << 30) - 1)) << 32 | number
 
 
+def new_id() -> str:
+    """A random identity for a group, or token for a founder."""
+    return secrets.token_hex(16)
+
+
 def group_of(numbers: tuple[int, ...], name: str = "") -> str:
-    """The id of the group that these nodes form at their first start: all of them find the same."""
+    """The origin of the group that these nodes found: all of them find the same. Earlier versions used it as its id."""
     return sha256(f"{name}:{','.join(map(str, sorted(numbers)))}".encode()).hexdigest()[:16]
 
 
@@ -70,6 +82,29 @@ class Directory:
     peers: dict[int, Peer] = field(default_factory=dict)
     was_member: bool = False
     """Whether the group has counted this node among its members."""
+    identity: str = ""
+    """Empty while a member may run an earlier version. See `identity.Group` for this field and the next two."""
+    origin: str = ""
+    founders: Founders = ()
+    name: str | None = None
+    """None when it is not known: earlier versions did not store it."""
+    is_restored: bool = False
+    """The folder was made from a backup, and its group is not founded yet."""
+    all_upgraded: bool = False
+    """Whether it is known that no member runs the first release."""
+    starts: int = 0
+    """How often this member has started since its group has an identity."""
+    peer_starts: dict[int, int] = field(default_factory=dict)
+    """The same for each peer, by number, as it last said."""
+
+    @property
+    def own_group(self) -> Group:
+        """This node's group."""
+        return Group(self.group, self.identity, self.origin or self.group, self.founders)
+
+    def enter(self, group: Group) -> None:
+        """Make `group` this node's group."""
+        self.group, self.identity, self.origin, self.founders = group
 
     @property
     def number(self) -> int:
@@ -90,20 +125,10 @@ class Directory:
 
     def save(self, folder: Path) -> None:
         """Write the file atomically. Blocks. Raises StorageFailed."""
-        try:
-            self._write(folder)
-        except OSError as error:
-            raise StorageFailed(f"cannot write to {folder}: {error.strerror or error}") from error
-
-    def _write(self, folder: Path) -> None:
-        folder.mkdir(parents=True, exist_ok=True)
-        temporary = folder / f"{FILE}.new"
-        with temporary.open("w") as file:
-            json.dump(asdict(self), file, indent=1)
-            file.flush()
-            sync_file(file.fileno())
-        temporary.rename(folder / FILE)
-        sync_folder(folder)
+        document = asdict(self)
+        if self.identity or self.is_restored:
+            document["peers"][TOO_OLD] = {}
+        _write(folder / FILE, document)
 
 
 def load_directory(folder: Path) -> Directory | None:
@@ -111,8 +136,20 @@ def load_directory(folder: Path) -> Directory | None:
     path = folder / FILE
     try:
         document = json.loads(path.read_text())
-        peers = {int(number): Peer(**peer) for number, peer in document["peers"].items()}
-        return Directory(int(document["member"]), str(document["group"]), peers, bool(document["was_member"]))
+        return Directory(
+            int(document["member"]),
+            str(document["group"]),
+            {int(number): Peer(**peer) for number, peer in document["peers"].items() if number != TOO_OLD},
+            bool(document["was_member"]),
+            identity=str(document.get("identity", "")),
+            origin=str(document.get("origin", "")),
+            founders=_founders(document.get("founders", ())),
+            name=document.get("name"),
+            is_restored=bool(document.get("is_restored")),
+            all_upgraded=bool(document.get("all_upgraded")),
+            starts=int(document.get("starts", 0)),
+            peer_starts={int(number): int(count) for number, count in document.get("peer_starts", {}).items()},
+        )
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
@@ -122,3 +159,52 @@ def load_directory(folder: Path) -> Directory | None:
 def holds_a_log(folder: Path) -> bool:
     """Whether a node has run in this folder."""
     return any(folder.glob("*.wal"))
+
+
+def save_founder(folder: Path, origin: str, founder: Founder) -> None:
+    """Write the record atomically. Blocks. Raises StorageFailed."""
+    _write(folder / FOUNDER_FILE, {"origin": origin, "founder": founder})
+
+
+def open_founder(folder: Path, origin: str) -> Founder:
+    """The folder's record for this origin; a new one is saved if it has none. Blocks. Raises StorageError."""
+    path = folder / FOUNDER_FILE
+    try:
+        document = json.loads(path.read_text())
+        if document["origin"] == origin:
+            token, promised, accepted = document["founder"]
+            proposal = accepted and Proposal(tuple(accepted[0]), accepted[1], _founders(accepted[2]))
+            return Founder(token, tuple(promised), proposal)
+    except (FileNotFoundError, NotADirectoryError):
+        pass
+    except (OSError, ValueError, LookupError, TypeError) as error:
+        raise StorageDamaged(f"{path} cannot be read: {error} — delete this file") from None
+    founder = Founder(new_id())
+    save_founder(folder, origin, founder)
+    return founder
+
+
+def forget_founder(folder: Path) -> None:
+    """Delete the record, so that its token cannot prove later that the node took no part yet. Blocks."""
+    try:
+        (folder / FOUNDER_FILE).unlink(missing_ok=True)
+    except OSError as error:
+        raise StorageFailed(f"cannot write to {folder}: {error.strerror or error}") from error
+
+
+def _founders(pairs: Any) -> Founders:
+    return tuple((int(number), str(token)) for number, token in pairs)
+
+
+def _write(path: Path, document: dict[str, Any]) -> None:
+    folder, temporary = path.parent, path.with_name(f"{path.name}.new")
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        with temporary.open("w") as file:
+            json.dump(document, file, indent=1)
+            file.flush()
+            sync_file(file.fileno())
+        temporary.rename(path)
+        sync_folder(folder)
+    except OSError as error:
+        raise StorageFailed(f"cannot write to {folder}: {error.strerror or error}") from error

@@ -82,7 +82,8 @@ class Forwarder:
                 if peer is None or not peer.address:
                     return None
                 try:
-                    lane = await Lane.open(parse_address(peer.address), leader, self._secret, self._tls)
+                    address = parse_address(peer.address)
+                    lane = await Lane.open(address, leader, self._secret, self._tls, self._directory)
                 except (*BROKEN, WireError):
                     return None
                 self._link = _Link(leader, lane)

@@ -18,9 +18,12 @@ from typing import Final, Literal, TypeVar
 import trio
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from quartet_raft.core.identity import Founder, Founders, Group, is_same_group
 from quartet_raft.network.wire import Frames, WireError, framed
 
 MAGIC: Final = b"QRAFT2"
+VERSION: Final = 1
+"""Says that a node knows group identities and all commands of the store. Release 0.1.1 sends none, which reads as 0."""
 HANDSHAKE_BYTES_MAX: Final = 64 * 1024
 READ_BYTES: Final = 256 * 1024
 
@@ -52,6 +55,11 @@ class Greeting(_Record):
     configuration: int = -1
     """The index of the configuration by which the caller is a member; -1 when it is none by its own log."""
     known: dict[int, Known] = {}
+    version: int = 0
+    """`call` sets it."""
+    identity: str = Field(default="", max_length=64)
+    all_upgraded: bool = False
+    starts: int = 0
 
 
 class Challenge(_Record):
@@ -85,6 +93,20 @@ class Welcome(_Record):
     """The rejection is temporary: the accepting node is not running yet."""
     is_removed: bool = False
     """The refused node was a member, and is none any more."""
+    version: int = 0
+    identity: str = Field(default="", max_length=64)
+    origin: str = Field(default="", max_length=64)
+    founders: Founders = ()
+    name: str | None = None
+    founder: Founder | None = None
+    all_upgraded: bool = False
+    met_starts: int = 0
+    """How often the member in `met` had started when it last connected."""
+
+    @property
+    def own_group(self) -> Group:
+        """The group of the accepting side."""
+        return Group(self.group, self.identity, self.origin or self.group, self.founders)
 
 
 class OldPeer(WireError):
@@ -127,6 +149,29 @@ def proof_of(secret: bytes, side: Literal["caller", "answerer"], caller_nonce: s
     return hmac.new(secret, f"{side}:{caller_nonce}:{answerer_nonce}".encode(), "sha256").hexdigest()
 
 
+def why_apart(ours: Group, theirs: Group, number: int, version: int) -> str:
+    """Why node `number` of group `theirs` cannot work with a node of group `ours`; "" when it can."""
+    if is_same_group(ours, theirs):
+        return ""
+    if ours.id == theirs.id and not version:
+        return needs_upgrade(number)
+    if ours.id == theirs.id and not (ours.identity and theirs.identity):
+        return (
+            f"only one of node {number} and its peer has finished the upgrade of group {ours.id}. If this lasts, the "
+            "other is from another group, or its folder is older than the upgrade: start it with an empty folder"
+        )
+    return (
+        f"node {number} belongs to group {theirs.identity or theirs.id}, its peer to group {ours.identity or ours.id}. "
+        "They were started apart, and each keeps its data: move the folder of the wrong one away and start it again"
+    )
+
+
+def needs_upgrade(number: int) -> str:
+    """Why a group with an identity refuses a node, or with number 0 a client, of an earlier version."""
+    who = f"node {number}" if number else "the caller"
+    return f"{who} runs version 0.1.1 or older, and the group has finished its upgrade: upgrade it"
+
+
 async def next_payload(stream: trio.abc.Stream, frames: Frames) -> list[bytes]:
     """Wait for at least one payload. Raises EndOfChannel when the other side is gone."""
     while True:
@@ -143,12 +188,12 @@ async def call(stream: trio.abc.Stream, greeting: Greeting, secret: bytes) -> We
     Raises:
         OldPeer: the other side speaks the first release's protocol.
         Refused: it gives a reason why not.
-        WireError: it does not know the secret, or speaks something else.
+        WireError: it does not know the secret, belongs to another group, or speaks something else.
         trio.BrokenResourceError, trio.EndOfChannel: the connection broke.
     """
     frames = Frames()
     try:
-        await stream.send_all(encode_record(greeting))
+        await stream.send_all(encode_record(greeting.model_copy(update={"version": VERSION})))
         payloads = await next_payload(stream, frames)
     except (trio.EndOfChannel, trio.BrokenResourceError):
         raise OldPeer("the other side ended the connection at the greeting") from None
@@ -157,6 +202,11 @@ async def call(stream: trio.abc.Stream, greeting: Greeting, secret: bytes) -> We
         raise WireError("the other side has another secret: all nodes need the same --secret-file")
     await stream.send_all(encode_record(Proof(proof=proof_of(secret, "caller", greeting.nonce, challenge.nonce))))
     welcome = decode_record((await next_payload(stream, frames))[0], Welcome)
+    # Release 0.1.1 does not compare identities. Not even its word that the caller was removed may count.
+    is_checked = greeting.kind != "probe" and greeting.group and welcome.group and not welcome.is_starting
+    ours = Group(greeting.group, greeting.identity)
+    if is_checked and (reason := why_apart(ours, welcome.own_group, greeting.to, welcome.version)):
+        raise WireError(reason)
     if welcome.refused:
         raise Refused(welcome)
     return welcome

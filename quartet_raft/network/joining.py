@@ -1,25 +1,32 @@
-"""Decides how a node without a log starts: as an initial member, as a new one, or after losing its disk.
+"""Probes the peers of a node that starts, and carries out what `core.identity` decides from their answers."""
 
-A node that lost its disk may have voted, and acknowledged entries, that it does not remember. If it went on as if it
-were new, two leaders could be elected in one term, or an entry that was committed could be lost. So it asks the others
-first. When the group is under way and has met this number before, the node becomes another member with the same number:
-it has no vote until the leader has refilled it and put it in the place of its predecessor.
-"""
-
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from typing import Final
 
 import trio
 
-from quartet_raft.network.directory import Directory, Peer, group_of, new_member
+from quartet_raft.core.identity import Founder, Group, Newcomer, Report, Start, Wait, decide_start, is_older_copy
+from quartet_raft.network.directory import (
+    Directory,
+    Peer,
+    group_of,
+    new_id,
+    new_member,
+    open_founder,
+    parse_address,
+    save_founder,
+)
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call, new_nonce
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.transport import BROKEN, connect
 from quartet_raft.network.wire import CLIENT, Hello, WireError, encode_hello, encode_read, framed
 
 PATIENCE_S: Final = 3.0
-"""How long a node waits for all others to say that they never met it. Then it begins as a new member: always safe."""
+"""How long a node waits for peers that do not answer, before it founds a group or becomes a new member without them."""
 PAUSE_S: Final = 0.1
+GLANCE_S: Final = 1.0
+"""How long a node that has a group waits for the answers to its probes."""
 OLD: Final = Welcome(refused="it runs the first release")
 """Stands for the answer of a node that does not know this protocol."""
 
@@ -69,50 +76,113 @@ async def probe_all(options: NodeOptions, numbers: tuple[int, ...]) -> dict[int,
     return answers
 
 
+async def probe_known(options: NodeOptions, directory: Directory, numbers: Iterable[int]) -> dict[int, Welcome]:
+    """The answers of those who answer soon at the directory's addresses. The transport logs why a peer refuses."""
+    answers: dict[int, Welcome] = {}
+
+    async def ask(number: int, address: str) -> None:
+        if (answer := await probe_at(options, number, address)) is not None:
+            answers[number] = answer
+
+    async with trio.open_nursery() as nursery:
+        for number in numbers:
+            if number != options.id and number in directory.peers:
+                nursery.start_soon(ask, number, directory.peers[number].address)
+    return answers
+
+
+async def probe_at(options: NodeOptions, number: int, address: str) -> Welcome | None:
+    """Query the node at an address; None if it refuses or does not respond soon."""
+    with trio.move_on_after(GLANCE_S):
+        try:
+            return await probe(replace(options, peers={**options.peers, number: parse_address(address)}), number)
+        except (WireError, ValueError):
+            pass
+    return None
+
+
+def report_of(answer: Welcome, origin: str, name: str) -> Report:
+    """An answer, as it counts for a node that was started for a group of this origin and name."""
+    if answer is OLD:
+        return Report(Group(origin, "", origin), is_legacy=True)
+    # Release 0.1.1 does not say its name. The group's id gives it away as long as the first members are the members.
+    told = next((one for one in (answer.name, name, "") if _is_name(answer, one)), None)
+    is_legacy = not answer.version or (answer.member != 0 and not answer.identity)
+    return Report(answer.own_group, answer.has_begun, told, answer.members, answer.met, answer.founder, is_legacy)
+
+
+def _is_name(answer: Welcome, name: str | None) -> bool:
+    return name is not None and (name == answer.name or answer.group == group_of(answer.members, name))
+
+
 def decide(options: NodeOptions, answers: Mapping[int, Welcome], waited_s: float) -> Directory | None:
-    """Determine this node's identity from its peers' replies; None if it is not known yet."""
-    number, numbers = options.id, tuple(sorted(options.peers))
-    peers = {other: Peer(str(address)) for other, address in options.peers.items() if other != number}
-    group = group_of(numbers, options.group)
-    begun = [answer for answer in answers.values() if answer.has_begun]
-    if options.joins:
-        return Directory(new_member(number), begun[0].group, peers) if begun else None
-    ours = [answer for answer in begun if answer.group == group or number in answer.members]
-    if ours:
-        is_known = any(answer.met for answer in ours)
-        if not is_known and len(answers) == len(peers) and ours[0].group == group:
-            return Directory(number, group, peers)
-        return Directory(new_member(number), ours[0].group, peers) if is_known or waited_s > PATIENCE_S else None
-    fresh = [answer for answer in answers.values() if answer is OLD or (not answer.has_begun and answer.group == group)]
-    return Directory(number, group, peers) if len(fresh) + 1 > len(numbers) // 2 else None
+    """Determine this node's identity from one round of replies; None if it is not known yet, or takes a founding."""
+    step = _decide(_newcomer(options, Founder(new_id()), None), answers, waited_s)
+    return _directory_of(options, step) if isinstance(step, Start) else None
 
 
-async def begin(options: NodeOptions, log: Callable[[str], None]) -> Directory:
-    """Ask until it is known who this node is. Waits for as long as no majority of the others can be reached."""
+async def begin(
+    options: NodeOptions,
+    log: Callable[[str], None],
+    show: Callable[[Wait], None] = lambda step: None,
+    restored: Directory | None = None,
+) -> Directory:
+    """Probe until it is known who this node is. Waits for as long as no majority of the others can be reached.
+
+    `show` gets each state that the node may tell its peers. `restored` is the directory of a folder made from a backup.
+    """
+    node = _newcomer(options, Founder(""), restored)
+    node = node._replace(founder=await trio.to_thread.run_sync(open_founder, options.data_dir, node.origin))
+    show(Wait(node.founder, "asks its peers for their group"))
     others = tuple(number for number in options.peers if number != options.id)
-    started = trio.current_time()
-    has_said = False
+    answering, since, said = set[int](), trio.current_time(), ""
     while True:
         answers = await probe_all(options, others)
-        waited_s = trio.current_time() - started
-        directory = decide(options, answers, waited_s)
-        if directory is not None:
-            return directory
-        if waited_s > PATIENCE_S and not has_said:
-            has_said = True
-            log(_why_it_waits(options, answers))
-        await trio.sleep(PAUSE_S)
+        if not answering.issuperset(answers):
+            answering, since = answering.union(answers), trio.current_time()
+        waited_s = trio.current_time() - since
+        step = _decide(node, answers, waited_s)
+        if isinstance(step, Start):
+            return _directory_of(options, step)
+        has_changed = step.founder != node.founder
+        if has_changed:
+            await trio.to_thread.run_sync(save_founder, options.data_dir, node.origin, step.founder)
+            node = node._replace(founder=step.founder)
+        show(step)
+        if waited_s > PATIENCE_S + GLANCE_S and step.reason != said:
+            said = step.reason
+            log(f"node {options.id} {said}")
+        await trio.sleep(0 if has_changed else PAUSE_S)
 
 
-def _why_it_waits(options: NodeOptions, answers: Mapping[int, Welcome]) -> str:
-    apart = [
-        f"node {number} (group of {_list(answer.members)})" for number, answer in answers.items() if answer.members
-    ]
-    reason = f"waits for a majority of the nodes {_list(tuple(options.peers))}"
-    if options.joins:
-        reason = "waits for a member of the group to answer"
-    hint = f"in another group: {', '.join(apart)}" if apart else "if they are running, check --peers and --tls-*"
-    return f"node {options.id} {reason}; {hint}"
+def _newcomer(options: NodeOptions, founder: Founder, restored: Directory | None) -> Newcomer:
+    numbers = tuple(sorted(options.peers))
+    origin = restored.group if restored is not None else group_of(numbers, options.group)
+    return Newcomer(options.id, numbers, origin, founder, options.group, options.joins, restored is not None)
+
+
+def _decide(node: Newcomer, answers: Mapping[int, Welcome], waited_s: float) -> Start | Wait:
+    reports = {
+        number: report_of(answer, node.origin, node.name)
+        for number, answer in answers.items()
+        # While it starts, release 0.1.1 denies that it ever met anybody.
+        if answer.version or answer.member or answer.members or not answer.has_begun
+    }
+    return decide_start(node, reports, waited_s > PATIENCE_S, new_id())
+
+
+def _directory_of(options: NodeOptions, start: Start) -> Directory:
+    peers = {other: Peer(str(address)) for other, address in options.peers.items() if other != options.id}
+    directory = Directory(options.id if start.is_first else new_member(options.id), "", peers, name=options.group)
+    directory.enter(start.group)
+    return directory
+
+
+async def is_outdated(options: NodeOptions, directory: Directory, members: tuple[int, ...]) -> bool:
+    """Whether a member that answers now knows that this node's folder is an older copy."""
+    answers = (await probe_known(options, directory, members)).values()
+    counts = [a.met_starts for a in answers if a.identity == directory.identity and a.met == directory.member]
+    return is_older_copy(directory.starts, counts)
 
 
 def _list(numbers: tuple[int, ...]) -> str:
@@ -126,7 +196,8 @@ async def find_group_conflict(options: NodeOptions, directory: Directory, member
     """
     strangers = tuple(number for number in options.peers if number not in members)
     for number, answer in (await probe_all(options, strangers)).items():
-        if answer.has_begun and answer.group != directory.group:
+        identities = {answer.identity, directory.identity} - {""}
+        if answer.has_begun and (answer.group != directory.group or len(identities) > 1):
             return (
                 f"{options.data_dir} holds a group of node {_list(members)}, but node {number} of --peers belongs to a "
                 f"group of nodes {_list(answer.members)}: they were started apart. To join them, delete the folder "

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import trio
 
-from quartet_raft.network.directory import Address
+from quartet_raft.network.directory import Address, Directory
 from quartet_raft.network.handshake import Greeting, call, new_nonce
 from quartet_raft.network.transport import connect
 from quartet_raft.network.wire import PIECE, Frames, Told, decode_answers, encode_commands, encode_read, framed
@@ -23,11 +23,24 @@ class Lane:
         self._pieces: list[bytes] = []
 
     @classmethod
-    async def open(cls, address: Address, node: int, secret: bytes = b"", tls: ssl.SSLContext | None = None) -> "Lane":
-        """Connect to a node. Raises OSError; WireError when it serves no clients yet, or wants another secret."""
+    async def open(
+        cls,
+        address: Address,
+        node: int,
+        secret: bytes = b"",
+        tls: ssl.SSLContext | None = None,
+        own: Directory | None = None,
+    ) -> "Lane":
+        """Connect to a node. A node that forwards commands gives its `own` directory, and reaches only its own group.
+
+        Raises OSError; WireError when the node serves no clients yet, or has another secret or group.
+        """
+        greeting = Greeting(kind="client", to=node, nonce=new_nonce())
+        if own is not None:
+            greeting = greeting.model_copy(update={"member": own.member, "group": own.group, "identity": own.identity})
         stream = await connect(str(address), tls)
         try:
-            await call(stream, Greeting(kind="client", to=node, nonce=new_nonce()), secret)
+            await call(stream, greeting, secret)
         except BaseException:
             await trio.aclose_forcefully(stream)
             raise

@@ -5,7 +5,7 @@ caught up, the leader makes it a voter, in place of the earlier member with its 
 be read off the configuration, so that the next leader goes on where one stopped.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, Final
 
 import trio
@@ -13,7 +13,8 @@ import trio
 from host.api import HostError, OutcomeUnknown
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Role
-from quartet_raft.core.progress import REPLICATE
+from quartet_raft.core.refill import CAUGHT_UP as CAUGHT_UP
+from quartet_raft.core.refill import next_change, with_learner, without
 from quartet_raft.network.directory import Address, Directory, numbers_in
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.requests import NotTaken
@@ -26,8 +27,6 @@ ANSWER_TIMEOUT_S: Final = 5.0
 NON_MEMBER_S: Final = 10.0
 """How long a node keeps a connection that it opened to answer a node outside its list of members."""
 REJOIN_HINT: Final = "To add it again, delete its folder and start it with --join"
-CAUGHT_UP: Final = 256
-"""A learner that lacks no more entries is up to date: the rest arrives while the change is made."""
 
 
 class MembershipError(HostError):
@@ -48,12 +47,18 @@ class Members:
         directory: Directory,
         log: Callable[[str], None],
         removed: Callable[[str], None],
+        is_current: Mapping[int, bool] | None = None,
+        why_not_add: Callable[[int, Address], Awaitable[str]] | None = None,
     ) -> None:
+        """`is_current` says by number whether a peer runs this version; `why_not_add` checks a node at an address."""
         self._runner = runner
         self._transport = transport
         self._directory = directory
         self._log = log
         self._removed = removed
+        self._is_current = is_current if is_current is not None else {}
+        self._why_not_add = why_not_add
+        self._all_current = bool(directory.identity)
         self._invited: set[int] = set()
 
     async def run(self) -> None:
@@ -62,6 +67,7 @@ class Members:
             if self._is_removed():
                 self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
             self._connect()
+            self._directory.all_upgraded = self.all_upgraded()
             change = self._next_change()
             if change is not None:
                 await self._make(change)
@@ -96,31 +102,33 @@ class Members:
 
     def all_upgraded(self) -> bool:
         """Whether all members know the commands that the first release did not have."""
-        peers = self._directory.peers
-        return all(number in peers and peers[number].member for number in numbers_in(self._runner.node.configuration))
+        directory, members = self._directory, self._runner.node.configuration.members
+        if directory.identity or directory.all_upgraded:
+            return True
+        met = {number for number, peer in directory.peers.items() if peer.member}
+        # The first release had no generations.
+        return bool(members) and all(member in met or member != number_of(member) for member in members)
 
     def all_current(self) -> bool:
-        """Whether no member runs a version from before revisions and leases."""
-        return True
+        """Whether no member runs a version from before revisions and leases. Once true, it stays true."""
+        return self._all_current
+
+    def finish_upgrade(self) -> None:
+        """Make all connections anew, now that the group has an identity, which earlier versions cannot show."""
+        for number in self._transport.numbers:
+            self._transport.drop(number)
+        self._connect()
+        self._all_current = True
 
     # --- What the leader does by itself
 
     def _next_change(self) -> Configuration | None:
         """The members as they should be next; None when nothing is to be done, or not by this node, or not now."""
         node = self._runner.node
-        now = node.configuration
-        if node.role is not Role.LEADER or now.is_joint or node.configuration_index > node.commit_index:
-            return None
-        for member in now.learners:
-            peer = node.progress.get(member)
-            if peer is not None and peer.state == REPLICATE and peer.match + CAUGHT_UP >= node.log.last_index:
-                return _promoted(now, member)
-        for number in numbers_in(now):
-            member = self._transport.member_at(number)
-            if member and member not in now.members:
-                self._log(f"node {number} comes back without its log: it is refilled before it may vote again")
-                return _with_learner(now, member)
-        return None
+        change = next_change(node, self._transport.member_at)
+        for member in set(change.learners if change is not None else ()).difference(node.configuration.members):
+            self._log(f"node {number_of(member)} comes back without its log: it is refilled before it may vote again")
+        return change
 
     async def _make(self, change: Configuration) -> None:
         try:
@@ -131,7 +139,7 @@ class Members:
     # --- What an operator asks for
 
     def describe(self) -> list[dict[str, Any]]:
-        """The members, for a person."""
+        """The members, for a person. Those that hold an upgrade back have `is_current` False, or None if not met."""
         node, directory = self._runner.node, self._directory
         now = node.configuration
         connected = self._transport.connected()
@@ -149,6 +157,7 @@ class Members:
                     "is_connected": member == node.id
                     or (connected.get(number, False) and self._transport.member_at(number) == member),
                     "behind": None if progress is None else max(0, node.log.last_index - progress.match),
+                    "is_current": self._all_current or member == node.id or self._is_current.get(number),
                 }
             )
         return found
@@ -166,7 +175,10 @@ class Members:
             if known is not None and known.address == str(address):
                 return
             raise MembershipError(f"node {number} is a member and running; remove it first", "is-running")
+        if self._why_not_add is not None and (reason := await self._why_not_add(number, address)):
+            raise MembershipError(reason, "other-group")
         self._directory.learn(number, str(address))
+        member = 0
         self._invited.add(number)
         try:
             self._connect()
@@ -180,16 +192,18 @@ class Members:
                 )
             now = node.configuration
             if member not in now.members:
-                change = _with_learner(now, member)
+                change = with_learner(now, member)
                 await self._runner.change_members(change.voters, change.learners, CHANGE_TIMEOUT_S)
         finally:
             self._invited.discard(number)
+            if not member and known is not None:
+                self._directory.learn(number, known.address)
 
     async def remove(self, number: int) -> None:
         """Remove a member. Raises MembershipError, NotTaken, OutcomeUnknown."""
         self._must_lead()
         now = self._runner.node.configuration
-        voters, learners = _without(now.voters, number), _without(now.learners, number)
+        voters, learners = without(now.voters, number), without(now.learners, number)
         if (voters, learners) == (now.voters, now.learners):
             raise MembershipError(f"node {number} is not a member", "no-member")
         if not voters:
@@ -215,18 +229,3 @@ def _role(now: Configuration, member: int) -> str:
     if not now.is_joint:
         return "voter"
     return "leaving" if member not in now.voters else "voter" if member in now.outgoing else "joining"
-
-
-def _without(members: Iterable[int], number: int) -> tuple[int, ...]:
-    return tuple(member for member in members if number_of(member) != number)
-
-
-def _with_learner(now: Configuration, member: int) -> Configuration:
-    """With one learner more, in place of another with its number."""
-    return Configuration(now.voters, (), tuple(sorted((*_without(now.learners, number_of(member)), member))))
-
-
-def _promoted(now: Configuration, member: int) -> Configuration:
-    """With a learner as a voter, in place of the one with its number."""
-    voters = (*_without(now.voters, number_of(member)), member)
-    return Configuration(tuple(sorted(voters)), (), tuple(other for other in now.learners if other != member))

@@ -10,8 +10,11 @@ from quartet_raft.core.settings import Settings
 from quartet_raft.network.directory import Address
 
 VALUE_BYTES_MAX: Final = 1024 * 1024
+ENTRY_BYTES_MAX: Final = 2 * 1024 * 1024
+"""Leaves room for etcd's largest request of 1.5 MiB."""
 SNAPSHOT_BYTES: Final = 64 * 1024 * 1024
-PROCESS_SETTINGS: Final = Settings(election_timeout_us=300_000, entry_bytes_max=VALUE_BYTES_MAX + 64 * 1024)
+NAME_LENGTH_MAX: Final = 1000
+PROCESS_SETTINGS: Final = Settings(election_timeout_us=300_000, entry_bytes_max=ENTRY_BYTES_MAX)
 """Twice the lab's patience: processes share their machines with others."""
 
 
@@ -29,7 +32,7 @@ class NodeOptions:
     snapshot_every: int = 50_000
     timeout_s: float = 5.0
     group: str = ""
-    """Keeps groups with the same numbers apart; the same on all nodes."""
+    """The group's name, the same on all nodes. An empty node founds or joins only a group of this name."""
     listen: Address | None = None
     """Where to listen for peers, when that is not the address by which they reach this node."""
     http_url: str = ""
@@ -46,6 +49,8 @@ class NodeOptions:
             problems.append(f"node {self.id!r} is not among the peers {list(self.peers)}")
         if not all(0 < number < 1 << 31 for number in self.peers):
             problems.append("node numbers must be from 1 to 2**31 - 1")
+        if len(self.group) > NAME_LENGTH_MAX:
+            problems.append(f"the name of a group has at most {NAME_LENGTH_MAX} characters")
         if self.snapshot_every < 1:
             problems.append("snapshot_every must be at least 1")
         if self.snapshot_bytes < 1:

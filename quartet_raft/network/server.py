@@ -28,8 +28,7 @@ from quartet_raft.network.wire import (
     WireError,
     decode_hello,
     decode_request,
-    encode_answers,
-    framed,
+    frame_answers,
 )
 from quartet_raft.requests import Outcome
 from quartet_raft.runner import NodeRunner, NodeStopped
@@ -57,7 +56,7 @@ class Host(Protocol):
         ...
 
     def meet_old(self, hello: Hello) -> None:
-        """A node of the first release calls. Raises EndOfChannel when it is not welcome."""
+        """A node or client of the first release calls. Raises WireError or EndOfChannel when it is not welcome."""
         ...
 
 
@@ -73,9 +72,23 @@ class Server:
         self._secret = secret
         self._tls = tls
         self._complaints: dict[str, float] = {}
+        self._connections: set[trio.CancelScope] = set()
 
     async def serve(self, stream: trio.abc.Stream) -> None:
         """Serve one connection to its end. Whatever it sends, nothing else is hurt."""
+        with trio.CancelScope() as scope:
+            self._connections.add(scope)
+            try:
+                await self._serve(stream)
+            finally:
+                self._connections.remove(scope)
+
+    def disconnect_all(self) -> None:
+        """End all connections, so that each caller must identify itself again."""
+        for scope in self._connections:
+            scope.cancel(reason="the group has got its identity")
+
+    async def _serve(self, stream: trio.abc.Stream) -> None:
         if self._tls is not None:
             stream = trio.SSLStream(stream, self._tls, server_side=True, https_compatible=True)
         frames = Frames()
@@ -119,10 +132,8 @@ class Server:
             raise WireError("a node or client of the first release cannot connect where a secret or TLS is asked for")
         if hello.to != self._number:
             raise WireError(f"node {hello.sender} looks for node {hello.to}, this is node {self._number}")
-        if hello.kind != PEER:
-            return "client", 0
         self._host.meet_old(hello)
-        return "peer", hello.sender
+        return ("peer", hello.sender) if hello.kind == PEER else ("client", 0)
 
     async def _serve_peer(
         self,
@@ -134,14 +145,14 @@ class Server:
         payloads: list[bytes],
     ) -> None:
         while True:
-            for payload in payloads:
-                message = decode_message(payload)
+            messages = [decode_message(payload) for payload in payloads]
+            for message in messages:
                 if message.sender != sender:
                     raise WireError(f"node {sender} speaks for node {message.sender}")
                 if type(message) is RequestVote and greeting and self._host.answer_to(greeting).is_removed:
                     # Nobody sends a removed member the entry that says so. It is told when it connects again.
                     raise trio.EndOfChannel(f"node {sender} is no longer a member")
-                runner.receive(message)
+            runner.receive_now(messages)
             payloads = await next_payload(stream, frames)
 
     def _complain(self, text: str) -> None:
@@ -216,5 +227,6 @@ class _ClientConnection:
             self._unanswered -= len(answers)
             if self._unanswered <= UNANSWERED_MAX:
                 self._room.set()
-            with trio.fail_after(SEND_TIMEOUT_S):
-                await self._stream.send_all(framed(encode_answers(answers)))
+            for frame in frame_answers(answers):
+                with trio.fail_after(SEND_TIMEOUT_S):
+                    await self._stream.send_all(frame)

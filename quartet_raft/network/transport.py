@@ -129,6 +129,10 @@ class TcpTransport:
         """Which numbers can be reached."""
         return {number: peer.is_connected for number, peer in self._peers.items()}
 
+    def refusals(self) -> dict[int, str]:
+        """By number, why a peer refused this node, or this node the peer, since they were last connected."""
+        return {number: peer.complaint for number, peer in self._peers.items() if peer.complaint}
+
     def member_at(self, number: int) -> int:
         """The member currently responding under this node number; 0 if none."""
         peer = self._peers.get(number)
@@ -201,7 +205,7 @@ class TcpTransport:
 
     async def _greet(self, stream: trio.abc.Stream, number: int, peer: _Peer) -> None:
         greeting = self._greeting(number)
-        if peer.is_old:
+        if peer.is_old and not greeting.identity:
             peer.is_old = False  # it may have been upgraded when this connection ends
             hello = Hello(PEER, number_of(greeting.member), number, greeting.url)
             await stream.send_all(framed(encode_hello(hello)))

@@ -10,7 +10,7 @@ from host.api import Request
 from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.messages import Snapshot
-from quartet_raft.network.directory import Address, Directory, Peer, group_of, holds_a_log
+from quartet_raft.network.directory import Address, Directory, Peer, forget_founder, group_of, holds_a_log
 from quartet_raft.snapshot_task import Frozen
 from quartet_raft.storage import Storage, StorageError
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head, read_file
@@ -49,7 +49,9 @@ def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], na
     snapshot = Snapshot(backup.index, backup.term, configuration, backup.data)
     group = group_of(numbers, f"{name}:{crc}:{backup.index}")
     others = {other: Peer(str(address)) for other, address in peers.items() if other != number}
-    Directory(number, group, others).save(folder)
+    # The members choose the group's identity at their first start, because the same file can begin many groups.
+    Directory(number, group, others, name=name or None, is_restored=True).save(folder)
+    forget_founder(folder)
     storage, _ = Storage.open(folder, number, first=Durable(backup.term, 0, snapshot))
     storage.close()
     return backup.index

@@ -9,9 +9,9 @@ from typing import Final
 import httpx
 import trio
 
-from host.api import Command, PluginContext, open_client, sync_file
+from host.api import Command, PluginContext, sync_file
 from plugins.raft.process.command import peers_of
-from plugins.raft.process.member_commands import HOPS_MAX, add_node_options, document_of, number
+from plugins.raft.process.member_commands import HOPS_MAX, add_node_options, document_of, number, open_node_client
 
 
 def _backup_arguments(parser: ArgumentParser) -> None:
@@ -26,10 +26,9 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
     from quartet_raft.storage.snapshot_files import read_file
 
     temporary = given.file.with_name(given.file.name + ".part")
-    headers = {"authorization": f"Bearer {given.secret_file.decode()}"} if given.secret_file else {}
     url = given.url.rstrip("/") + "/backup"
     try:
-        async with open_client(headers=headers) as client:
+        async with open_node_client(given) as client:
             for _ in range(HOPS_MAX):
                 async with client.stream("GET", url) as answer:
                     if answer.status_code == 307:

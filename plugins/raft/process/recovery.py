@@ -28,8 +28,9 @@ def recover_alone(folder: Path, number: int, group: str) -> int:
         last = durable.entries[-1].index if durable.entries else snapshot
         term = durable.term + 1
         alone = Entry(last + 1, term, CONFIGURATION, encode_configuration(Configuration((member,))))
+        # The identity changes first. After a crash in between, the node must not lead the old group alone.
+        Directory(member, group, identity=group, name=known.name if known is not None else None).save(folder)
         storage.write(storage.prepare([Persist(1, term, 0, 0, False, None, (alone,))]))
-        Directory(member, group).save(folder)
     finally:
         storage.close()
     return last + 1

@@ -1,0 +1,218 @@
+"""What a node tells other nodes about itself, whom it lets in, and what it remembers of them."""
+
+from copy import deepcopy
+from typing import Any
+
+import trio
+
+from quartet_raft.core.configuration import number_of
+from quartet_raft.core.identity import Group, Wait
+from quartet_raft.network.directory import Address, Directory, forget_founder, group_of, numbers_in
+from quartet_raft.network.handshake import VERSION, Greeting, Known, Welcome, needs_upgrade, new_nonce, why_apart
+from quartet_raft.network.joining import probe_at
+from quartet_raft.network.members import REJOIN_HINT
+from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.transport import TcpTransport
+from quartet_raft.network.upgrade import Upgrade
+from quartet_raft.network.wire import PEER, Hello, WireError
+from quartet_raft.runner import NodeRunner
+
+
+class Peering:
+    """The side of a `Replica` that faces other nodes (`server.Host`). The replica fills the fields as it starts."""
+
+    def __init__(self, options: NodeOptions) -> None:
+        self.options = options
+        self.runner: NodeRunner | None = None
+        self.transport: TcpTransport | None = None
+        self.directory: Directory | None = None
+        self.http_url = options.http_url
+        self._waiting: Wait | None = None
+        self._upgrade: Upgrade | None = None
+        self._numbers_on_disk: tuple[int, ...] = ()
+        self._is_current: dict[int, bool] = {}
+        """By number, whether a peer ran this version when it last connected."""
+        self._saving = trio.Lock()
+
+    @property
+    def waits_for(self) -> str:
+        """Why this node has no group yet, as a sentence; "" once it has one."""
+        return f"node {self.options.id} {self._waiting.reason}" if self._waiting is not None else ""
+
+    # --- Calls from others
+
+    def answer_to(self, greeting: Greeting) -> Welcome:
+        """Say who this is, and whether the caller is welcome."""
+        number, directory, runner = self.options.id, self.directory, self.runner
+        if greeting.to != number:
+            return Welcome(refused=f"this is node {number}, not node {greeting.to}: check the addresses in --peers")
+        if directory is None or directory.is_restored:
+            told = self._about_founding()
+        else:
+            told = self._about_group(directory, number_of(greeting.member))
+        if directory is not None and directory.identity and not greeting.version:
+            told["refused"] = needs_upgrade(number_of(greeting.member))
+        elif greeting.kind == "probe":
+            pass
+        elif directory is None or runner is None:
+            told |= {"refused": f"node {number} has not started yet", "is_starting": True}
+        else:
+            told |= self._why_not(greeting, runner, directory)
+        return Welcome(version=VERSION, **told)
+
+    def _about_founding(self) -> dict[str, Any]:
+        options, restored = self.options, self.directory
+        founder = self._waiting.founder if self._waiting is not None else None
+        if restored is not None:
+            name = restored.name or ""
+            return {"group": restored.group, "name": name, "founder": founder, "members": self._numbers_on_disk}
+        origin = group_of(tuple(options.peers), options.group)
+        return {"group": origin, "name": options.group, "founder": None if options.joins else founder}
+
+    def _about_group(self, directory: Directory, caller: int) -> dict[str, Any]:
+        node = self.runner.node if self.runner is not None else None
+        known = directory.peers.get(caller)
+        return {
+            "member": directory.member,
+            "group": directory.group,
+            "identity": directory.identity,
+            "origin": directory.origin,
+            "founders": directory.founders,
+            "name": directory.name or "",
+            "founder": self._upgrade.founder if self._upgrade is not None else None,
+            "has_begun": bool(directory.identity) or node is None or node.term > 0 or node.log.last_index > 0,
+            "met": known.member if known is not None else 0,
+            "met_starts": directory.peer_starts.get(caller, 0),
+            "members": self._numbers(),
+            "url": self.http_url,
+            "known": self._known(),
+            "all_upgraded": directory.all_upgraded,
+        }
+
+    def _why_not(self, greeting: Greeting, runner: NodeRunner, directory: Directory) -> dict[str, Any]:
+        """Why a peer or client is not welcome; empty when it is. A client that is no node names no group."""
+        node, number = runner.node, number_of(greeting.member)
+        if greeting.kind == "client" and not greeting.group:
+            return {}
+        theirs = Group(greeting.group, greeting.identity)
+        if reason := why_apart(directory.own_group, theirs, number, greeting.version):
+            return {"refused": reason}
+        if greeting.kind == "client":
+            return {}
+        is_newer = 0 <= greeting.configuration < node.configuration_index <= node.commit_index
+        if is_newer and greeting.member not in node.configuration.members:
+            text = f"node {number} is no longer a member: it was removed, or another took its place"
+            return {"refused": f"{text}. {REJOIN_HINT}", "is_removed": True}
+        here = self.transport.member_at(number) if self.transport is not None else 0
+        if here in node.configuration.members and here not in (0, greeting.member):
+            return {"refused": f"node {number} runs already, at {directory.peers[number].address}"}
+        return {}
+
+    async def meet(self, greeting: Greeting) -> None:
+        """Write down a peer, before any of its messages counts."""
+        directory, number = self.directory, number_of(greeting.member)
+        assert directory is not None
+        async with self._saving:
+            before = deepcopy(directory)
+            directory.learn(number, greeting.address, greeting.url, greeting.member)
+            directory.peer_starts[number] = greeting.starts
+            self._note(directory, number, greeting)
+            if directory != before:
+                # A call that is cut off must not leave a peer that is known only in memory.
+                with trio.CancelScope(shield=True):
+                    await trio.to_thread.run_sync(deepcopy(directory).save, self.options.data_dir)
+
+    def meet_old(self, hello: Hello) -> None:
+        """A node or client of the first release calls, which names no group. Raises WireError, EndOfChannel.
+
+        One that was met as a newer one only lost a connection at its greeting, and is to begin anew: by the old way it
+        could not name this member.
+        """
+        directory = self.directory
+        if directory is not None and directory.identity:
+            raise WireError(needs_upgrade(hello.sender))
+        if hello.kind != PEER:
+            return
+        if directory is None or directory.member != directory.number:
+            raise trio.EndOfChannel("only a newer node can speak with this one")
+        known = directory.peers.get(hello.sender)
+        if directory.all_upgraded or (known is not None and known.member):
+            raise trio.EndOfChannel(f"node {hello.sender} is newer than it says")
+        if hello.sender not in self._numbers():
+            raise WireError(f"node {hello.sender} of the first release is not a member of this group")
+        directory.learn(hello.sender, "", hello.url)
+        self._is_current[hello.sender] = False
+
+    # --- Calls to others
+
+    def _greeting(self, number: int) -> Greeting:
+        directory, runner = self.directory, self.runner
+        assert directory is not None
+        node = runner.node if runner is not None else None
+        is_member = node is not None and node.id in node.configuration.members
+        return Greeting(
+            kind="peer",
+            to=number,
+            nonce=new_nonce(),
+            member=directory.member,
+            group=directory.group,
+            identity=directory.identity,
+            address=str(self.options.peers[self.options.id]),
+            url=self.http_url,
+            configuration=node.configuration_index if node is not None and is_member else -1,
+            known=self._known(),
+            all_upgraded=directory.all_upgraded,
+            starts=directory.starts,
+        )
+
+    def _welcomed(self, number: int, welcome: Welcome) -> None:
+        assert self.directory is not None
+        self.directory.learn(number, "", welcome.url)
+        self._note(self.directory, number, welcome)
+
+    async def _why_not_add(self, number: int, address: Address) -> str:
+        """Why the node at an address cannot become a member; "" when nothing is known against it."""
+        directory = self.directory
+        assert directory is not None
+        answer = await probe_at(self.options, number, str(address))
+        if answer is None:
+            return ""
+        if directory.identity and not answer.version:
+            return needs_upgrade(number)
+        if answer.has_begun:
+            return why_apart(directory.own_group, answer.own_group, number, answer.version)
+        if answer.name not in (None, directory.name or "") and not answer.member:
+            return f"node {number} has --group {answer.name!r}, and the group {directory.name or ''!r}"
+        return ""
+
+    # --- What is known
+
+    def _numbers(self) -> tuple[int, ...]:
+        return numbers_in(self.runner.node.configuration) if self.runner is not None else self._numbers_on_disk
+
+    def _known(self) -> dict[int, Known]:
+        """The members' addresses. Any other may be a mistake in `--peers` or `member add`, and must not spread."""
+        peers = self.directory.peers if self.directory is not None else {}
+        return {n: Known(address=peers[n].address, url=peers[n].url) for n in self._numbers() if n in peers}
+
+    def _note(self, directory: Directory, number: int, told: Greeting | Welcome) -> None:
+        """Take what a peer of this group tells."""
+        self._is_current[number] = told.version > 0
+        directory.all_upgraded |= told.all_upgraded
+        for other, known in told.known.items():
+            if other not in directory.peers and other != self.options.id:
+                directory.learn(other, known.address, known.url)
+
+    def _is_old(self, number: int) -> bool:
+        """Whether a peer is connected and runs an earlier version."""
+        return self._is_current.get(number) is False and bool(self.transport and self.transport.member_at(number))
+
+    async def _enter(self, group: Group) -> None:
+        """Take the group's new identity. It is on the disk before any peer hears of it."""
+        assert self.directory is not None
+        async with self._saving:
+            saved = deepcopy(self.directory)
+            saved.enter(group)
+            await trio.to_thread.run_sync(saved.save, self.options.data_dir)
+            self.directory.enter(group)
+        await trio.to_thread.run_sync(forget_founder, self.options.data_dir)
