@@ -42,6 +42,7 @@ class World(Loop):
 
     is_wide = False
     """Which plans this class runs; `soak.world_of` picks the class."""
+    clients: Sequence[Caller]
 
     def __init__(self, plan: Plan, *, spec: bool = True) -> None:
         """`spec` validates each step by the TLA+ specification. Raises ValueError for a plan that has problems."""
@@ -76,7 +77,6 @@ class World(Loop):
         self.disks = dict(enumerate(disks))
         """By member."""
         self.invariants = Invariants(self.disks, self.machines)
-        self.clients: Sequence[Caller] = ()
         self._populate()
         for client in self.clients:
             self.wake_client(client.number, client.prng.below(plan.think_ms * MS), client.attempt)
@@ -131,6 +131,8 @@ class World(Loop):
         if restore is not None:
             self._restored(machine, restore)
         self.invariants.check(machine, node, effects)
+        if sends and self.plan.node_version > rules.FIRST_NODE_VERSION:  # Released links keep their violations.
+            self.invariants.check_sent(node.id, sends)
         if event is _TICK:
             self.invariants.check_tick(machine, node)
         if self.spec is not None:

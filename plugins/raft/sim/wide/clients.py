@@ -82,11 +82,10 @@ class StoreCaller(Caller):
         if dice < 66:
             return r.DeleteRange(*any_range(prng, self.world.plan.keys), prev_kv=prng.chance(500))
         if dice < 91:
-            keys = [b"k%d" % n for n in range(self.world.plan.keys)]
-            return self._txn(state, keys)
+            return self._txn(state, [b"k%d" % n for n in range(self.world.plan.keys)])
         if dice < 95:
             return r.Compact(self._revision(state))
-        return _pick(prng, (r.ListLeases(), r.TimeToLive(self._lease(state), keys=True)))
+        return r.ListLeases() if dice < 97 else r.TimeToLive(self._lease(state), keys=True)
 
     def _key(self) -> bytes:
         return any_key(self.prng, self.world.plan.keys)
