@@ -331,7 +331,7 @@ def test_a_rule_is_left_out_and_a_promise_breaks(open_page: Open) -> None:
     row.get_by_role("button", name="Leave it out vote-once").click()
 
     expect(row.get_by_role("status")).to_contain_text("VoteOnce is broken at the")
-    expect(row.get_by_role("status")).to_contain_text("quartet raft sim --link s")
+    expect(row.get_by_role("status")).to_contain_text("quartet raft sim --link v2s0.vote-once")
 
 
 def test_what_is_not_in_sight_is_loaded_when_a_hand_is_at_the_page(open_page: Open) -> None:

@@ -51,11 +51,7 @@ class LabStore:
             raise HttpProblem(409, problem)
         if is_stale:
             await trio.lowlevel.checkpoint()
-            answer = kv_client.stale_read(runner, key)
-            if kv_client.is_missing(answer) and runner.has_unapplied_writes:
-                detail = f"n{runner.id} has not yet applied all that is on its disk: ask again when it has a leader"
-                raise HttpProblem(503, detail, headers={"Retry-After": "1"})
-            return answer
+            return kv_client.stale_read(runner, key)
         operation = Operation("get", key)
         return await self._judged(operation, 1, lambda: kv_client.read(runner, key, self._timeout_s, lease=lease))
 
