@@ -1,0 +1,64 @@
+"""The two stores on which the clients run. A test that fails on real etcd too is itself at fault."""
+
+import ssl
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final, TypeVar
+
+import pytest
+import trustme
+
+from benchmarks.raft_etcd import ETCD_TIMING, EtcdGroup
+from plugins.raft.process.local import LocalGroup
+from tests.plugins.raft.clients.installed import ETCD, installed
+
+USER, PASSWORD = "patroni", "correct-horse"
+WAIT_S: Final = 90.0
+
+on_both_stores = pytest.mark.parametrize("kind", ["ours", "etcd"])
+
+T = TypeVar("T")
+
+
+@contextmanager
+def store(kind: str, folder: Path, authority: trustme.CA | None = None) -> Iterator[LocalGroup]:
+    """Run three nodes. With an `authority`, their client ports need TLS and the login of `USER`."""
+    certificate, key, users, ca = (folder / name for name in ("node.pem", "node.key", "users", "ca.pem"))
+    trust = None
+    options: tuple[str, ...] = () if kind == "etcd" else ETCD_TIMING
+    if authority is not None:
+        issued = authority.issue_cert("127.0.0.1")
+        issued.cert_chain_pems[0].write_to_path(certificate)
+        issued.private_key_pem.write_to_path(key)
+        authority.cert_pem.write_to_path(ca)
+        users.write_text(f"{USER}:{PASSWORD}\n")
+        trust = ssl.create_default_context(cafile=ca)
+        ours = (f"--http-cert={certificate}", f"--http-key={key}", f"--users-file={users}")
+        options += (f"--cert-file={certificate}", f"--key-file={key}") if kind == "etcd" else ours
+    if kind == "etcd":
+        installed(ETCD)
+    with (EtcdGroup if kind == "etcd" else LocalGroup)(folder, 3, options, trust=trust) as group:
+        url = group.urls[group.leader()]
+        if kind == "etcd" and authority is not None:
+            _require_login(url, ca)
+        yield group
+
+
+def _require_login(url: str, ca: Path) -> None:
+    etcdctl = [ETCD.resolve().with_name("etcdctl"), f"--endpoints={url}", f"--cacert={ca}"]
+    for name in ("root", USER):
+        subprocess.run([*etcdctl, "user", "add", f"{name}:{PASSWORD}"], check=True)
+        subprocess.run([*etcdctl, "user", "grant-role", name, "root"], check=True)
+    subprocess.run([*etcdctl, "auth", "enable"], check=True)
+
+
+def wait_for(what: str, attempt: Callable[[], T | None]) -> T:
+    """Repeat `attempt` until it returns something true."""
+    until = time.monotonic() + WAIT_S
+    while not (found := attempt()):
+        assert time.monotonic() < until, f"waited {WAIT_S:.0f} s for {what}"
+        time.sleep(0.1)
+    return found
