@@ -53,7 +53,7 @@ def run(keys: Keyspace, operation: Operation) -> OperationResult:
     else:
         # Every comparison sees the store as it was before the transaction, also one in a nested transaction.
         path: list[bool] = []
-        _check(keys, list(_follow(keys, operation, path)))
+        _check(keys, list(_follow(keys, operation, path)), is_txn=type(operation) is Txn)
         result = _run(keys, operation, iter(path))
     keys.commit()
     return result
@@ -82,12 +82,13 @@ def _holds(keys: Keyspace, compare: Compare) -> bool:
     return True
 
 
-def _check(keys: Keyspace, operations: list[Operation]) -> None:
+def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None:
     puts = {one.key: _value_to_put(keys, one) for one in operations if type(one) is Put}
-    for one in operations:
-        if type(one) is Range and one.revision > keys.revision:
+    for revision in [one.revision for one in operations if type(one) is Range and one.revision]:
+        if revision > keys.revision:
             raise StoreError("future-revision")
-        if type(one) is Range and 0 < one.revision < keys.history.compacted:
+        # etcd takes a negative revision for the present one, except when it checks a transaction.
+        if revision < keys.history.compacted and (revision > 0 or is_txn):
             raise StoreError("compacted")
     if puts:
         ranges = [one for one in operations if type(one) is DeleteRange]

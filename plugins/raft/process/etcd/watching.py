@@ -12,7 +12,7 @@ from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT, WatchCancel, WatchCreate, WatchRequest
 from quartet_raft.core.store import Store, Watcher
-from quartet_raft.core.store.records import FROM_KEY, Event, StoreError
+from quartet_raft.core.store.records import FROM_KEY, Event, Record, StoreError
 
 PROGRESS_S: Final = 10.0
 """The time between progress notifications of an idle watch. etcd's ten minutes outlast the patience of proxies."""
@@ -110,6 +110,8 @@ class WatchStream:
             await self._send(0, watch.id, b',"canceled":true' + number(b"compact_revision", store.compacted))
             return
         watch.next_revision = watcher.next_revision
+        if request.prev_kv:
+            events = _with_previous_revisions(events, store.compacted)
         served = min(store.revision, watch.next_revision - 1)
         if request.filters:
             events = [event for event in events if (NOPUT if event.record else NODELETE) not in request.filters]
@@ -123,10 +125,9 @@ class WatchStream:
     async def _send_events(self, watch: _Watch, events: list[Event], served: int) -> None:
         """Send whole revisions. No header names a revision whose events are still to come, except in a fragment."""
         written: list[bytes] = []
-        size, compacted = 0, self._store.compacted
+        size = 0
         for step, event in enumerate(events, start=1):
-            # The previous value belongs to the revision before, which etcd no longer has after a compaction.
-            written.append(write_event(event, with_previous=watch.request.prev_kv and event.revision > compacted))
+            written.append(write_event(event, with_previous=watch.request.prev_kv))
             size += len(written[-1])
             is_last = step == len(events)
             is_whole = is_last or events[step].revision != event.revision
@@ -155,3 +156,18 @@ class WatchStream:
 
     async def _send(self, revision: int, watch_id: int, *fields: bytes) -> None:
         await self._stream.send(self._member.header(revision), number(b"watch_id", watch_id), *fields)
+
+
+def _with_previous_revisions(events: list[Event], compacted: int) -> list[Event]:
+    """Give each event its key as it was in the revision before, as etcd does.
+
+    That differs from the change before if a transaction writes a key twice, or if that revision is compacted.
+    """
+    before: dict[tuple[int, bytes], Record | None] = {}
+    for place, event in enumerate(events):
+        previous = before.setdefault(
+            (event.revision, event.key), event.previous if event.revision > compacted else None
+        )
+        if previous is not event.previous:
+            events[place] = event._replace(previous=previous)
+    return events
