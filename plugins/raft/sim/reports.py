@@ -14,8 +14,8 @@ etcd's semantics judges each result. The Trio code around them (HTTP, TCP, files
 
 | fault | what is promised |
 | --- | --- |
-| outage | Time without a leader never counts against a lease. With a leader that is paused or cut off, at most two \
-election time-outs and two ticks (500 ms here) count. |
+| outage | Time without a leader never counts against a lease. Of a leader's pause, at most one election time-out \
+and one tick count (250 ms here). Of the time in which it is cut off, at most twice that counts. |
 | wrong clock | Wall clocks do not matter after the upgrade. A monotonic clock that is more than 1 % fast shortens a \
 lease in proportion. |
 | lost disk | It is injected while a majority of the voters keeps theirs. Otherwise the group needs `recover`. |

@@ -20,7 +20,7 @@ Wish = r.Request | kv.Operation | Changes | Timed
 
 TICKET: Final = 1
 """Every node waits for this ticket, so that the judge sees each node's result."""
-TTL_MS_MAX: Final = 700
+TTL_MS_MAX: Final = 900
 
 
 def any_key(prng: Prng, keys: int) -> bytes:

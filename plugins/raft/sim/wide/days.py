@@ -32,7 +32,7 @@ def wide_plan_of(seed: int, rule: str = "", node_version: int = NODE_VERSION) ->
         keys=2 + prng.below(5),
         think_ms=max(plan.think_ms, 10 * plan.clients),
         snapshot_every=max(plan.snapshot_every, 6) if plan.snapshot_every else (0, 15)[prng.below(2)],
-        holders=prng.below(3),
+        holders=2 if dice < 2 else prng.below(3),
         watchers=1 + prng.below(3),
         upgrade_ms=prng.below(plan.duration_ms) if prng.chance(250) else 0,
         quota_bytes=(900, 1800, 1 << 20, 1 << 20)[prng.below(4)],
@@ -51,12 +51,13 @@ def _outages(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
     at = (450 + prng.below(400)) * MS
     length_ms = 200 + prng.below(1200)
     later = at + length_ms * MS
-    dice = prng.below(4)
-    if dice == 0:
-        return plan, [Fault(at, K.PAUSE, n, length_ms) for n in all_nodes(plan)]
-    if dice == 1:
-        return plan, [Fault(at, K.CRASH, n) for n in all_nodes(plan)] + restarts(plan, prng, later)
+    dice = prng.below(5)
+    if dice < 2:
+        # Without check-quorum, the leader still leads its term after the pause.
+        return plan._replace(check_quorum=False), [Fault(at, K.PAUSE, n, length_ms) for n in all_nodes(plan)]
     if dice == 2:
+        return plan, [Fault(at, K.CRASH, n) for n in all_nodes(plan)] + restarts(plan, prng, later)
+    if dice == 3:
         return plan, [Fault(at, K.CRASH_FOLLOWER, n) for n in all_nodes(plan)] + restarts(plan, prng, later)
     return plan, [*isolate_leader(plan, at), Fault(later, K.HEAL)]
 
@@ -82,7 +83,7 @@ def _clocks(plan: Plan, prng: Prng) -> list[Fault]:
     """Wall clocks that are hours off or jump. Monotonic clocks run at any rate, unless reads rely on them."""
     faults = []
     for _ in range(prng.below(6)):
-        at, node = prng.below(plan.duration_ms) * MS, prng.below(plan.nodes + 1)
+        at, node = prng.below(plan.duration_ms) * MS, prng.below(plan.nodes + 1) * prng.below(2)
         if prng.chance(600):
             offset_s = (prng.below(2 * WALL_RIGHT) - WALL_RIGHT, prng.below(3) - 1)[prng.below(2)]
             faults.append(Fault(at, K.WALL_CLOCK, node, WALL_RIGHT + offset_s))

@@ -1,8 +1,9 @@
 """The time that may count against a lease, measured by the world's true time.
 
 - Time without any leader does not count at all.
-- When every leader is paused or cut off from its majority, only the beginning of that outage counts: two election
-  time-outs and two ticks. A leader learns of an outage only from a gap between its confirmations.
+- A leader learns of other outages only from a gap between its confirmations, so their beginning may count. That is
+  one election time-out and one tick while it is paused. It is twice that while it is cut off from its majority,
+  because a last confirmation may still be on its way.
 - While a leader's monotonic clock is more than 1 % fast, time counts faster by as much. Wall clocks play no part.
 """
 
@@ -29,6 +30,8 @@ class LeaseTime:
         """The fastest rate of a leader's clock, at least the tolerated one; 0 while nobody leads."""
         self._outage_left_us: int | None = None
         """How much more of the present outage may count; None while a leader can serve."""
+        self._gaps = 0
+        """How many gaps between confirmations the present kind of outage may fill."""
 
     def counted_us(self) -> int:
         """The time that has counted since the beginning of the run."""
@@ -44,17 +47,18 @@ class LeaseTime:
         self._counted_us, self._at_us = self._counted_us + passed_us, world.now
         leaders = [machine for machine in world.machines if machine.led_term]
         self._permille = max((max(leader.clock_permille, TOLERATED_PERMILLE) for leader in leaders), default=0)
-        if any(self._can_serve(leader) for leader in leaders):
+        awake = [leader for leader in leaders if world.now >= leader.paused_until]
+        gaps_before, self._gaps = self._gaps, 2 if awake else 1 if leaders else 0
+        if any(self._has_majority(leader) for leader in awake):
             self._outage_left_us = None
-        elif self._outage_left_us is None or not leaders:
-            self._outage_left_us = 2 * (world.settings.election_timeout_us + TICK_US)
+        elif self._outage_left_us is None or self._gaps != gaps_before:
+            self._outage_left_us = self._gaps * (world.settings.election_timeout_us + TICK_US)
         else:
             self._outage_left_us -= passed_us
 
-    def _can_serve(self, leader: Machine) -> bool:
+    def _has_majority(self, leader: Machine) -> bool:
         world, links = self._world, self._world.network.links
-        if leader.node is None or world.now < leader.paused_until:
-            return False
+        assert leader.node is not None
         voters = [world.machines[number_of(voter)] for voter in leader.node.configuration.voters]
         reached = [
             other is leader or (links[leader.id][other.id] is not None and links[other.id][leader.id] is not None)

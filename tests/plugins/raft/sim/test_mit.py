@@ -96,7 +96,7 @@ def test_basic_agreement(seed: int) -> None:
 
 def test_bytes_sent(seed: int) -> None:
     """TestRPCBytes3B: ten commands of 5,000 bytes cost at most 3 times that and 50,000 bytes, for three servers."""
-    world = Counting(plan(seed, 3))
+    world = Counting(plan(seed, 3, delay_max_us=1))  # As in MIT's test, no message overtakes another.
     world_payload = b"x" * 5000
     until(world, 590)
     before = world.sent_bytes

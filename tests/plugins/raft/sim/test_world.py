@@ -141,7 +141,7 @@ def test_absence_of_a_rule_is_noticed(name: str) -> None:
     ],
 )
 def test_absence_of_a_rule_of_progress_is_noticed_and_the_rule_helps(name: str, seed: int, violation: str) -> None:
-    assert World(plan_of(seed, name), spec=False).run().violation == violation
+    assert World(plan_of(seed, name, node_version=1), spec=False).run().violation == violation
     assert World(plan_of(seed)).run().violation == ""
 
 
@@ -207,7 +207,7 @@ def test_commit_without_a_quorum_on_disk_is_noticed() -> None:
     world, leader = led()
     world.spec = None
     empty = Disk(Durable.empty(), Prng(1))
-    world.invariants._disks = [disk if n == leader else empty for n, disk in enumerate(world.invariants._disks)]
+    world.invariants._disks = {n: disk if n == leader else empty for n, disk in world.disks.items()}
     go_on(world, "CommitDurable")
 
 
