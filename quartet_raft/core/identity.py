@@ -189,10 +189,17 @@ def _join(node: Newcomer, begun: Mapping[int, Report], all_answer: bool, has_wai
         apart = " and ".join(f"node {_list(numbers)}" for numbers in groups.values())
         return Wait(node.founder, f"finds different groups at {apart}: stop the nodes of the wrong group")
     group = begun[largest[0]].group
-    if (node.joins and not node.is_restored) or any(begun[number].met for number in largest):
-        return Start(group, False)
-    if (node.number, node.founder.token) in group.founders and group.id == group.identity:
+    is_met = any(begun[number].met for number in largest)
+    if (node.number, node.founder.token) in group.founders and group.id == group.identity and not is_met:
         return Start(group, True)
+    members = {member for number in largest for member in begun[number].members} or set(node.numbers)
+    if group.identity and not all_answer:
+        # One wrong address must not decide the group. Waiting costs nothing, because only a majority can refill a node.
+        is_backed = len(largest) >= min(len(members) // 2 + 1, len(members - {node.number}))
+        if not is_backed and (members.issubset(node.numbers) or not has_waited):
+            return Wait(node.founder, f"has no data and waits for more of the members {_list(members)} to answer")
+    if is_met or (node.joins and not node.is_restored):
+        return Start(group, False)
     # Whoever counted a vote or an acknowledgement of this number has met it, so all of them must say that they did not.
     took_part = any(number == node.number for number, _ in group.founders)
     if all_answer and len(groups) == 1 and group.origin == node.origin and not took_part:

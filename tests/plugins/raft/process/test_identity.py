@@ -1,0 +1,202 @@
+"""Groups stay apart: after lost disks, under one name, from one backup, and whichever way a node reaches another."""
+
+import shutil
+import tarfile
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+import trio
+
+from plugins.raft.process.backup import restore
+from plugins.raft.process.recovery import recover_alone
+from quartet_raft.network import joining
+from quartet_raft.network.directory import Directory, load_directory
+from quartet_raft.network.lane import Lane
+from quartet_raft.network.wire import CLIENT, Hello, WireError, encode_hello, encode_read, framed
+from quartet_raft.replica import NotThisGroup
+from quartet_raft.storage import Storage, StorageFailed
+from tests.plugins.raft.process.nodes import Nodes, nodes_in
+
+RELEASED = Path(__file__).parents[3] / "released" / "format_2"
+
+
+@pytest.fixture(autouse=True)
+def short_patience(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(joining, "PATIENCE_S", 1.0)
+
+
+async def eventually(holds: Callable[[], object]) -> None:
+    while not holds():  # noqa: ASYNC110
+        await trio.sleep(0.02)
+
+
+def directory_of(nodes: Nodes, number: int) -> Directory:
+    directory = nodes.processes[number].directory
+    assert directory is not None
+    return directory
+
+
+async def refusal_of(nodes: Nodes, number: int) -> str:
+    """Wait until a running node is refused by a peer, and check that it is not ready."""
+    process = nodes.processes[number]
+    await eventually(lambda: process.transport and process.transport.refusals())
+    assert (await nodes.ask(number, "GET", "/readyz"))[0] == 503
+    return " ".join(process.transport.refusals().values())
+
+
+async def test_survivor_of_two_lost_disks_is_refused_and_keeps_its_data(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 3) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.put(1, "owner", "old")
+        assert await nodes.get(3, "owner") == "old"
+        await nodes.stop(3)
+        await nodes.lose_disk(1)
+        await nodes.lose_disk(2)
+        await nodes.start(1, 2, among=(1, 2, 3))
+        await nodes.put(1, "owner", "new")
+        await nodes.start(3, among=(1, 2, 3))
+        assert "started apart" in await refusal_of(nodes, 3)
+
+        await nodes.lose_disk(2)
+        await nodes.start(2, among=(1, 2, 3))
+        await eventually(lambda: "different groups" in nodes.processes[2].waits_for)
+
+        await nodes.stop(1, 2, 3)
+        recover_alone(nodes.data_dir(3), 3, "recovered")
+        await nodes.start(3)
+        assert await nodes.get(3, "owner") == "old"
+
+
+async def test_node_of_another_group_is_not_added_and_gets_no_command_through(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1)
+        await nodes.start(2)
+        await nodes.put(1, "owner", "1")
+        await nodes.put(2, "owner", "2")
+        status, answer = await nodes.insist(1, "POST", "/members", {"id": 2, "address": str(nodes.peers[2])})
+        assert (status, answer["type"]) == (409, "other-group")
+        assert 2 not in directory_of(nodes, 1).peers
+        with pytest.raises(WireError, match="started apart"):
+            await Lane.open(nodes.peers[1], 1, own=directory_of(nodes, 2))
+        async with await trio.open_tcp_stream(*nodes.peers[1]) as stream:
+            await stream.send_all(framed(encode_hello(Hello(CLIENT, 0, 1, ""))) + framed(encode_read(1, b"owner")))
+            assert await stream.receive_some() == b""
+
+
+async def test_name_is_checked_at_a_join_and_at_a_restart(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1, group="production")
+        await nodes.put(1, "owner", "production")
+        await nodes.start(2, among=(1, 2), joins=True, group="staging")
+        await eventually(lambda: "--group 'production'" in nodes.processes[2].waits_for)
+        status, answer = await nodes.insist(1, "POST", "/members", {"id": 2, "address": str(nodes.peers[2])})
+        assert status == 409
+        assert "--group 'staging'" in answer["detail"]
+
+        await nodes.stop(1, 2)
+        with pytest.raises(RuntimeError, match="started"):
+            await nodes.start(1, group="staging")
+        assert isinstance(nodes.ended[1], NotThisGroup)
+        await nodes.start(1)
+        assert await nodes.get(1, "owner") == "production"
+
+
+@pytest.mark.slow
+async def test_one_backup_restored_twice_makes_two_groups(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 3) as nodes:
+
+        async def start_restored(*numbers: int) -> None:
+            for number in numbers:
+                shutil.rmtree(nodes.data_dir(number), ignore_errors=True)
+                restore(RELEASED / "raft-store.backup", nodes.data_dir(number), number, nodes.peers)
+            await nodes.start(*numbers, among=(1, 2, 3))
+
+        await start_restored(1, 2, 3)
+        await nodes.put(1, "owner", "first")
+        await nodes.settled(1, 2, 3)
+        # One member that is restored again has forgotten its votes, so it comes back as a new member.
+        await nodes.stop(3)
+        await start_restored(3)
+        assert await nodes.get(3, "owner") == "first"
+        await nodes.settled(1, 2, 3)
+        assert directory_of(nodes, 3).member != 3
+
+        await nodes.stop(1, 2, 3)
+        await start_restored(1, 2)
+        await nodes.put(1, "owner", "second")
+        await nodes.start(3, among=(1, 2, 3))
+        assert "started apart" in await refusal_of(nodes, 3)
+
+
+@pytest.mark.slow
+async def test_released_groups_with_one_id_are_kept_apart_once_one_is_upgraded(tmp_path: Path) -> None:
+    with tarfile.open(RELEASED / "raft-group.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    shutil.copytree(tmp_path / "n3", tmp_path / "twin")
+    async with nodes_in(tmp_path, 3) as nodes:
+        await nodes.start(1, 2, among=(1, 2, 3))
+        await nodes.put(1, "owner", "production")
+        described = await nodes.until(1, lambda members: members[2]["is_current"])
+        assert described[3]["is_current"] is None
+        assert not nodes.processes[1].members.all_current()
+
+        await nodes.start(3, among=(1, 2, 3))
+        await eventually(lambda: all(one.members and one.members.all_current() for one in nodes.processes.values()))
+        await nodes.lose_disk(3)
+        (tmp_path / "twin").rename(nodes.data_dir(3))
+        await nodes.start(3, among=(1, 2, 3))
+        assert "finished the upgrade" in await refusal_of(nodes, 3)
+
+
+@pytest.mark.slow
+async def test_older_copy_of_a_folder_has_no_vote_until_it_is_refilled(tmp_path: Path) -> None:
+    """Nodes 2 and 3 would otherwise elect a leader that lacks an acknowledged write."""
+    async with nodes_in(tmp_path, 3) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.put(1, "owner", "old")
+        await nodes.stop(3)
+        shutil.copytree(nodes.data_dir(3), tmp_path / "copy")
+        await nodes.start(3, among=(1, 2, 3))
+        await nodes.settled(1, 2, 3)
+        await nodes.stop(2)
+        await nodes.put(3, "owner", "new")
+        await nodes.stop(1)
+        await nodes.lose_disk(3)
+        (tmp_path / "copy").rename(nodes.data_dir(3))
+
+        await nodes.start(2, 3, among=(1, 2, 3))
+        await eventually(lambda: nodes.processes[3].runner)
+        assert directory_of(nodes, 3).member != 3
+        await nodes.start(1, among=(1, 2, 3))
+        assert await nodes.get(3, "owner") == "new"
+        await nodes.settled(1, 2, 3)
+
+
+@pytest.mark.slow
+async def test_node_that_joins_while_a_member_is_dead_offers_every_feature(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 4) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.put(1, "owner", "a")
+        await nodes.stop(3)
+        await nodes.start(4, among=(1, 4), joins=True)
+        assert (await nodes.insist(1, "POST", "/members", {"id": 4, "address": str(nodes.peers[4])}))[0] == 202
+        await nodes.get(4, "owner")
+        assert nodes.processes[4].members.all_current()
+        assert (await nodes.insist(4, "PUT", "/kv/lock", {"value": "a", "ttl_s": 600}))[0] == 200
+
+
+def test_recovery_that_fails_halfway_has_left_the_old_group(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With the new configuration and the old identity, the node would lead the old group alone."""
+    with tarfile.open(RELEASED / "raft-group.tar.gz") as archive:
+        archive.extractall(tmp_path, filter="data")
+    write = Storage.write
+
+    def write_and_fail(storage: Storage, batch: object) -> None:
+        write(storage, batch)
+        raise StorageFailed("the power is cut")
+
+    monkeypatch.setattr(Storage, "write", write_and_fail)
+    with pytest.raises(StorageFailed):
+        recover_alone(tmp_path / "n1", 1, "recovered")
+    assert load_directory(tmp_path / "n1").identity == "recovered"

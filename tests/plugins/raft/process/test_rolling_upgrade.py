@@ -1,0 +1,165 @@
+"""A group of release 0.1.1 is upgraded node by node under load. The release's own code comes from git's history."""
+
+import io
+import json
+import shutil
+import subprocess
+import tarfile
+import threading
+from base64 import b64decode
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from plugins.raft.process.local import LocalGroup
+from tests.needs import needed
+
+ROOT = Path(__file__).parents[4]
+RELEASE = "b5ba134"
+OPTIONS = ("--group", "upgraded", "--snapshot-every", "40", "--election-timeout-ms", "600")
+WAIT_S = 60
+LONG_TTL_S = 3600
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    needed("git", "apt install git")
+    paths = ("host", "plugins", "quartet", "quartet_raft", "config.toml")
+    archived = subprocess.run(["git", "archive", RELEASE, *paths], cwd=ROOT, capture_output=True, check=False)
+    if archived.returncode:
+        pytest.skip(f"NOT RUN: this checkout lacks commit {RELEASE}: git fetch --unshallow")
+    folder = tmp_path_factory.mktemp("release")
+    with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
+        archive.extractall(folder, filter="data")
+    return folder
+
+
+class MixedGroup(LocalGroup):
+    """The nodes in `old` start as the release."""
+
+    def __init__(self, folder: Path, release: Path) -> None:
+        super().__init__(folder, 3, OPTIONS)
+        self.old = {1, 2, 3}
+        self._release = release
+
+    def _command(self, number: int) -> list[str]:
+        command = super()._command(number)
+        return ["env", f"PYTHONPATH={self._release}", *command] if number in self.old else command
+
+    def restart(self, number: int, *, is_old: bool = False, loses_disk: bool = False) -> None:
+        self.stop(number)
+        if loses_disk:
+            shutil.rmtree(self.data_dir(number))
+        self.old = self.old | {number} if is_old else self.old - {number}
+        self.start(number)
+        until(lambda: httpx.get(f"{self.urls[number]}/readyz", timeout=WAIT_S).is_success)
+
+    def members(self, number: int) -> dict[str, Any]:
+        return httpx.get(f"{self.urls[number]}/members", timeout=WAIT_S).json()
+
+    def leads(self, number: int) -> bool:
+        return (self.status(number) or {}).get("role") == "leader"
+
+
+def until(holds: Callable[[], object]) -> None:
+    pause = threading.Event()
+    for _ in range(WAIT_S * 20):
+        if holds():
+            return
+        pause.wait(0.05)
+    pytest.fail("the group did not get there in time")
+
+
+@contextmanager
+def writing(group: LocalGroup) -> Iterator[list[str]]:
+    """Write new keys to all nodes in turn, every other one with a lifetime. Yields those that were acknowledged."""
+    written: list[str] = []
+    done = threading.Event()
+
+    def write() -> None:
+        with httpx.Client(follow_redirects=True, timeout=5) as client:
+            for n in count():
+                key = f"key-{n:06}"
+                body = {"value": key, "ttl_s": LONG_TTL_S} if n % 2 else {"value": key}
+                with suppress(httpx.HTTPError):
+                    if client.put(f"{group.urls[n % 3 + 1]}/kv/{key}", json=body).is_success:
+                        written.append(key)
+                if done.wait(0.005):
+                    return
+
+    thread = threading.Thread(target=write)
+    thread.start()
+    try:
+        yield written
+    finally:
+        done.set()
+        thread.join()
+
+
+def keys_by_etcd_api(url: str) -> dict[str, Any]:
+    """All keys with their revisions."""
+    answer = httpx.post(f"{url}/v3/kv/range", json={"key": "AA==", "range_end": "AA=="}, timeout=WAIT_S)
+    return {b64decode(one["key"]).decode(): one for one in answer.raise_for_status().json()["kvs"]}
+
+
+def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path) -> None:
+    with MixedGroup(tmp_path, release) as group, writing(group) as written:
+
+        def take_a_snapshot() -> None:
+            enough = len(written) + 45
+            until(lambda: len(written) >= enough)
+
+        take_a_snapshot()
+        last = next(number for number in (1, 2, 3) if group.leads(number))
+        first, second = sorted({1, 2, 3} - {last})
+        group_id = group.members(last)["group"]
+
+        # The old leader has a new follower, which is rolled back, and comes again without its disk.
+        group.restart(first)
+        take_a_snapshot()
+        group.restart(first, is_old=True)
+        group.restart(first, loses_disk=True)
+        group.restart(second)
+        current = {first: True, second: True, last: False}
+        until(lambda: {one["id"]: one["is_current"] for one in group.members(first)["members"]} == current)
+
+        # A new leader refills an old follower from its snapshot.
+        group.kill(last)
+        take_a_snapshot()
+        group.restart(last, is_old=True, loses_disk=True)
+        take_a_snapshot()
+        assert not json.loads((group.data_dir(first) / "node.json").read_text())["identity"]
+
+        url, short = f"{group.urls[last]}/kv/short", {"value": "", "ttl_s": 10}
+        until(lambda: httpx.put(url, json=short, follow_redirects=True, timeout=WAIT_S).is_success)
+        group.restart(last)
+        until(lambda: all("all members are upgraded" in group.log(number).read_text() for number in (1, 2, 3)))
+        take_a_snapshot()
+        assert group.members(last)["group"] == group_id
+
+        # The release now refuses the folder. With an empty one it is refused by the group.
+        group.stop(last)
+        group.old = {last}
+        with pytest.raises(RuntimeError, match="needs a later version"):
+            group.start(last)
+        group.kill(last)
+        group.data_dir(last).rename(tmp_path / "kept")
+        group.start(last)
+        until(lambda: group.has_ended(last))
+        assert "the group has finished its upgrade" in group.log(last).read_text()
+        (tmp_path / "kept").rename(group.data_dir(last))
+        group.restart(last)
+
+        until(lambda: httpx.get(url, timeout=WAIT_S).status_code == 404)
+        acknowledged = list(written)
+        found = [keys_by_etcd_api(group.urls[number]) for number in (1, 2, 3)]
+    for key in acknowledged:
+        assert found[0][key] == found[1][key] == found[2][key]
+        assert b64decode(found[0][key]["value"]).decode() == key
