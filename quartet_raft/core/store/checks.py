@@ -1,5 +1,6 @@
 """Finds what is wrong with a request in any state of the store. The rules and their order are etcd's."""
 
+from bisect import bisect_left
 from typing import Final
 
 from quartet_raft.core.store.commands import OPERATIONS_MAX, Command
@@ -56,14 +57,14 @@ def _check_txn(txn: Txn, operations_max: int) -> None:
         _writes_of(txn.failure)
 
 
-def _writes_of(branch: tuple[Operation, ...]) -> tuple[set[bytes], list[DeleteRange]]:
-    """The keys that a branch may put, and what it may delete. Raises StoreError if it could write a key twice."""
+def _writes_of(branch: tuple[Operation, ...]) -> tuple[set[bytes], list[tuple[bytes, bytes]]]:
+    """The keys that a branch may put, and the ranges it may delete. Raises StoreError if it could write a key twice."""
     puts: set[bytes] = set()
-    deletes = [operation for operation in branch if type(operation) is DeleteRange]
+    # As in etcd, a range without an upper bound conflicts with nothing.
+    deletes = [(one.key, one.end or one.key + b"\0") for one in branch if type(one) is DeleteRange]
 
     def add(keys: set[bytes]) -> None:
-        # As in etcd, a range without an upper bound conflicts with nothing.
-        if puts & keys or any(one.key <= key < (one.end or one.key + b"\0") for key in keys for one in deletes):
+        if puts & keys or _is_any_inside(keys, deletes):
             raise StoreError("duplicate-key")
         puts.update(keys)
 
@@ -73,7 +74,13 @@ def _writes_of(branch: tuple[Operation, ...]) -> tuple[set[bytes], list[DeleteRa
             else_puts, else_deletes = _writes_of(operation.failure)
             add(then_puts | else_puts)
             deletes += then_deletes + else_deletes
-    for operation in branch:
-        if type(operation) is Put:
-            add({operation.key})
+    own = [operation.key for operation in branch if type(operation) is Put]
+    if len(set(own)) < len(own):
+        raise StoreError("duplicate-key")
+    add(set(own))
     return puts, deletes
+
+
+def _is_any_inside(keys: set[bytes], ranges: list[tuple[bytes, bytes]]) -> bool:
+    ordered = sorted(keys)
+    return bool(ordered) and any(bisect_left(ordered, first) < bisect_left(ordered, end) for first, end in ranges)

@@ -1,24 +1,19 @@
 """Ranges, puts, deletions and transactions, with etcd's semantics. All checks come before the first write."""
 
 from collections.abc import Iterator
-from itertools import islice
+from itertools import chain
 from typing import Any, Final
 
 from quartet_raft.core.store.history import record_of
 from quartet_raft.core.store.keyspace import Keyspace, lease_owner
+from quartet_raft.core.store.ranges import FIELDS, check_revision, read_range
 from quartet_raft.core.store.records import (
-    CREATE,
-    DESCEND,
     EQUAL,
     GREATER,
     KEY,
-    LEASE,
     LESS,
-    MOD,
     NOT_EQUAL,
-    UNSORTED,
     VALUE,
-    VERSION,
     Compare,
     DeleteRange,
     DeleteResult,
@@ -27,21 +22,12 @@ from quartet_raft.core.store.records import (
     Put,
     PutResult,
     Range,
-    RangeResult,
     Record,
     StoreError,
     Txn,
     TxnResult,
 )
 
-_FIELDS: Final = {
-    KEY: "key",
-    VERSION: "version",
-    CREATE: "create_revision",
-    MOD: "mod_revision",
-    VALUE: "value",
-    LEASE: "lease",
-}
 _MISSING: Final = Record(b"", b"", 0, 0, 0, 0)
 
 
@@ -70,12 +56,13 @@ def _follow(keys: Keyspace, operation: Operation, path: list[bool]) -> Iterator[
 
 
 def _holds(keys: Keyspace, compare: Compare) -> bool:
-    records = list(keys.records(compare.key, compare.end))
-    if not records and compare.target == VALUE:
+    records = keys.records(compare.key, compare.end)
+    first = next(records, None)
+    if first is None and compare.target == VALUE:
         return False
     wanted: Any = compare.value if compare.target in (KEY, VALUE) else compare.number
-    for record in records or [_MISSING]:
-        found = getattr(record, _FIELDS[compare.target]) if compare.target in _FIELDS else wanted
+    for record in chain([first or _MISSING], records):
+        found = getattr(record, FIELDS[compare.target]) if compare.target in FIELDS else wanted
         outcomes = {EQUAL: found == wanted, NOT_EQUAL: found != wanted, GREATER: found > wanted, LESS: found < wanted}
         if not outcomes.get(compare.result, True):
             return False
@@ -84,12 +71,9 @@ def _holds(keys: Keyspace, compare: Compare) -> bool:
 
 def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None:
     puts = {one.key: _value_to_put(keys, one) for one in operations if type(one) is Put}
-    for revision in [one.revision for one in operations if type(one) is Range and one.revision]:
-        if revision > keys.revision:
-            raise StoreError("future-revision")
-        # etcd takes a negative revision for the present one, except when it checks a transaction.
-        if revision < keys.history.compacted and (revision > 0 or is_txn):
-            raise StoreError("compacted")
+    for one in operations:
+        if type(one) is Range:
+            check_revision(keys, one.revision, is_txn=is_txn)
     if puts:
         ranges = [one for one in operations if type(one) is DeleteRange]
         deleted = [record.key for one in ranges for record in keys.records(one.key, one.end)]
@@ -110,7 +94,7 @@ def _run(keys: Keyspace, operation: Operation, path: Iterator[bool]) -> Operatio
     if isinstance(operation, Put):
         return _put(keys, operation)
     if isinstance(operation, Range):
-        return _range(keys, operation)
+        return read_range(keys, operation)
     if isinstance(operation, DeleteRange):
         records = tuple(keys.records(operation.key, operation.end))
         for record in records:
@@ -130,31 +114,3 @@ def _put(keys: Keyspace, put: Put) -> PutResult:
         lease = previous.lease if ignore_lease else lease
     keys.put(key, value, lease)
     return PutResult(keys.written_revision, previous if prev_kv else None)
-
-
-def _range(keys: Keyspace, wanted: Range) -> RangeResult:
-    count = keys.count(wanted.key, wanted.end, wanted.revision)
-    if wanted.count_only:
-        return RangeResult(keys.written_revision, (), False, count)
-    found = keys.records(wanted.key, wanted.end, wanted.revision)
-    bounds = (wanted.min_mod_revision, wanted.max_mod_revision, wanted.min_create_revision, wanted.max_create_revision)
-    if any(bounds):
-        found = (
-            record
-            for record in found
-            if _is_between(record.mod_revision, *bounds[:2]) and _is_between(record.create_revision, *bounds[2:])
-        )
-    limit = min(wanted.limit, count) if wanted.limit > 0 else count
-    # etcd cuts before it sorts when a sort target comes without an order and without a filter.
-    is_cut_first = wanted.sort_order == UNSORTED and not any(bounds)
-    is_in_order = wanted.sort_target == KEY and wanted.sort_order != DESCEND
-    records = list(islice(found, limit + 1) if is_cut_first or is_in_order else found)
-    if not is_in_order:
-        field = _FIELDS.get(wanted.sort_target, "key")
-        records.sort(key=lambda record: getattr(record, field), reverse=wanted.sort_order == DESCEND)
-    kept = [record._replace(value=b"") for record in records[:limit]] if wanted.keys_only else records[:limit]
-    return RangeResult(keys.written_revision, tuple(kept), len(records) > limit, count)
-
-
-def _is_between(number: int, low: int, high: int) -> bool:
-    return (not low or number >= low) and (not high or number <= high)

@@ -1,0 +1,35 @@
+"""Large ranges are read in steps."""
+
+import random
+
+import pytest
+
+from quartet_raft.core.store import Configure, Limits, Store, encode_command, ranges
+from quartet_raft.core.store.records import CREATE, DESCEND, FROM_KEY, KEY, MOD, VALUE, VERSION, Put, Range
+
+
+def filled(choose: random.Random) -> Store:
+    store = Store()
+    store.apply(encode_command(Configure(*Limits(), 0)))
+    for _ in range(120):
+        store.apply(encode_command(Put(b"%02d" % choose.randrange(60), b"%d" % choose.randrange(5))))
+    return store
+
+
+def test_a_range_in_steps_equals_the_range_in_one_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    choose = random.Random(1)
+    store = filled(choose)
+    for _ in range(300):
+        wanted = Range(
+            b"1",
+            FROM_KEY,
+            limit=choose.choice((0, 1, 7, 8, 20)),
+            revision=choose.choice((0, 80)),
+            sort_order=choose.randrange(DESCEND + 1),
+            sort_target=choose.choice((KEY, VERSION, CREATE, MOD, VALUE)),
+            min_mod_revision=choose.choice((0, 60)),
+        )
+        monkeypatch.setattr(ranges, "STEP_KEYS", 1000)
+        (whole,) = ranges.scan(store, wanted)
+        monkeypatch.setattr(ranges, "STEP_KEYS", 7)
+        assert ranges.read_range(store, wanted) == whole
