@@ -15,12 +15,16 @@ from quartet_raft.core.prng import Prng
 K = FaultKind
 LATER: Final = 1 << 40
 """Seeds from here on draw kinds of days that were added later, so that links to earlier seeds keep their runs."""
+LOST_DISKS: Final = 2 << 40
+"""As many seeds from here on lose a disk, except on the first node version, whose links keep their runs."""
 
 
 def plan_of(seed: int, rule: str = "", node_version: int = NODE_VERSION) -> Plan:
     """The plan that is drawn from a seed; its faults are in the order of time."""
     prng = Prng(seed * 2 + 1)
     days = DAYS if seed < LATER else LATER_DAYS
+    if LOST_DISKS <= seed < 2 * LOST_DISKS and node_version > 1:
+        days = (lost_disks,)
     day = days[prng.below(len(days))]
     nodes = (3, 3, 5, 5, 5, 4)[prng.below(6)]
     plan = Plan(
@@ -297,6 +301,18 @@ def stalled_disks(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
         at += (600 + prng.below(600)) * MS
     # A write that began just before the healing still takes its whole time.
     return plan._replace(settle_ms=plan.settle_ms + max(fault.b for fault in faults)), faults
+
+
+def lost_disks(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
+    """While one node is cut off, another loses its disk and the third crashes."""
+    plan = plan._replace(nodes=3, voters=3, duration_ms=1500)
+    apart, damaged, third = shuffled(plan, prng)
+    at = (300 + prng.below(200)) * MS
+    loss = at + (20 + prng.below(400)) * MS
+    faults = [Fault(at, K.SPLIT, 1 << apart), Fault(loss, K.BIT_FLIP, damaged), Fault(loss + MS, K.CRASH, damaged)]
+    faults += [Fault(loss + 2 * MS, K.RESTART, damaged), Fault(loss + 2 * MS, K.HEAL)]
+    faults += [Fault(loss + prng.below(50) * MS, K.CRASH, third), Fault(loss + 500 * MS, K.RESTART, third)]
+    return plan, faults
 
 
 Day = Callable[[Plan, Prng], tuple[Plan, list[Fault]]]

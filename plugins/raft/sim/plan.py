@@ -198,6 +198,8 @@ class Plan(NamedTuple):
             for name, (low, high) in limits.items()
             if not low <= values[name] <= high
         ]
+        if self.is_wide and self.rule:
+            found.append("a wide plan runs with all rules")
         if len(self.faults) > FAULTS_MAX:
             found.append(f"at most {FAULTS_MAX} faults, not {len(self.faults)}")
         return found + [f"fault {n}: {text}" for n, fault in enumerate(self.faults) for text in self._wrong(fault)]

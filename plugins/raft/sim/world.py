@@ -102,6 +102,8 @@ class World(Loop):
             return self.outcome(violation.name, violation.detail)
         except AssertionError as error:
             return self.outcome("Assertion", str(error))
+        except Exception as error:  # A soak must name the run. `sim --trace` shows the traceback.
+            return self.outcome("Exception", repr(error))
         return self.outcome("", "")
 
     def check_end(self) -> None:

@@ -64,6 +64,7 @@ def test_damaged_link_is_refused(data: st.DataObject) -> None:
         ("hello", "begins with s and a seed"),
         ("s1.no-such-rule", "there is no rule"),
         ("s9999999999999999999", "seeds go up to"),
+        ("v2w1.vote-once", "runs with all rules"),
         ("v9s1", "no node of version 9"),
         ("p1.", "checksum"),
         ("p1." + "A" * 9000, "at most 8,192"),

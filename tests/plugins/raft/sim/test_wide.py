@@ -77,6 +77,18 @@ def test_lost_disk_returns_as_a_new_voter() -> None:
     assert node.configuration.voters == (1, 3, node.id)
 
 
+def test_emptied_node_does_not_join_another_group_that_alone_answers() -> None:
+    faults = (Fault(500 * MS, K.SPLIT, 0b100), Fault(500 * MS, K.OTHER_GROUP, 3, 300), Fault(501 * MS, K.DISK_LOST, 1))
+    outcome = WideWorld(day(*faults)).run()
+    assert outcome.violation == ""
+    assert dict(outcome.exercised)["probes answered by another group"] > 0
+
+
+def test_exception_in_the_store_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(WideWorld.store_class, "apply", lambda *_: {}["lost"])
+    assert WideWorld(CALM).run()[:2] == ("Exception", "KeyError('lost')")
+
+
 def test_same_seed_gives_the_same_run() -> None:
     assert WideWorld(wide_plan_of(3)).run() == WideWorld(wide_plan_of(3), spec=False).run()
 
