@@ -16,8 +16,8 @@ etcd's semantics judges each result. The Trio code around them (HTTP, TCP, files
 | --- | --- |
 | outage | Time without a leader never counts against a lease. Of a leader's pause, at most one election time-out \
 and one tick count (250 ms here). Of the time in which it is cut off, at most twice that counts. |
-| wrong clock | Wall clocks do not matter after the upgrade. A monotonic clock that is more than 1 % fast shortens a \
-lease in proportion. |
+| wrong clock | Wall clocks decide only the lifetimes that were set before the upgrade. A monotonic clock that is \
+more than 1 % fast shortens a lease in proportion. |
 | lost disk | It is injected while a majority of the voters keeps theirs. Otherwise the group needs `recover`. |
 | older copy | A copy from an earlier run is injected when a peer can notice it. A copy from the latest run is \
 injected when a majority of the others holds all that it forgets, and no election is under way. Raft is not safe \
