@@ -21,6 +21,8 @@ class Callers:
 
     def __init__(self) -> None:
         self.queued: deque[tuple[bytes, Sink, int]] = deque()
+        self.was_alone = True
+        """Whether the last `Propose` had only one command."""
         self._queued_bytes = 0
         self._requests: dict[int, tuple[Sink, int]] = {}
         self._waiting: dict[int, tuple[int, Sink, int]] = {}
@@ -48,6 +50,7 @@ class Callers:
             size += len(command)
         self._request_id = request
         self._queued_bytes -= size
+        self.was_alone = len(items) == 1
         return Propose(tuple(items))
 
     def register(self, sink: Sink, tag: int) -> int:

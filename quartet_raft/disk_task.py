@@ -1,12 +1,18 @@
 """Writes a node's log in one long-lived thread. All that waits becomes one batch with one fsync."""
 
+import socket
 from collections.abc import Callable
+from contextlib import suppress
 from queue import SimpleQueue
+from typing import Final
 
 import trio
 
 from quartet_raft.core.effects import Persist
+from quartet_raft.core.node import Node
 from quartet_raft.storage import Storage
+
+NOTE_APPLIED_S: Final = 0.1
 
 
 class DiskWriter:
@@ -18,16 +24,19 @@ class DiskWriter:
         self._persisted = persisted
         self._queue: SimpleQueue[list[Persist]] = SimpleQueue()
         self._applied: tuple[int, int] | None = None
+        self._token = 0
         self._is_closed = False
 
     def write(self, persists: list[Persist]) -> None:
         """Have these written after all earlier ones."""
         self._queue.put(persists)
 
-    def note_applied(self, index: int, term: int) -> None:
+    def note_applied(self, node: Node) -> None:
         """Have the last applied entry noted for the next start."""
-        self._applied = (index, term)
-        self._queue.put([])
+        applied = (node.last_applied, node.log.term_at(node.last_applied))
+        if applied != self._applied:
+            self._applied = applied
+            self._queue.put([])
 
     def close(self) -> None:
         """End `run` after the batch under way. What still waits is not written."""
@@ -36,11 +45,34 @@ class DiskWriter:
 
     async def run(self) -> None:
         """Write until `close`; a cancellation alone does not end it. Raises StorageFailed."""
-        # The thread has a limiter of its own, because it would keep a token of a shared one for good.
-        token = trio.lowlevel.current_trio_token()
-        await trio.to_thread.run_sync(self._write_all, token, thread_name="raft-disk", limiter=trio.CapacityLimiter(1))
+        # A socket of our own wakes the loop at a smaller cost than `run_sync_soon` does.
+        sender, receiver = socket.socketpair()
+        with sender, receiver:
+            sender.setblocking(False)
+            receiver.setblocking(False)
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._report, receiver)
+                # The thread has a limiter of its own, because it would keep a token of a shared one for good.
+                limiter = trio.CapacityLimiter(1)
+                await trio.to_thread.run_sync(self._write_all, sender, thread_name="raft-disk", limiter=limiter)
+                nursery.cancel_scope.cancel(reason="the log is closed")
 
-    def _write_all(self, token: trio.lowlevel.TrioToken) -> None:
+    async def run_notes(self, node: Node) -> None:
+        """Note how far `node` has applied its log, for its next start, until cancelled."""
+        while True:
+            await trio.sleep(NOTE_APPLIED_S)
+            self.note_applied(node)
+
+    async def _report(self, receiver: socket.socket) -> None:
+        reported = 0
+        while True:
+            await trio.lowlevel.wait_readable(receiver.fileno())
+            receiver.recv(256)
+            if self._token > reported:
+                reported = self._token
+                self._persisted(reported)
+
+    def _write_all(self, sender: socket.socket) -> None:
         queue, storage = self._queue, self._storage
         noted = None
         while True:
@@ -51,7 +83,9 @@ class DiskWriter:
             if persists and not is_closed:
                 batch = storage.prepare(persists)
                 storage.write(batch)
-                token.run_sync_soon(self._persisted, batch.token)
+                self._token = batch.token
+                with suppress(BlockingIOError):  # A full socket wakes the loop as well.
+                    sender.send(b"\0")
                 del batch, persists  # They may hold a whole snapshot.
             if (applied := self._applied) is not None and applied != noted:
                 storage.note_applied(*applied)

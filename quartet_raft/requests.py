@@ -4,6 +4,7 @@ The runner tells a sink, once, what became of a request. `Call` is the sink for 
 commands has its own, because an object and a wake-up for each of 20,000 commands a second would be most of the cost.
 """
 
+import math
 from collections.abc import Callable
 from enum import IntEnum
 from typing import NamedTuple
@@ -82,11 +83,12 @@ def reading(machine: Sessions, query: bytes, sink: Sink) -> Sink:
 class Call:
     """One request of a task: hand `finish` to the runner, then `wait`."""
 
-    __slots__ = ("_done", "_mistake", "_read", "index", "leader", "outcome", "value")
+    __slots__ = ("_mistake", "_read", "_task", "index", "is_done", "leader", "outcome", "value")
 
     def __init__(self, read: Callable[[], bytes] | None = None) -> None:
         """`read` is called at the very moment when a read may be served, and gives its result."""
-        self._done = trio.Event()
+        self._task: trio.lowlevel.Task | None = None
+        self.is_done = False
         self._read = read
         self._mistake: MachineError | None = None
         self.outcome = Outcome.UNKNOWN
@@ -102,7 +104,26 @@ class Call:
                 self.value = self._read()
             except MachineError as error:
                 self._mistake = error
-        self._done.set()
+        self.is_done = True
+        self.wake()
+
+    def wake(self) -> None:
+        """End the wait, with or without an answer."""
+        task, self._task = self._task, None
+        if task is not None:
+            trio.lowlevel.reschedule(task)
+
+    async def sleep(self) -> None:
+        """Wait for `finish` or `wake`."""
+        if self.is_done:
+            await trio.lowlevel.checkpoint()
+        else:
+            self._task = trio.lowlevel.current_task()
+            await trio.lowlevel.wait_task_rescheduled(self._abort)
+
+    def _abort(self, raise_cancel: object) -> trio.lowlevel.Abort:
+        self._task = None
+        return trio.lowlevel.Abort.SUCCEEDED
 
     async def wait(self, timeout_s: float) -> Applied:
         """Wait for the answer.
@@ -113,7 +134,11 @@ class Call:
             MachineError: the state machine's `read` failed.
         """
         with trio.move_on_after(timeout_s):
-            await self._done.wait()
+            await self.sleep()
+        return self.result()
+
+    def result(self) -> Applied:
+        """The answer so far. Raises as `wait` does."""
         if self._mistake is not None:
             raise self._mistake
         if self.outcome is Outcome.REFUSED:
@@ -122,3 +147,36 @@ class Call:
             raise OutcomeUnknown("no majority answered in time: the command may have been carried out, or may yet be")
         assert isinstance(self.value, bytes)
         return Applied(self.index, self.value)
+
+
+class Timeouts:
+    """Ends the waits of calls at their deadlines. One timer for all costs far less than a cancel scope for each."""
+
+    def __init__(self) -> None:
+        self._deadlines: dict[Call, float] = {}
+        self._timer = trio.CancelScope()
+        self._timer_at = math.inf
+
+    async def wait(self, call: Call, timeout_s: float) -> Applied:
+        """As `call.wait`, while `run` runs."""
+        deadline = self._deadlines[call] = trio.current_time() + timeout_s
+        if deadline < self._timer_at:
+            self._timer.deadline = self._timer_at = deadline
+        try:
+            await call.sleep()
+        finally:
+            del self._deadlines[call]
+        return call.result()
+
+    async def run(self) -> None:
+        """Keep the time until cancelled."""
+        while True:
+            with self._timer:
+                await trio.sleep_forever()
+            now, self._timer_at = trio.current_time(), math.inf
+            for call, deadline in self._deadlines.items():
+                if deadline <= now:
+                    call.wake()
+                else:
+                    self._timer_at = min(self._timer_at, deadline)
+            self._timer = trio.CancelScope(deadline=self._timer_at)

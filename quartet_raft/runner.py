@@ -38,14 +38,12 @@ from quartet_raft.core.settings import Settings
 from quartet_raft.disk_task import DiskWriter
 from quartet_raft.inbox import INBOX_MAX as INBOX_MAX
 from quartet_raft.inbox import Inbox
-from quartet_raft.requests import Applied, Call, Outcome, Sink, reading
+from quartet_raft.requests import Applied, Call, Outcome, Sink, Timeouts, reading
 from quartet_raft.snapshot_task import Snapshotter
 from quartet_raft.storage import Storage, StorageFailed
 
 PASS_INPUTS: Final = 128
 """The number of inputs processed before yielding to other tasks."""
-NOTE_APPLIED_S: Final = 0.1
-"""How often a node notes on disk how far it has applied its log."""
 
 _TICK: Final = Tick()
 
@@ -118,6 +116,7 @@ class NodeRunner:
         self._observer = observer
         self._in_background = in_background
         self._callers = Callers()
+        self._timeouts = Timeouts()
         self._disk = DiskWriter(storage, self._on_persisted)
         self._persists: list[Persist] = []
         self._idle = trio.lowlevel.ParkingLot()
@@ -162,15 +161,16 @@ class NodeRunner:
             try:
                 nursery.start_soon(self._disk.run)
                 nursery.start_soon(self._run_timer)
+                nursery.start_soon(self._timeouts.run)
                 if self._in_background:
                     nursery.start_soon(self.snapshots.run)
-                    nursery.start_soon(self._run_notes)
+                    nursery.start_soon(self._disk.run_notes, self.node)
                 task_status.started()
                 await self._run_core()
             finally:
                 self.started = False
                 if self._in_background:
-                    self._note_applied()
+                    self._disk.note_applied(self.node)
                 self._disk.close()
                 self._callers.abandon(self.node.leader)
 
@@ -197,18 +197,6 @@ class NodeRunner:
                 self._timer_us = 1 << 63
                 with trio.CancelScope() as self._timer:
                     await trio.sleep_forever()
-
-    async def _run_notes(self) -> None:
-        noted = 0
-        while True:
-            await trio.sleep(NOTE_APPLIED_S)
-            if self.node.last_applied != noted:
-                noted = self.node.last_applied
-                self._note_applied()
-
-    def _note_applied(self) -> None:
-        node = self.node
-        self._disk.note_applied(node.last_applied, node.log.term_at(node.last_applied))
 
     # --- Inputs
 
@@ -251,27 +239,33 @@ class NodeRunner:
 
     def submit(self, command: bytes, sink: Sink, tag: int) -> None:
         """Submit a command; `sink` is notified once. Commands pending at the same time are batched."""
+        self._queue(command, sink, tag)
+        self._wake()
+
+    def _queue(self, command: bytes, sink: Sink, tag: int) -> None:
         if not self.started:
             sink(tag, Outcome.REFUSED, 0, "no-leader", 0)
         elif len(command) > self.node.settings.entry_bytes_max:
             sink(tag, Outcome.REFUSED, 0, "too-large", 0)
-        elif self._callers.queue(command, sink, tag):
-            self._wake()
-        else:
+        elif not self._callers.queue(command, sink, tag):
             sink(tag, Outcome.REFUSED, 0, "overloaded", self.node.leader)
 
     async def propose(self, command: bytes, timeout_s: float) -> Applied:
         """Have a command applied and wait for its result. Raises NotTaken, OutcomeUnknown."""
         call = Call()
-        self.submit(command, call.finish, 0)
-        return await call.wait(timeout_s)
+        self._queue(command, call.finish, 0)
+        if self._callers.was_alone and self._was_leader and self.node.commit_index == self.node.log.last_index:
+            self.work()  # A lone writer need not wait a turn of the loop for other commands.
+        else:
+            self._wake()
+        return await self._timeouts.wait(call, timeout_s)
 
     async def read(self, query: bytes, timeout_s: float, *, lease: bool = False) -> Applied:
         """Serve a linearizable read from here. Raises NotTaken, MachineError; OutcomeUnknown means only: no answer."""
         machine = self.machine
         call = Call(lambda: machine.read(query))
         self._post(Read(self._register(call.finish), lease))
-        return await call.wait(timeout_s)
+        return await self._timeouts.wait(call, timeout_s)
 
     def read_into(self, query: bytes, sink: Sink, tag: int) -> None:
         """Like `read`, for callers with many concurrent reads: `sink` gets the result. Raises NodeStopped."""
@@ -283,13 +277,13 @@ class NodeRunner:
         """Make these the members. Raises NotTaken, OutcomeUnknown."""
         call = Call()
         self._post(ChangeMembership(self._register(call.finish), transition, voters, learners))
-        await call.wait(timeout_s)
+        await self._timeouts.wait(call, timeout_s)
 
     async def transfer(self, target: int, timeout_s: float) -> None:
         """Hand the leadership over. Raises NotTaken, OutcomeUnknown."""
         call = Call()
         self._post(TransferLeadership(self._register(call.finish), target))
-        await call.wait(timeout_s)
+        await self._timeouts.wait(call, timeout_s)
 
     def _register(self, sink: Sink, tag: int = 0) -> int:
         if not self.started:
@@ -327,6 +321,7 @@ class NodeRunner:
 
     def _pass(self) -> None:
         node, inbox, clock = self.node, self.inbox, self.clock
+        applied, snapshot = node.last_applied, node.snapshot
         for _ in range(min(len(inbox.events), PASS_INPUTS)):
             self._feed(inbox.take())
         if self._callers.queued:
@@ -336,7 +331,8 @@ class NodeRunner:
             self._feed(_TICK)
             deadline_us = node.deadline_us
         self._transport.flush()
-        self.snapshots.start_if_due()
+        if node.last_applied != applied or node.snapshot is not snapshot:
+            self.snapshots.start_if_due()
         # While a snapshot cannot keep up, the log waits for it as for a slow disk, and so the writers do.
         if self._persists and not self.snapshots.is_overdue:
             self._disk.write(self._persists)
@@ -350,7 +346,7 @@ class NodeRunner:
         self._execute(effects)
         if self._observer is not None:
             self._observer.fed(node, now, event, effects)
-        if isinstance(node, ResponsiveNode) and (found := node.contradiction) is not None:
+        if (found := getattr(node, "contradiction", None)) is not None:
             raise LogContradicted(
                 f"entry {found.index} is committed on node {number_of(node.id)}, but its leader, node "
                 f"{number_of(found.leader)}, has another: disks of the group lost acknowledged writes, or went back to "
@@ -370,7 +366,7 @@ class NodeRunner:
             if not restore.data:
                 # The empty machine of a new group does not say at which index it stands.
                 machine.applied_index = restore.index
-        self.results = [machine.apply(entry) for entry in apply]
+        self.results = [machine.apply(entry) for entry in apply] if apply else []
         if apply:
             self._callers.applied(apply, self.results, self.node.leader)
         for answer in answers:

@@ -20,6 +20,7 @@ from quartet_raft.network.handshake import (
     encode_record,
     next_payload,
 )
+from quartet_raft.network.transport import TcpTransport, receive_some
 from quartet_raft.network.wire import (
     PEER,
     Frames,
@@ -34,6 +35,8 @@ from quartet_raft.requests import Outcome
 from quartet_raft.runner import NodeRunner, NodeStopped
 
 READ_BYTES: Final = 256 * 1024
+PEER_READ_BYTES: Final = 96 * 1024
+"""A chunk of a snapshot fits. From 128 KiB on, the C library may map new memory for each read."""
 HELLO_TIMEOUT_S: Final = 5.0
 UNANSWERED_MAX: Final = 16_384
 """Commands of one client without an answer; then it is read no more until some are answered."""
@@ -46,6 +49,7 @@ class Host(Protocol):
     """The node that a server answers for. `runner` is None until it runs."""
 
     runner: NodeRunner | None
+    transport: TcpTransport | None
 
     def answer_to(self, greeting: Greeting) -> Welcome:
         """Take note of a caller, and say whether it is welcome."""
@@ -100,7 +104,7 @@ class Server:
             if kind == "peer" and runner is not None:
                 await self._serve_peer(runner, stream, frames, sender, greeting, payloads)
             elif kind == "client" and runner is not None:
-                await _ClientConnection(runner, stream).serve(frames, payloads)
+                await _ClientConnection(runner, stream, self._host.transport).serve(frames, payloads)
         except* (WireError, Malformed) as errors:
             self._complain(str(errors.exceptions[0]))
         except* (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError) as errors:
@@ -153,7 +157,9 @@ class Server:
                     # Nobody sends a removed member the entry that says so. It is told when it connects again.
                     raise trio.EndOfChannel(f"node {sender} is no longer a member")
             runner.receive_now(messages)
-            payloads = await next_payload(stream, frames)
+            if not (data := await receive_some(stream, PEER_READ_BYTES)):
+                return
+            payloads = frames.feed(data)
 
     def _complain(self, text: str) -> None:
         """Log a message, rate-limiting duplicates because rejected callers retry immediately."""
@@ -168,8 +174,9 @@ class Server:
 class _ClientConnection:
     """One client. Answers gather while the writer is busy, and leave together."""
 
-    def __init__(self, runner: NodeRunner, stream: trio.abc.Stream) -> None:
+    def __init__(self, runner: NodeRunner, stream: trio.abc.Stream, transport: TcpTransport | None) -> None:
         self._runner = runner
+        self._transport = transport
         self._stream = stream
         self._answers: list[Told] = []
         self._wake = trio.Event()
@@ -227,6 +234,9 @@ class _ClientConnection:
             self._unanswered -= len(answers)
             if self._unanswered <= UNANSWERED_MAX:
                 self._room.set()
+            if self._transport is not None:
+                # A follower that forwarded a command may wait until it has applied the command itself.
+                self._transport.send_notices()
             for frame in frame_answers(answers):
                 with trio.fail_after(SEND_TIMEOUT_S):
                     await self._stream.send_all(frame)

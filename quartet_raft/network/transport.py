@@ -1,6 +1,9 @@
 """Sends messages to peers over TCP, with one connection and one writer per peer. Reconnects without limit.
 
 A peer that takes nothing fills its buffer; what comes then is lost, which Raft mends, and the core is told.
+
+A notice is a message that only tells a follower of a new commit index. After one has left, further ones wait for up to
+`NOTICE_PAUSE_S`, because the next entries usually bring the same news first.
 """
 
 import os
@@ -13,7 +16,7 @@ import trio
 
 from quartet_raft.core.codec import encode
 from quartet_raft.core.configuration import number_of
-from quartet_raft.core.messages import Message
+from quartet_raft.core.messages import AppendEntries, Message
 from quartet_raft.network.directory import Address as Address
 from quartet_raft.network.directory import parse_address
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call
@@ -25,16 +28,33 @@ SEND_TIMEOUT_S: Final = 5.0
 """Reconnect to a peer that accepts no bytes for this long."""
 PAUSE_S: Final = (0.02, 0.5)
 """The first and the longest pause between two attempts; each is drawn from half to all of it."""
+NOTICE_PAUSE_S: Final = 0.01
 BROKEN: Final = (OSError, trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError)
 
 
 class _Peer:
-    __slots__ = ("address", "complaint", "idle", "is_connected", "is_old", "member", "parts", "scope", "size", "wake")
+    __slots__ = (
+        "address",
+        "complaint",
+        "idle",
+        "is_connected",
+        "is_old",
+        "last",
+        "member",
+        "notice",
+        "parts",
+        "scope",
+        "size",
+        "wake",
+    )
 
     def __init__(self, address: str) -> None:
         self.address = address
         self.parts: list[bytes] = []
         self.size = 0
+        self.last = (0, 0, 0)
+        """The term, round and commit index of the last `AppendEntries`."""
+        self.notice: AppendEntries | None = None
         self.wake = trio.Event()
         self.idle: trio.SocketStream | None = None
         """The connection while its writer has nothing to send, unless it uses TLS."""
@@ -45,6 +65,16 @@ class _Peer:
         """The peer may use the first release's protocol, so the next connection starts with that protocol."""
         self.complaint = ""
         self.scope = trio.CancelScope()
+
+    def add(self, message: Message) -> None:
+        payload = encode(message)
+        self.parts.append(framed(payload))
+        self.size += len(payload)
+
+    def add_notice(self) -> None:
+        if self.notice is not None:
+            self.add(self.notice)
+            self.notice = None
 
 
 async def connect(address: str, tls: ssl.SSLContext | None) -> trio.abc.Stream:
@@ -87,6 +117,8 @@ class TcpTransport:
         self._removed = removed
         self._peers: dict[int, _Peer] = {}
         self._nursery: trio.Nursery | None = None
+        self._noticed = trio.Event()
+        self._holds_notices = False
         self.lost = 0
         """Messages that did not leave."""
         self.unknown_at_s: dict[int, float] = {}
@@ -104,9 +136,24 @@ class TcpTransport:
             self.lost += 1
             self._unreachable(message.to)
             return
-        payload = encode(message)
-        peer.parts.append(framed(payload))
-        peer.size += len(payload)
+        if type(message) is AppendEntries:
+            term, round_, commit = peer.last
+            peer.last = (message.term, message.round, message.commit)
+            if message.commit >= commit:
+                peer.notice = None
+            if not message.entries and message.commit > commit and message.round == round_ and message.term == term:
+                self._noticed.set()
+                if self._holds_notices:
+                    peer.notice = message
+                    return
+        peer.add_notice()
+        peer.add(message)
+
+    def send_notices(self) -> None:
+        """Send the notices that wait, because a follower needs the commit index now."""
+        for peer in self._peers.values():
+            peer.add_notice()
+        self.flush()
 
     def flush(self) -> None:
         """Send what the sockets take at once, and leave the rest to the writers."""
@@ -165,7 +212,12 @@ class TcpTransport:
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             task_status.started()
-            await trio.sleep_forever()
+            while True:
+                await self._noticed.wait()
+                self._noticed, self._holds_notices = trio.Event(), True
+                await trio.sleep(NOTICE_PAUSE_S)
+                self._holds_notices = False
+                self.send_notices()
 
     async def _keep(self, number: int, peer: _Peer) -> None:
         pause_s = PAUSE_S[0]
@@ -199,7 +251,7 @@ class TcpTransport:
             return False
         finally:
             # Whatever waits may begin in the middle of a frame, and was meant for a state of the peer that may be gone.
-            peer.is_connected, peer.parts, peer.size = False, [], 0
+            peer.is_connected, peer.parts, peer.size, peer.notice = False, [], 0, None
             await trio.aclose_forcefully(stream)
         return True
 
@@ -243,6 +295,21 @@ class TcpTransport:
                         await stream.send_all(data)
             except BROKEN:
                 nursery.cancel_scope.cancel(reason="the connection broke")
+
+
+async def receive_some(stream: trio.abc.Stream, bytes_max: int) -> bytes:
+    """As `stream.receive_some`, but cheaper for a socket that is usually empty: Trio first tries a read that fails."""
+    if type(stream) is not trio.SocketStream:
+        return bytes(await stream.receive_some(bytes_max))
+    while (descriptor := stream.socket.fileno()) >= 0:
+        await trio.lowlevel.wait_readable(descriptor)
+        try:
+            return os.read(stream.socket.fileno(), bytes_max)
+        except BlockingIOError:
+            continue
+        except OSError as error:
+            raise trio.BrokenResourceError(str(error)) from error
+    raise trio.ClosedResourceError("the connection is closed")
 
 
 async def _until_closed(stream: trio.abc.Stream, scope: trio.CancelScope) -> None:
