@@ -1,0 +1,127 @@
+"""Nodes whose disks went back to an older copy: a follower is refilled, and a contradicted node withdraws."""
+
+import pytest
+
+from quartet_raft.core.base import Durable
+from quartet_raft.core.configuration import Configuration
+from quartet_raft.core.effects import Refused, Role
+from quartet_raft.core.inputs import Campaign, Input, Persisted, Propose, Read, Tick
+from quartet_raft.core.messages import COMMAND, AppendEntries, AppendResponse, Entry, InstallSnapshot, Message, Snapshot
+from quartet_raft.core.node import Node
+from quartet_raft.core.prng import Prng
+from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode
+from quartet_raft.core.settings import Settings
+
+FIRST = Durable.first(Configuration((1, 2, 3)))
+MESSAGES_MAX = 200
+
+
+def disk(*terms: int) -> Durable:
+    entries = tuple(Entry(index, term, COMMAND, b"x") for index, term in enumerate(terms, 1))
+    return Durable(max(terms, default=0), 0, FIRST.snapshot, entries)
+
+
+class Group:
+    """Three nodes with instant disks and a network that keeps the order. Node 1 leads."""
+
+    def __init__(self, *disks: Durable, node_class: type[Node] = ResponsiveNode) -> None:
+        self.now = 0
+        self.node_class = node_class
+        self.nodes: dict[int, Node] = {}
+        self.cut: set[int] = set()
+        self.sent: list[Message] = []
+        for number, durable in enumerate(disks or [FIRST] * 3, 1):
+            self.start(number, durable)
+
+    def start(self, number: int, durable: Durable) -> None:
+        self.nodes[number] = self.node_class(number, Settings(), durable, Prng(number), self.now)
+
+    def feed(self, number: int, event: Input) -> None:
+        """Feed an input, and deliver all that follows from it."""
+        queue, count = [(number, event)], 0
+        while queue:
+            number, event = queue.pop(0)
+            effects = self.nodes[number].handle(self.now, event)
+            if effects.persist is not None:
+                queue.append((number, Persisted(effects.persist.token)))
+            self.sent += effects.send
+            queue += [(message.to, message) for message in effects.send if message.to not in self.cut]
+            count += len(effects.send)
+            assert count < MESSAGES_MAX, "the nodes are in a busy loop"
+
+    def heartbeat(self) -> None:
+        self.now += Settings().heartbeat_us
+        self.feed(1, Tick())
+
+
+def with_six_entries(node_class: type[Node] = ResponsiveNode) -> Group:
+    group = Group(node_class=node_class)
+    group.feed(1, Campaign())
+    for request in range(5):
+        group.feed(1, Propose(((request, b"x"),)))
+    group.heartbeat()
+    return group
+
+
+@pytest.mark.parametrize("kept", [0, 1, 5])
+@pytest.mark.parametrize("is_busy", [False, True])
+def test_follower_from_an_older_copy_catches_up_within_two_heartbeats(kept: int, is_busy: bool) -> None:
+    group = with_six_entries()
+    group.start(2, disk(*[1] * kept))
+    for request in (10, 11):
+        if is_busy:
+            group.feed(1, Propose(((request, b"x"),)))
+        group.heartbeat()
+    assert group.nodes[2].last_applied == group.nodes[1].log.last_index
+    assert group.nodes[1].losses == {2: Loss(6, kept)}
+
+
+def test_released_node_shows_the_busy_loop() -> None:
+    group = with_six_entries(Node)
+    group.start(2, disk(1))
+    with pytest.raises(AssertionError, match="busy loop"):
+        group.feed(1, Propose(((10, b"x"),)))
+
+
+def test_rejection_from_before_the_acknowledgement_is_no_loss() -> None:
+    group = with_six_entries()
+    leader = group.nodes[1]
+    group.feed(1, Propose(((10, b"x"),)))
+    for index, hint in ((3, 1), (7, 6), (8, 2)):
+        assert leader.handle(group.now, AppendResponse(1, 2, 1, False, index, hint, 1, leader.reads.number)).send == ()
+    assert (leader.progress[2].match, leader.losses) == (7, {})
+
+
+@pytest.mark.parametrize("kept", [0, 2, 5])
+@pytest.mark.parametrize("loses_first_probe", [False, True])
+def test_node_whose_committed_entries_the_leader_lacks_withdraws(kept: int, loses_first_probe: bool) -> None:
+    group = with_six_entries()
+    for number in (1, 2):
+        group.start(number, Durable(1, 0, FIRST.snapshot, disk(*[1] * kept).entries))
+    group.cut = {3} if loses_first_probe else set()
+    group.feed(1, Campaign())
+    group.cut = set()
+    group.heartbeat()
+    leader, witness = group.nodes[1], group.nodes[3]
+    assert leader.role is Role.LEADER
+    assert witness.contradiction == Contradiction(kept + 1, 1)
+    assert leader.progress[3].match <= kept
+    assert witness.handle(group.now, Read(9, False)).answers == (Refused(0, "no-leader", (9,)),)
+    assert witness.handle(group.now, Campaign()).send == ()
+
+
+@pytest.mark.parametrize(
+    "message",
+    [AppendEntries(3, 1, 2, 4, 3, 0, 1, ()), InstallSnapshot(3, 1, 2, 4, 3, 0, True, b"", b"")],
+)
+def test_contradiction_shows_in_compacted_entries(message: Message) -> None:
+    node = ResponsiveNode(2, Settings(), Durable(2, 0, Snapshot(9, 2, FIRST.snapshot.configuration, b"")), Prng(1), 0)
+    assert node.handle(0, message).send == ()
+    assert node.contradiction == Contradiction(4, 1)
+
+
+@pytest.mark.parametrize(("place", "applied"), [((2, 1), 2), ((3, 1), 0), ((4, 2), 0), ((0, 0), 0)])
+def test_node_applies_the_recalled_commit_only_if_its_log_has_that_entry(place: tuple[int, int], applied: int) -> None:
+    node = ResponsiveNode(2, Settings(), disk(1, 1, 2), Prng(1), 0)
+    node.recall_commit(*place)
+    assert len(node.handle(0, Tick()).apply) == applied
