@@ -124,7 +124,7 @@ def string(value: Any) -> str:
 
 def enum(**meanings: int) -> Reader:
     """A reader of an enum by name or by number. The names come in the order of their numbers."""
-    by_spelling: dict[str | int, int] = dict(enumerate(meanings.values()))  # type: ignore[arg-type]
+    by_spelling: dict[str | int, int] = dict(enumerate(meanings.values()))
     by_spelling.update(meanings.items())
 
     def read(value: Any) -> int:

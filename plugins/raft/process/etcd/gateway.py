@@ -43,6 +43,8 @@ from quartet_raft.health import Health
 PREFIXES: Final = ("/v3/", "/v3beta/")
 PROBES: Final = ("/version", "/health")
 HEALTH_TIMEOUT_S: Final = 1.0
+OPEN_BODY_BYTES_MAX: Final = 64 * 1024
+"""The longest body that is parsed for a client without a login."""
 _NEEDS_LEADER: Final = (b"grpc-metadata-hasleader", b"true")
 _WATCH_DENIED: Final = (
     b',"created":true,"canceled":true,'
@@ -59,6 +61,7 @@ class _Call(NamedTuple):
     is_stream: bool = False
     is_open: bool = False
     """Whether it is served without a login."""
+    body_bytes_max: int = messages.BODY_BYTES_MAX
 
 
 def is_for_gateway(scope: Scope) -> bool:
@@ -88,9 +91,9 @@ class Gateway:
             "lease/keepalive": _Call(self._keep_alive, is_stream=True),
             # It checks the login itself, because etcd refuses a watch with a message in the stream.
             "watch": _Call(self._watch, is_stream=True, is_open=True),
-            "cluster/member/list": _Call(self._members, is_open=True),
-            "maintenance/status": _Call(self._status, is_open=True),
-            "auth/authenticate": _Call(self._authenticate, is_open=True),
+            "cluster/member/list": _Call(self._members, is_open=True, body_bytes_max=OPEN_BODY_BYTES_MAX),
+            "maintenance/status": _Call(self._status, is_open=True, body_bytes_max=OPEN_BODY_BYTES_MAX),
+            "auth/authenticate": _Call(self._authenticate, is_open=True, body_bytes_max=OPEN_BODY_BYTES_MAX),
         }
         calls |= {f"kv/lease/{name}": calls[f"lease/{name}"] for name in ("revoke", "timetolive", "leases")}
         self._calls = {prefix + name: call for prefix in PREFIXES for name, call in calls.items()}
@@ -112,7 +115,7 @@ class Gateway:
                 self._login.admit(scope)
             if not self._member.has_leader and _NEEDS_LEADER in scope["headers"]:
                 raise EtcdError(*NO_LEADER)
-            body = await request.body(messages.BODY_BYTES_MAX)
+            body = await request.body(call.body_bytes_max)
             if stream is None:
                 await answers.send_pieces(send, await call.serve(body, scope))
             else:

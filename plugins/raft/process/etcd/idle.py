@@ -1,4 +1,4 @@
-"""Lets watches that have caught up sleep until one of their keys changes, so that idle watches cost writes nothing."""
+"""Lets watches that have caught up sleep until one of their keys changes, so that other writes do not wake them."""
 
 from bisect import bisect_left
 from collections.abc import Collection

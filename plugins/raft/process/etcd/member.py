@@ -20,7 +20,7 @@ class Member:
 
     def __init__(self, runner: NodeRunner, directory: Directory, members: Members, store: Store) -> None:
         self._runner = runner
-        self._directory = directory
+        self._ids = b'"cluster_id":"%d","member_id":"%d"' % (int(directory.group[:16], 16), directory.number)
         self._members = members
         self._store = store
 
@@ -36,12 +36,9 @@ class Member:
 
     def header(self, revision: int) -> bytes:
         """The field that begins every answer. A `revision` of 0 is left out."""
-        return b'"header":{"cluster_id":"%d","member_id":"%d"%b,"raft_term":"%d"}' % (
-            int(self._directory.group[:16], 16),
-            self._directory.number,
-            b',"revision":"%d"' % revision if revision else b"",
-            self._runner.node.term,
-        )
+        if not revision:
+            return b'"header":{%b,"raft_term":"%d"}' % (self._ids, self._runner.node.term)
+        return b'"header":{%b,"revision":"%d","raft_term":"%d"}' % (self._ids, revision, self._runner.node.term)
 
     def write_members(self) -> Iterator[bytes]:
         """The answer to `cluster/member/list`."""

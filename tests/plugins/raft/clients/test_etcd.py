@@ -2,8 +2,10 @@
 
 import base64
 import json
+import os
 import random
 import shutil
+import signal
 from contextlib import closing
 from pathlib import Path
 
@@ -113,4 +115,27 @@ def test_a_lease_that_runs_out_and_a_cancelled_watch_are_reported_as_by_etcd(tmp
                 ask(url, "/v3/kv/txn", {"success": puts})
                 messages += [answer.readline() for _ in range(2)]
             seen.append(comparable([*map(json.loads, messages), ask(url, "/v3/lease/timetolive", {"ID": 1})[1]]))
+    assert seen[1] == seen[0]
+
+
+def test_a_watch_on_a_paused_node_gets_etcds_events_across_a_snapshot(tmp_path: Path) -> None:
+    # More than the leader buffers for a follower, so the follower needs a snapshot.
+    count, value = 60, base64.b64encode(b"x" * 400_000).decode()
+    seen = []
+    with both_stores(tmp_path, 3, "--snapshot-every", "10", "--election-timeout-ms", "2000") as (etcd, ours):
+        leader = ours.leader()
+        follower = leader % 3 + 1
+        answers = [post(url, "/v3/watch", {"create_request": {"key": "YQ=="}}) for url in (etcd, ours.urls[follower])]
+        judge = Judge(etcd, lambda: ours.urls[leader], 0)
+        os.kill(ours.pid(follower), signal.SIGSTOP)
+        for _ in range(count):
+            judge.same("/v3/kv/put", {"key": "Yg==", "value": value})
+            judge.same("/v3/kv/put", {"key": "YQ=="})
+        os.kill(ours.pid(follower), signal.SIGCONT)
+        for connection, answer in answers:
+            events: list[object] = []
+            with closing(connection):
+                while len(events) < count:
+                    events += json.loads(answer.readline())["result"].get("events", ())
+            seen.append(events)
     assert seen[1] == seen[0]

@@ -114,6 +114,7 @@ async def test_strangers_reach_only_probes(tmp_path: Path) -> None:
             assert await messages.next() is None
         status, answer = await group.ask("auth/authenticate", ANN | {"password": "wrong"})
         assert (status, answer["error"]) == (400, "etcdserver: authentication failed, invalid user ID or password")
+        assert (await group.ask("auth/authenticate", {"name": "x" * 100_000}))[0] == 429
         token = (await group.ask("auth/authenticate", ANN))[1]["token"]
         for given in (token, f"Bearer {token}", basic(b"bob:other"), b"Bearer " + SECRET):
             headers = {"authorization": given}
