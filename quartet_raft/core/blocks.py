@@ -80,6 +80,13 @@ class Blocks:
         self._epoch += 1
         return tuple(self._blocks)
 
+    def copy(self) -> "Blocks":
+        """A map with the same items. It shares the blocks with this one until either writes to them."""
+        twin = Blocks()
+        twin._blocks, twin._firsts, twin._size = list(self.freeze()), list(self._firsts), self._size
+        twin._epochs = [-1] * len(self._blocks)
+        return twin
+
     def _own(self, place: int) -> Block:
         """The block at `place`, to write to."""
         if self._epochs[place] != self._epoch:

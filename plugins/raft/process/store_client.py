@@ -8,6 +8,7 @@ from host.api import OutcomeUnknown
 from plugins.raft.process.upkeep import wait_for_upgrade
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, StoreError, check, encode_command, is_read
+from quartet_raft.core.store.ranges import scan
 from quartet_raft.core.store.records import Range, Request, Result
 from quartet_raft.replica import Replica
 
@@ -51,7 +52,12 @@ class StoreClient:
             return await self._write(request)
         if not stale or self._could_deny_its_disk(request):
             await self._replica.read(b"", self._replica.options.timeout_s)
-        return self.store.query(request)
+        if type(request) is not Range:
+            return self.store.query(request)
+        steps = scan(self.store, request)
+        while (result := next(steps)) is None:
+            await trio.lowlevel.checkpoint()
+        return result
 
     def _could_deny_its_disk(self, request: Request) -> bool:
         """Whether a stale answer could lack a key that is in this node's log."""

@@ -105,10 +105,10 @@ class Keyspace:
         stamped = self.values.get(key)
         return None if stamped is None else stamped[STAMP.size :]
 
-    def records(self, first: bytes, end: bytes, revision: int = 0) -> Iterator[Record]:
-        """The keys of a range in order, now or at a revision. Nothing may change meanwhile."""
+    def records(self, first: bytes, end: bytes, revision: int = 0, *, is_frozen: bool = False) -> Iterator[Record]:
+        """The keys of a range in order, now or at a revision. Nothing may change meanwhile, unless `is_frozen`."""
         if end:
-            items: Iterator[tuple[bytes, bytes]] = self.values.items_from(first)
+            items: Iterator[tuple[bytes, bytes]] = (self.values.copy() if is_frozen else self.values).items_from(first)
             if end != FROM_KEY:
                 items = takewhile(lambda item: item[0] < end, items)
         else:

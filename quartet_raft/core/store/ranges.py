@@ -60,7 +60,7 @@ def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
     # etcd cuts before it sorts when a sort target comes without an order and without a filter.
     is_cut_first = not any(bounds) and (is_in_order or wanted.sort_order == UNSORTED)
     looked_at = min(limit + 1, count) if is_cut_first else count
-    found = islice(keys.records(wanted.key, wanted.end, wanted.revision), looked_at)
+    found = islice(keys.records(wanted.key, wanted.end, wanted.revision, is_frozen=looked_at > STEP_KEYS), looked_at)
     name, is_reversed = FIELDS.get(wanted.sort_target, "key"), wanted.sort_order == DESCEND
 
     def field(record: Record) -> bytes | int:

@@ -9,6 +9,7 @@ from quartet_raft.core.store.keyspace import Keyspace, lease_owner
 from quartet_raft.core.store.ranges import FIELDS, check_revision, read_range
 from quartet_raft.core.store.records import (
     EQUAL,
+    FROM_KEY,
     GREATER,
     KEY,
     LESS,
@@ -71,8 +72,14 @@ def _holds(keys: Keyspace, compare: Compare) -> bool:
 
 def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None:
     puts = {one.key: _value_to_put(keys, one) for one in operations if type(one) is Put}
+    deleted_from: bytes | None = None
     for one in operations:
-        if type(one) is Range:
+        if type(one) is DeleteRange and one.end == FROM_KEY:
+            deleted_from = min(one.key, deleted_from or one.key)
+        elif type(one) is Put and (one.ignore_value or one.ignore_lease) and deleted_from and one.key >= deleted_from:
+            # The key will be gone by then. `check` has refused all other puts into a deleted range.
+            raise StoreError("key-not-found")
+        elif type(one) is Range:
             check_revision(keys, one.revision, is_txn=is_txn)
     if puts:
         ranges = [one for one in operations if type(one) is DeleteRange]

@@ -1,7 +1,9 @@
 """Seeded random requests for etcd's JSON API, valid and invalid. It knows nothing of our store."""
 
 import base64
+import json
 import random
+import re
 from typing import Any
 
 KEYS = (b"a", b"a\0", b"a/1", b"a/2", b"ab", b"b", b"b/\xff", b"c", b"\0", b"\xff", b"\xff\xff")
@@ -31,7 +33,7 @@ class Requests:
             "kv/put": (22, self._put),
             "kv/range": (25, self._range),
             "kv/deleterange": (5, self._delete),
-            "kv/txn": (28, self._txn),
+            "kv/txn": (28, self._harmless_txn),
             "kv/compaction": (2, lambda: self._message(revision=self._number(self._some_revision()), physical=True)),
             "lease/grant": (6, self._grant),
             "lease/keepalive": (2, lambda: {"ID": self._lease()}),
@@ -154,6 +156,15 @@ class Requests:
             result=self._enum("EQUAL", "GREATER", "LESS", "NOT_EQUAL"),
             **({name: operands[name]()} if self._chance(0.9) else {}),
         )
+
+    def _harmless_txn(self) -> dict[str, Any]:
+        """etcd panics if a transaction deletes from a key on, and then puts a deleted key that must exist."""
+        while True:
+            text = json.dumps(txn := self._txn())
+            if not (
+                re.search(r'"ignore\w+": true', text) and re.search(r'elete_?[rR]ange": {[^}]*nd": .(AA|0])', text)
+            ):
+                return txn
 
     def _txn(self, depth: int = 0) -> dict[str, Any]:
         def operation() -> dict[str, Any]:

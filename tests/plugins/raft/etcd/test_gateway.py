@@ -104,6 +104,8 @@ async def test_malformed_requests_are_refused_with_the_reason(tmp_path: Path) ->
         assert (await group.ask("auth/enable", {}))[1]["message"] == "the call /v3/auth/enable is not supported"
         assert (await group.client.get(group.url("kv/range"))).status_code == 405
         assert await group.put("a") == 2
+        gone = [{"request_delete_range": ALL}, {"request_put": {"key": A, "ignore_value": True}}]
+        assert (await group.ask("kv/txn", {"success": gone}))[1]["error"] == "etcdserver: key not found"
 
 
 async def test_a_request_beyond_a_limit_fails_alone(tmp_path: Path) -> None:

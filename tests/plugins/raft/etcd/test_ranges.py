@@ -5,7 +5,7 @@ import random
 import pytest
 
 from quartet_raft.core.store import Configure, Limits, Store, encode_command, ranges
-from quartet_raft.core.store.records import CREATE, DESCEND, FROM_KEY, KEY, MOD, VALUE, VERSION, Put, Range
+from quartet_raft.core.store.records import CREATE, DESCEND, FROM_KEY, KEY, MOD, VALUE, VERSION, DeleteRange, Put, Range
 
 
 def filled(choose: random.Random) -> Store:
@@ -33,3 +33,17 @@ def test_a_range_in_steps_equals_the_range_in_one_step(monkeypatch: pytest.Monke
         (whole,) = ranges.scan(store, wanted)
         monkeypatch.setattr(ranges, "STEP_KEYS", 7)
         assert ranges.read_range(store, wanted) == whole
+
+
+def test_writes_between_the_steps_do_not_show_in_the_range(monkeypatch: pytest.MonkeyPatch) -> None:
+    choose = random.Random(2)
+    store, wanted = filled(choose), Range(FROM_KEY, FROM_KEY)
+    expected = store.query(wanted)
+    monkeypatch.setattr(ranges, "STEP_KEYS", 7)
+    steps = []
+    for step in ranges.scan(store, wanted):
+        steps.append(step)
+        store.apply(encode_command(Put(b"%02d" % choose.randrange(99), b"new")))
+        store.apply(encode_command(DeleteRange(b"%02d" % choose.randrange(60))))
+    assert len(steps) > 7
+    assert steps[-1] == expected
