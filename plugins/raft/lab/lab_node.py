@@ -115,7 +115,10 @@ class LabNode:
             with self._scope:
                 await runner.run(task_status=task_status)
         except* StorageFailed as group:
-            self.reason = str(group.exceptions[0])
+            failure: BaseException = group
+            while isinstance(failure, BaseExceptionGroup):
+                failure = failure.exceptions[0]
+            self.reason = str(failure)
         finally:
             runner.storage.close()
             self.state = "down"
