@@ -7,7 +7,7 @@ from functools import cache
 from typing import Final, NamedTuple
 
 from plugins.raft.sim import faulty_nodes
-from plugins.raft.sim.days import LATER
+from plugins.raft.sim.days import LATER, LOST_DISKS
 from plugins.raft.sim.plan import NODE_VERSION
 from quartet_raft.core.node import Node
 from quartet_raft.core.responsive_node import ResponsiveNode
@@ -230,6 +230,7 @@ RULES: Final[tuple[Rule, ...]] = (
         "paper §5, which lets servers crash but not forget",
         "PySyncObj: a node that restarts has forgotten its term and vote, and votes again",
         "https://github.com/bakwc/PySyncObj/issues/84",
+        first_seed=LOST_DISKS,
     ),
     Rule(
         "sessions",

@@ -63,3 +63,9 @@ def test_a_bout_ends_without_a_finding(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_the_table_of_the_documentation_has_every_rule() -> None:
     rows = re.findall(r"^\| `([a-z-]+)` \|", DOCUMENT.read_text(), flags=re.MULTILINE)
     assert rows == [rule.name for rule in RULES]
+
+
+def test_search_finds_the_harm_of_a_lost_disk_within_a_few_seeds() -> None:
+    rule = rule_named("lost-disk-new-member")
+    plans = [plan_of(rule.first_seed + number, rule.name) for number in range(10)]
+    assert any(World(plan, spec=False).run().violation == "LeaderCompleteness" for plan in plans)
