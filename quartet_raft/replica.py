@@ -5,6 +5,7 @@ import secrets
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -134,11 +135,14 @@ class Replica(Peering):
                 opened = await trio.to_thread.run_sync(self._open, None)
             async with trio.open_nursery() as nursery:
                 where = await self._listen(nursery)
-                task_status.started(where)
                 if opened is None:
-                    directory = await begin(self.options, self._log, self._wait)
+                    # A late first member needs an answer from all others, so it asks before it counts as started.
+                    directory = await begin(
+                        self.options, self._log, self._wait, probed=partial(task_status.started, where)
+                    )
                     opened = await trio.to_thread.run_sync(self._open, directory)
                 else:
+                    task_status.started(where)
                     await self._resume()
                 self._waiting = None
                 await self._serve(nursery, *opened)

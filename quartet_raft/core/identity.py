@@ -43,7 +43,7 @@ class Group(NamedTuple):
     """A group, as its nodes know it."""
 
     id: str
-    """The same as `identity`, unless an earlier version made the group: then another group may have it, too."""
+    """What operators see. Another group may have it, too, if an earlier version made this one."""
     identity: str = ""
     """Random; "" until it is chosen."""
     origin: str = ""

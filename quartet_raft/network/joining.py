@@ -105,14 +105,10 @@ def report_of(answer: Welcome, origin: str, name: str) -> Report:
     """An answer, as it counts for a node that was started for a group of this origin and name."""
     if answer is OLD:
         return Report(Group(origin, "", origin), is_legacy=True)
-    # Release 0.1.1 does not say its name. The group's id gives it away as long as the first members are the members.
-    told = next((one for one in (answer.name, name, "") if _is_name(answer, one)), None)
+    # Release 0.1.1 neither stores nor says a name. The id proves it as long as the first members are the members.
+    told = next((one for one in (name, "") if answer.group == group_of(answer.members, one)), answer.name)
     is_legacy = not answer.version or (answer.member != 0 and not answer.identity)
     return Report(answer.own_group, answer.has_begun, told, answer.members, answer.met, answer.founder, is_legacy)
-
-
-def _is_name(answer: Welcome, name: str | None) -> bool:
-    return name is not None and (name == answer.name or answer.group == group_of(answer.members, name))
 
 
 def decide(options: NodeOptions, answers: Mapping[int, Welcome], waited_s: float) -> Directory | None:
@@ -126,18 +122,23 @@ async def begin(
     log: Callable[[str], None],
     show: Callable[[Wait], None] = lambda step: None,
     restored: Directory | None = None,
+    probed: Callable[[], None] = lambda: None,
 ) -> Directory:
     """Probe until it is known who this node is. Waits for as long as no majority of the others can be reached.
 
     `show` gets each state that the node may tell its peers. `restored` is the directory of a folder made from a backup.
+    `probed` is called once, when the first probes have ended.
     """
     node = _newcomer(options, Founder(""), restored)
     node = node._replace(founder=await trio.to_thread.run_sync(open_founder, options.data_dir, node.origin))
     show(Wait(node.founder, "asks its peers for their group"))
     others = tuple(number for number in options.peers if number != options.id)
     answering, since, said = set[int](), trio.current_time(), ""
-    while True:
+    try:
         answers = await probe_all(options, others)
+    finally:
+        probed()
+    while True:
         if not answering.issuperset(answers):
             answering, since = answering.union(answers), trio.current_time()
         waited_s = trio.current_time() - since
@@ -153,6 +154,7 @@ async def begin(
             said = step.reason
             log(f"node {options.id} {said}")
         await trio.sleep(0 if has_changed else PAUSE_S)
+        answers = await probe_all(options, others)
 
 
 def _newcomer(options: NodeOptions, founder: Founder, restored: Directory | None) -> Newcomer:

@@ -10,7 +10,7 @@ from quartet_raft.core.settings import Settings
 from quartet_raft.network.directory import Address
 
 VALUE_BYTES_MAX: Final = 1024 * 1024
-ENTRY_BYTES_MAX: Final = 2 * 1024 * 1024
+ENTRY_BYTES_MAX: Final = 1792 * 1024
 """Leaves room for etcd's largest request of 1.5 MiB."""
 SNAPSHOT_BYTES: Final = 64 * 1024 * 1024
 NAME_LENGTH_MAX: Final = 1000

@@ -181,8 +181,8 @@ class Peering:
             return needs_upgrade(number)
         if answer.has_begun:
             return why_apart(directory.own_group, answer.own_group, number, answer.version)
-        if answer.name not in (None, directory.name or "") and not answer.member:
-            return f"node {number} has --group {answer.name!r}, and the group {directory.name or ''!r}"
+        if directory.name is not None and answer.name not in (None, directory.name) and not answer.member:
+            return f"node {number} has --group {answer.name!r}, and the group {directory.name!r}"
         return ""
 
     # --- What is known

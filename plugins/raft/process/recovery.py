@@ -1,12 +1,13 @@
 """Recovers from the loss of a majority: one node's data becomes a new group."""
 
+import re
 from pathlib import Path
 
 from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import CONFIGURATION, Entry
-from quartet_raft.network.directory import Directory, holds_a_log, load_directory
+from quartet_raft.network.directory import Directory, group_of, holds_a_log, load_directory, new_id
 from quartet_raft.storage import Storage, StorageError
 
 
@@ -15,6 +16,7 @@ def recover_alone(folder: Path, number: int, group: str) -> int:
 
     All of its log then counts as committed: entries that the lost majority had not committed, too. The members that are
     left behind belong to the old group, and are refused until they lost their folders. Returns the last index.
+    An id has 16 to 64 hex digits; any other `group` is hashed. The group's identity is random in either case.
 
     Raises StorageError when the folder holds no log, is in use or is damaged.
     """
@@ -29,7 +31,9 @@ def recover_alone(folder: Path, number: int, group: str) -> int:
         term = durable.term + 1
         alone = Entry(last + 1, term, CONFIGURATION, encode_configuration(Configuration((member,))))
         # The identity changes first. After a crash in between, the node must not lead the old group alone.
-        Directory(member, group, identity=group, name=known.name if known is not None else None).save(folder)
+        name = known.name if known is not None else None
+        group_id = group if re.fullmatch("[0-9a-f]{16,64}", group) else group_of((number,), group)
+        Directory(member, group_id, identity=new_id(), name=name).save(folder)
         storage.write(storage.prepare([Persist(1, term, 0, 0, False, None, (alone,))]))
     finally:
         storage.close()

@@ -7,13 +7,23 @@ from pathlib import Path
 
 import pytest
 import trio
+import trio.testing
 
 from plugins.raft.process.backup import restore
 from plugins.raft.process.recovery import recover_alone
 from quartet_raft.network import joining
 from quartet_raft.network.directory import Directory, load_directory
+from quartet_raft.network.handshake import (
+    Greeting,
+    Refused,
+    Welcome,
+    call,
+    challenge_caller,
+    encode_record,
+    next_payload,
+)
 from quartet_raft.network.lane import Lane
-from quartet_raft.network.wire import CLIENT, Hello, WireError, encode_hello, encode_read, framed
+from quartet_raft.network.wire import CLIENT, Frames, Hello, WireError, encode_hello, encode_read, framed
 from quartet_raft.replica import NotThisGroup
 from quartet_raft.storage import Storage, StorageFailed
 from tests.plugins.raft.process.nodes import Nodes, nodes_in
@@ -68,6 +78,17 @@ async def test_survivor_of_two_lost_disks_is_refused_and_keeps_its_data(tmp_path
         assert await nodes.get(3, "owner") == "old"
 
 
+@pytest.mark.slow
+async def test_late_first_member_helps_when_the_leader_dies_right_after_its_start(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 3) as nodes:
+        await nodes.start(1, 2, among=(1, 2, 3))
+        await nodes.put(1, "owner", "a")
+        leader = await nodes.leader(1)
+        await nodes.start(3, among=(1, 2, 3))
+        await nodes.stop(leader)
+        assert await nodes.get(3, "owner") == "a"
+
+
 async def test_node_of_another_group_is_not_added_and_gets_no_command_through(tmp_path: Path) -> None:
     async with nodes_in(tmp_path, 2) as nodes:
         await nodes.start(1)
@@ -82,6 +103,24 @@ async def test_node_of_another_group_is_not_added_and_gets_no_command_through(tm
         async with await trio.open_tcp_stream(*nodes.peers[1]) as stream:
             await stream.send_all(framed(encode_hello(Hello(CLIENT, 0, 1, ""))) + framed(encode_read(1, b"owner")))
             assert await stream.receive_some() == b""
+
+
+@pytest.mark.parametrize("welcome", [Welcome(group="id"), Welcome(group="id", refused="removed", is_removed=True)])
+async def test_upgraded_node_takes_no_answer_from_an_earlier_version_with_the_same_id(welcome: Welcome) -> None:
+    greeting = Greeting(kind="peer", to=2, nonce="nonce", member=1, group="id", identity="random")
+    ours, theirs = trio.testing.memory_stream_pair()
+
+    async def answer_as_release_0_1_1() -> None:
+        frames = Frames()
+        await next_payload(theirs, frames)
+        await challenge_caller(theirs, frames, greeting, b"")
+        await theirs.send_all(encode_record(welcome))
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(answer_as_release_0_1_1)
+        with pytest.raises(WireError, match="upgrade it") as caught:
+            await call(ours, greeting, b"")
+    assert not isinstance(caught.value, Refused)
 
 
 async def test_name_is_checked_at_a_join_and_at_a_restart(tmp_path: Path) -> None:
@@ -134,12 +173,17 @@ async def test_released_groups_with_one_id_are_kept_apart_once_one_is_upgraded(t
     with tarfile.open(RELEASED / "raft-group.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
     shutil.copytree(tmp_path / "n3", tmp_path / "twin")
-    async with nodes_in(tmp_path, 3) as nodes:
+    async with nodes_in(tmp_path, 4) as nodes:
         await nodes.start(1, 2, among=(1, 2, 3))
         await nodes.put(1, "owner", "production")
         described = await nodes.until(1, lambda members: members[2]["is_current"])
         assert described[3]["is_current"] is None
         assert not nodes.processes[1].members.all_current()
+        # A new node has never met the dead member, and hears from the others that it knows lifetimes.
+        await nodes.start(4, among=(1, 4), joins=True, group="sample")
+        assert (await nodes.insist(1, "POST", "/members", {"id": 4, "address": str(nodes.peers[4])}))[0] == 202
+        await nodes.get(4, "owner")
+        assert nodes.processes[4].members.all_upgraded()
 
         await nodes.start(3, among=(1, 2, 3))
         await eventually(lambda: all(one.members and one.members.all_current() for one in nodes.processes.values()))
@@ -199,4 +243,4 @@ def test_recovery_that_fails_halfway_has_left_the_old_group(tmp_path: Path, monk
     monkeypatch.setattr(Storage, "write", write_and_fail)
     with pytest.raises(StorageFailed):
         recover_alone(tmp_path / "n1", 1, "recovered")
-    assert load_directory(tmp_path / "n1").identity == "recovered"
+    assert load_directory(tmp_path / "n1").identity
