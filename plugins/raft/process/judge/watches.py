@@ -11,7 +11,7 @@ from plugins.raft.process.judge.requests import NoAnswer, Rejected, call, encode
 from plugins.raft.process.judge.trial import RETRY_S, Broken, Trial
 
 EVERY_KEY: Final = {"key": encoded("\0"), "range_end": encoded("\0")}
-KEPT_REVISIONS: Final = 200
+KEPT_REVISIONS: Final = 50
 COMPACTION_INTERVAL_S: Final = 2.0
 ABSENCE_MAX_S: Final = 6.0
 """After a broken watch, a client may stay away for this long, so that it resumes from old or compacted history."""
@@ -36,7 +36,7 @@ class Watches:
                     revision = self.take(message.get("result", {}), revision)
                     if self._has_finished(revision) or message.get("result", {}).get("canceled"):
                         break
-            is_absent = rng.random() < 0.2 and not self._trial.is_over
+            is_absent = rng.random() < 0.4 and not self._trial.is_over
             time.sleep(rng.random() * ABSENCE_MAX_S if is_absent else RETRY_S)
 
     def _has_finished(self, revision: int) -> bool:

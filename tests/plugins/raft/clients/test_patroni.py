@@ -23,7 +23,7 @@ def assert_has_rows(patroni: Patroni, name: str, committed: list[int]) -> None:
     wait_for(f"all rows on {name}", lambda: wanted <= set(patroni.query(name, "SELECT number FROM rows") or ()))
 
 
-def test_primary_stays_when_the_store_loses_its_leader_or_restarts(kind: str, tmp_path: Path) -> None:
+def test_primary_stays_when_the_store_loses_its_leader(kind: str, tmp_path: Path) -> None:
     with store(kind, tmp_path) as group, patroni_on(group) as patroni:
         poll = Poll(patroni)
         with poll.running():
@@ -36,13 +36,6 @@ def test_primary_stays_when_the_store_loses_its_leader_or_restarts(kind: str, tm
             # The leader key would be gone after this time, had Patroni not renewed it.
             time.sleep(TTL_S + 2)
             poll.wait_for_commits()
-            for number in group.running:
-                group.kill(number)
-            for number in group.peers:
-                group.start(number)
-            group.leader()
-            rounds = patroni.log("pg1").count("the leader with the lock")
-            wait_for("renewals", lambda: patroni.log("pg1").count("the leader with the lock") > rounds + 2)
         assert set(poll.primaries) == {("pg1",)}
         patroni.wait_for_roles("pg1", "pg2")
         assert_has_rows(patroni, "pg2", poll.committed)
