@@ -125,7 +125,10 @@ class Breaker:
         self._trial.wait_for(f"votes of all of {sorted(self._group.peers)}", self._is_whole)
 
     def _is_whole(self) -> bool:
-        """Whether a node that knows a leader sees all members, and nobody else, as connected voters."""
+        """Whether all members are ready, and a node that knows a leader sees them, and nobody else, as voters."""
+        # The others may not have noticed yet that a member has lost its disk.
+        if any(ask(url, "GET", "/readyz")[0] != 200 for url in self._group.urls.values()):
+            return False
         status, document = ask(self._trial.url(self._rng), "GET", "/members")
         members = document["members"] if status == 200 else []
         roles = {member["id"]: (member["role"], member["is_connected"]) for member in members}
