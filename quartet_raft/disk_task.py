@@ -2,7 +2,6 @@
 
 import socket
 from collections.abc import Callable
-from contextlib import suppress
 from queue import SimpleQueue
 from typing import Final
 
@@ -43,19 +42,16 @@ class DiskWriter:
         self._is_closed = True
         self._queue.put([])
 
-    async def run(self) -> None:
-        """Write until `close`; a cancellation alone does not end it. Raises StorageFailed."""
+    async def run(self, nursery: trio.Nursery) -> None:
+        """Write until `close`; a cancellation alone does not end it. Raises StorageFailed, outside any group."""
         # A socket of our own wakes the loop at a smaller cost than `run_sync_soon` does.
         sender, receiver = socket.socketpair()
-        with sender, receiver:
+        with sender:
             sender.setblocking(False)
-            receiver.setblocking(False)
-            async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._report, receiver)
-                # The thread has a limiter of its own, because it would keep a token of a shared one for good.
-                limiter = trio.CapacityLimiter(1)
-                await trio.to_thread.run_sync(self._write_all, sender, thread_name="raft-disk", limiter=limiter)
-                nursery.cancel_scope.cancel(reason="the log is closed")
+            nursery.start_soon(self._report, receiver)
+            # The thread has a limiter of its own, because it would keep a token of a shared one for good.
+            limiter = trio.CapacityLimiter(1)
+            await trio.to_thread.run_sync(self._write_all, sender, thread_name="raft-disk", limiter=limiter)
 
     async def run_notes(self, node: Node) -> None:
         """Note how far `node` has applied its log, for its next start, until cancelled."""
@@ -65,12 +61,15 @@ class DiskWriter:
 
     async def _report(self, receiver: socket.socket) -> None:
         reported = 0
-        while True:
-            await trio.lowlevel.wait_readable(receiver.fileno())
-            receiver.recv(256)
-            if self._token > reported:
-                reported = self._token
-                self._persisted(reported)
+        with receiver:
+            receiver.setblocking(False)
+            while True:
+                await trio.lowlevel.wait_readable(receiver.fileno())
+                if not receiver.recv(256):
+                    return
+                if self._token > reported:
+                    reported = self._token
+                    self._persisted(reported)
 
     def _write_all(self, sender: socket.socket) -> None:
         queue, storage = self._queue, self._storage
@@ -84,8 +83,10 @@ class DiskWriter:
                 batch = storage.prepare(persists)
                 storage.write(batch)
                 self._token = batch.token
-                with suppress(BlockingIOError):  # A full socket wakes the loop as well.
+                try:  # noqa: SIM105 - `suppress` would cost each commit three more calls
                     sender.send(b"\0")
+                except OSError:
+                    pass  # A full socket wakes the loop as well, and a closed one means that the node stops.
                 del batch, persists  # They may hold a whole snapshot.
             if (applied := self._applied) is not None and applied != noted:
                 storage.note_applied(*applied)

@@ -6,7 +6,8 @@ from typing import Final
 import trio
 
 from host.api import OutcomeUnknown
-from quartet_raft.core.sessions import EXPIRED, register_command, session_command
+from quartet_raft.core.configuration import number_of
+from quartet_raft.core.sessions import COMMAND_HEAD_BYTES, EXPIRED, register_command, session_command
 from quartet_raft.machine import result_of
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.wire import ENTRY_BYTES_MAX
@@ -38,7 +39,7 @@ class Proposer:
     async def propose(self, command: bytes, deadline: float) -> bytes:
         """Apply a command at most once and return its result. Raises NotTaken, OutcomeUnknown, MachineError."""
         node = self._runner.node
-        size = len(session_command(0, 0, command))
+        size = COMMAND_HEAD_BYTES + len(command)
         if size > node.settings.entry_bytes_max or (
             size > ENTRY_BYTES_MAX and node.configuration.members != (node.id,)
         ):
@@ -51,7 +52,7 @@ class Proposer:
             if waiting.cancelled_caught:
                 raise NotTaken("overloaded", 0) from None
         try:
-            session = await self._take_session(deadline)
+            session = self._idle_session() or await self._open_session(deadline)
             try:
                 session.sequence += 1
                 applied = await self._send(session_command(session.id, session.sequence, command), deadline)
@@ -63,12 +64,15 @@ class Proposer:
         finally:
             self._slots.release()
 
-    async def _take_session(self, deadline: float) -> _Session:
+    def _idle_session(self) -> _Session | None:
         machine = self._runner.machine
         while self._idle:
             session = self._idle.pop()
             if session.id in machine.clients or session.id > machine.applied_index:
                 return session
+        return None
+
+    async def _open_session(self, deadline: float) -> _Session:
         try:
             return _Session((await self._send(register_command(), deadline)).index)
         except OutcomeUnknown:
@@ -88,8 +92,12 @@ class Proposer:
         unknown: OutcomeUnknown | None = None
         attempt_s = FIRST_ATTEMPT_S
         while True:
+            timeout_s = max(0.0, min(attempt_s, deadline - trio.current_time()))
+            node = self._runner.node
             try:
-                return await self._attempt(entry, max(0.0, min(attempt_s, deadline - trio.current_time())))
+                if node.leader in (0, node.id) or not self._runner.started:
+                    return await self._runner.propose(entry, timeout_s)
+                return await self._forwarder.propose(number_of(node.leader), entry, timeout_s)
             except (NotTaken, OutcomeUnknown) as error:
                 if isinstance(error, OutcomeUnknown):
                     unknown, attempt_s = error, attempt_s * 2
@@ -97,11 +105,3 @@ class Proposer:
                 if is_final or deadline - trio.current_time() <= 2 * RETRY_S:
                     raise unknown or error from None
             await trio.sleep(RETRY_S)
-
-    async def _attempt(self, entry: bytes, timeout_s: float) -> Applied:
-        try:
-            return await self._runner.propose(entry, timeout_s)
-        except NotTaken as error:
-            if error.reason != "not-leader":
-                raise
-            return await self._forwarder.propose(error.leader, entry, timeout_s)

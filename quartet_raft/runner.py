@@ -122,7 +122,7 @@ class NodeRunner:
         self._idle = trio.lowlevel.ParkingLot()
         self._timer = trio.CancelScope()
         self._timer_us = 0
-        self._is_paused = self._is_working = self._was_leader = False
+        self._is_paused = self._is_parked = self._is_working = self._was_leader = False
         self._failure: Exception | None = None
         self._found_last = node.log.last_index
         if isinstance(node, ResponsiveNode):
@@ -159,7 +159,7 @@ class NodeRunner:
         async with trio.open_nursery() as nursery:
             self.started = True
             try:
-                nursery.start_soon(self._disk.run)
+                nursery.start_soon(self._disk.run, nursery)
                 nursery.start_soon(self._run_timer)
                 nursery.start_soon(self._timeouts.run)
                 if self._in_background:
@@ -184,6 +184,7 @@ class NodeRunner:
             if (self.inbox.events or self._callers.queued) and not self._is_paused:
                 await trio.lowlevel.checkpoint()
             else:
+                self._is_parked = True
                 await self._idle.park()
 
     async def _run_timer(self) -> None:
@@ -295,7 +296,8 @@ class NodeRunner:
         self._wake()
 
     def _wake(self) -> None:
-        if not self._is_working and self._idle:
+        if self._is_parked and not self._is_working:
+            self._is_parked = False
             self._idle.unpark()
 
     def _on_persisted(self, token: int) -> None:
@@ -321,13 +323,13 @@ class NodeRunner:
 
     def _pass(self) -> None:
         node, inbox, clock = self.node, self.inbox, self.clock
-        applied, snapshot = node.last_applied, node.snapshot
+        applied, snapshot, fed_us = node.last_applied, node.snapshot, node.now_us
         for _ in range(min(len(inbox.events), PASS_INPUTS)):
             self._feed(inbox.take())
         if self._callers.queued:
             self._feed(self._callers.next_proposal())
         deadline_us = node.deadline_us
-        if clock.read() >= deadline_us:
+        if (node.now_us if node.now_us > fed_us else clock.read()) >= deadline_us:
             self._feed(_TICK)
             deadline_us = node.deadline_us
         self._transport.flush()

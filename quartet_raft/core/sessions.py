@@ -14,6 +14,7 @@ from quartet_raft.core.messages import COMMAND, Entry
 _COMMAND: Final = struct.Struct("<qq")
 _ITEM: Final = struct.Struct("<qqI")
 
+COMMAND_HEAD_BYTES: Final = _COMMAND.size
 REGISTERED: Final = b"="
 EXPIRED: Final = b"x"
 STALE: Final = b"<"

@@ -1,0 +1,54 @@
+"""`/readyz`, `/status` and `/metrics` of real nodes whose disks hang."""
+
+import threading
+from pathlib import Path
+
+import httpx
+import pytest
+import trio
+
+from quartet_raft import health
+from quartet_raft.requests import Call
+from quartet_raft.storage import Files
+from tests.plugins.raft.process.nodes import nodes_in
+from tests.plugins.raft.test_runner import PUT
+
+
+class HangingFiles(Files):
+    def __init__(self, is_well: threading.Event) -> None:
+        self.is_well = is_well
+
+    def sync(self, descriptor: int) -> None:
+        self.is_well.wait()
+
+
+@pytest.mark.slow
+async def test_probes_tell_while_nothing_can_commit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(health, "PATIENCE_S", 0)
+
+    async def until_all(status: int) -> None:
+        for number in (1, 2, 3):
+            while (await nodes.ask(number, "GET", "/readyz"))[0] != status:  # noqa: ASYNC110
+                await trio.sleep(0.05)
+
+    is_well = threading.Event()
+    async with nodes_in(tmp_path, 3) as nodes, httpx.AsyncClient(trust_env=False) as client:
+        await nodes.start(1, 2, 3)
+        await nodes.put(1, "a", "1")
+        await until_all(200)
+        leader = nodes.processes[await nodes.leader(1)]
+        try:
+            for process in nodes.processes.values():
+                if process is not leader:
+                    process.runner.storage.files = HangingFiles(is_well)
+            leader.runner.submit(PUT, Call().finish, 0)
+            while not all(process.health.problem for process in nodes.processes.values()):  # noqa: ASYNC110
+                await trio.sleep(0.05)
+            for number, process in nodes.processes.items():
+                assert (await nodes.ask(number, "GET", "/readyz"))[0] == 503
+                assert (await nodes.ask(number, "GET", "/status"))[1]["problem"]
+                assert "quartet_raft_is_stalled 1.0" in (await client.get(f"{process.http_url}/metrics")).text
+        finally:
+            is_well.set()
+        await until_all(200)
+        assert {f"node {number} can commit again" for number in (1, 2, 3)} <= set(nodes.log)
