@@ -228,7 +228,9 @@ async def run_node(
                 await process.hand_over()
                 nursery.cancel_scope.cancel(reason="a signal asked for the end")
     except* HostError as group:
-        failure = group.exceptions[0]
+        failure = group
+        while isinstance(failure, BaseExceptionGroup):
+            failure = failure.exceptions[0]
     if failure is not None:
         sys.stderr.write(f"{failure}\n")
         return 1

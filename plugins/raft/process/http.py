@@ -124,7 +124,8 @@ def make_app(
 
     @router.get("/members")
     async def get_members(request: Request) -> Response:
-        return json_response({"group": directory.group, "members": members.describe()})
+        group = {"group": directory.group, "identity": directory.identity, "is_upgraded": members.all_current()}
+        return json_response(group | {"members": members.describe()})
 
     @router.post("/members")
     async def add_member(request: Request) -> Response:
@@ -155,9 +156,12 @@ def make_app(
     return router
 
 
-def waiting_app(number: int) -> Router:
-    """The app of a node that does not run yet: it waits for others, or reads its disk."""
+def waiting_app(number: int, reason: Callable[[], str] = str) -> Router:
+    """The app of a node that does not run yet: it waits for others, or reads its disk. `reason` may say more."""
     router = Router()
+
+    def problem() -> str:
+        return f"node {number} has not started yet" + (f": {why}" if (why := reason()) else "")
 
     @router.get("/livez")
     async def livez(request: Request) -> Response:
@@ -166,11 +170,12 @@ def waiting_app(number: int) -> Router:
     @router.get("/status")
     async def status(request: Request) -> Response:
         zeros = dict.fromkeys(("term", "leader", "commit", "applied", "last", "durable", "snapshot"), 0)
-        return json_response({"id": number, "role": "starting", **zeros, "voters": [], "learners": [], "connected": []})
+        nobody: dict[str, list[int]] = {"voters": [], "learners": [], "connected": []}
+        return json_response({"id": number, "role": "starting", **zeros, **nobody, "problem": problem()})
 
     @router.get("/{rest:path}")
     async def anything(request: Request) -> Response:
-        raise HttpProblem(503, f"node {number} has not started yet", type="starting", headers={"Retry-After": "1"})
+        raise HttpProblem(503, problem(), type="starting", headers={"Retry-After": "1"})
 
     for method in ("POST", "PUT", "DELETE"):
         router.add(method, "/{rest:path}", anything)
