@@ -10,7 +10,7 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.core.sessions import COMMAND_HEAD_BYTES, EXPIRED, register_command, session_command
 from quartet_raft.machine import result_of
 from quartet_raft.network.forward import Forwarder
-from quartet_raft.network.wire import ENTRY_BYTES_MAX
+from quartet_raft.network.wire import CONTENT_BYTES_MAX
 from quartet_raft.requests import Applied, NotTaken
 from quartet_raft.runner import NodeRunner
 
@@ -41,7 +41,7 @@ class Proposer:
         node = self._runner.node
         size = COMMAND_HEAD_BYTES + len(command)
         if size > node.settings.entry_bytes_max or (
-            size > ENTRY_BYTES_MAX and node.configuration.members != (node.id,)
+            size > CONTENT_BYTES_MAX and node.configuration.members != (node.id,)
         ):
             raise NotTaken("too-large", 0)
         try:

@@ -1,6 +1,7 @@
 """The whole of the Raft algorithm as one state machine: no Trio, no I/O, no clock, no float, no randomness of its own.
 
-This docstring is the manual of the interface; `node.Node` is the machine.
+This docstring is the manual of the interface. `responsive_node.ResponsiveNode` is the machine that ships; its base
+`node.Node` replays released recordings.
 
 A shell (the Trio cluster, the simulation, a test) owns a node and does four things for it, nothing else:
 
@@ -39,7 +40,8 @@ effects, on every Python.
 Files: `messages` `inputs` `effects` `codec` the records · `settings` limits and time-outs · `log` `quorum`
 `configuration` `progress` `rounds` `transfer` `prng` the parts · `base` state shared by the roles · `election` ·
 `follower` and `snapshots` take what a leader sends · `replication`, `reads`, `membership` and `leader` are the leader ·
-`node` puts them together · `sessions` `kv` `store` the replicated state machine.
+`node` and `responsive_node` put them together ·
+`sessions` `kv` `store` the replicated state machine.
 
 Source: D. Ongaro, J. Ousterhout, "In Search of an Understandable Consensus Algorithm (extended version)", 2014, here
 "the paper"; D. Ongaro, "Consensus: Bridging Theory and Practice", 2014, here "the thesis".

@@ -20,7 +20,7 @@ class Tick(NamedTuple):
 
 
 class Propose(NamedTuple):
-    """Append commands, each with its request id, in this order. The answer is one `Accepted`, or `Refused` for all."""
+    """Append commands, each with its request id, in this order. Each gets an `Accepted` or a `Refused`."""
 
     items: tuple[tuple[int, bytes], ...]
 

@@ -19,7 +19,7 @@ from quartet_raft.core.inputs import Propose
 
 FRAME_BYTES_MAX: Final = 4 * 1024 * 1024
 """A larger frame ends the connection. Batches and chunks of snapshots are far below."""
-ENTRY_BYTES_MAX: Final = FRAME_BYTES_MAX - 1024
+CONTENT_BYTES_MAX: Final = FRAME_BYTES_MAX - 1024
 """The largest command, or piece of an answer, that a frame has room for."""
 PIECE: Final = 255
 """Earlier releases take this outcome for "unknown", which fails that request alone."""
@@ -139,8 +139,8 @@ def frame_answers(answers: list[Told]) -> Iterator[bytes]:
     batch: list[Told] = []
     size = 0
     for told in answers:
-        for piece in (told,) if len(told.value) <= ENTRY_BYTES_MAX else _pieces(told):
-            if batch and size + len(piece.value) > ENTRY_BYTES_MAX:
+        for piece in (told,) if len(told.value) <= CONTENT_BYTES_MAX else _pieces(told):
+            if batch and size + len(piece.value) > CONTENT_BYTES_MAX:
                 yield framed(encode_answers(batch))
                 batch, size = [], 0
             batch.append(piece)
@@ -149,8 +149,8 @@ def frame_answers(answers: list[Told]) -> Iterator[bytes]:
 
 
 def _pieces(told: Told) -> Iterator[Told]:
-    for at in range(0, len(told.value), ENTRY_BYTES_MAX):
-        end = at + ENTRY_BYTES_MAX
+    for at in range(0, len(told.value), CONTENT_BYTES_MAX):
+        end = at + CONTENT_BYTES_MAX
         yield told._replace(outcome=PIECE if end < len(told.value) else told.outcome, value=told.value[at:end])
 
 
