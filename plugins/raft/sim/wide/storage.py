@@ -57,7 +57,8 @@ class Storage:
     def _take_out(self, machine: Machine) -> None:
         """Stop a machine. A leader may still count the acknowledgements of its disk."""
         self._world.stop(machine)
-        self._world.disks[machine.member] = Disk(machine.disk.recover(), machine.disk.prng)
+        if self._world.disks[machine.member] is machine.disk:  # Otherwise the member has lost its disk already.
+            self._world.disks[machine.member] = Disk(machine.disk.recover(), machine.disk.prng)
 
     def lose(self, number: int, down_ms: int) -> None:
         """Empty a machine's disk, and start the machine again after a while."""
