@@ -7,6 +7,7 @@ import sys
 import tempfile
 import time
 import urllib.request
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -16,7 +17,9 @@ from plugins.raft.process.local import START_TIMEOUT_S, LocalGroup
 from tests.plugins.raft.clients.installed import ETCD
 
 CLIENTS: Final = 64
-SINGLE_PUTS: Final = 500
+TURNS: Final = 20
+TURN_PUTS: Final = 40
+"""Single puts are measured in short turns, so that a drift of the machine's speed meets both stores alike."""
 WARM_UP_S: Final = 1.0
 SERIAL: Final = b"N" * 20
 """The load replaces this with a number, so each put creates a key. Digits are valid base64."""
@@ -82,12 +85,13 @@ def beside_etcd(seconds: float, rounds: int) -> dict[str, Any]:
         stores.remove("etcd")
     measured: dict[str, list[Round]] = {name: [] for name in stores}
     for number in range(rounds):
-        for name in stores:
-            with tempfile.TemporaryDirectory(prefix="quartet-raft-") as folder:
-                group = EtcdGroup(Path(folder), 3) if name == "etcd" else LocalGroup(Path(folder), 3, ETCD_TIMING)
-                with group:
-                    measured[name].append(_round(group, seconds))
-            print(f"round {number + 1}, {name}: {measured[name][-1]}", file=sys.stderr, flush=True)
+        with ExitStack() as stack:
+            groups = {name: _start(name, stack) for name in stores}
+            ports = {name: _ready_port(group) for name, group in groups.items()}
+            latencies_ms = _single_puts(ports, seconds)
+            for name, group in groups.items():
+                measured[name].append(Round(*_many_puts(group, ports[name], seconds), latencies_ms[name]))
+                print(f"round {number + 1}, {name}: {measured[name][-1]}", file=sys.stderr, flush=True)
     return {
         f"{'etcd_' if name == 'etcd' else ''}{field}": round(statistics.median(values), 2)
         for name, found in measured.items()
@@ -95,24 +99,39 @@ def beside_etcd(seconds: float, rounds: int) -> dict[str, Any]:
     }
 
 
-def _round(group: LocalGroup, seconds: float) -> Round:
+def _start(name: str, stack: ExitStack) -> LocalGroup:
+    folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quartet-raft-")))
+    return stack.enter_context(EtcdGroup(folder, 3) if name == "etcd" else LocalGroup(folder, 3, ETCD_TIMING))
+
+
+def _ready_port(group: LocalGroup) -> int:
+    """The leader's client port, once it has taken a put."""
     port = group.http[group.leader()].port
-    _wait_for_first_put(port)
-    _, ends_us = one_at_a_time(port, PUT, SINGLE_PUTS, seconds, ACKNOWLEDGED)
-    many_at_once(port, PUT, CLIENTS, WARM_UP_S, ACKNOWLEDGED, SERIAL)
-    before_s = _cpu_seconds(group)
-    puts, elapsed_s = many_at_once(port, PUT, CLIENTS, seconds, ACKNOWLEDGED, SERIAL)
-    used_s = _cpu_seconds(group) - before_s
-    return Round(round(puts / used_s), round(puts / elapsed_s), round(statistics.median(ends_us) / 1000, 2))
-
-
-def _wait_for_first_put(port: int) -> None:
     until = time.monotonic() + START_TIMEOUT_S
     with connect(port) as sock:
         while ACKNOWLEDGED not in (answer := ask(sock, PUT)[0]):
             if time.monotonic() > until:
                 raise RuntimeError(f"the group takes no put: {answer!r}")
             time.sleep(0.1)
+    return port
+
+
+def _single_puts(ports: dict[str, int], seconds: float) -> dict[str, float]:
+    """By store, the median of a single put in milliseconds."""
+    ends_us: dict[str, list[float]] = {name: [] for name in ports}
+    for _ in range(TURNS):
+        for name, port in ports.items():
+            ends_us[name] += one_at_a_time(port, PUT, TURN_PUTS, seconds, ACKNOWLEDGED)[1]
+    return {name: round(statistics.median(found) / 1000, 2) for name, found in ends_us.items()}
+
+
+def _many_puts(group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
+    """Puts per second of processor time, and by the clock."""
+    many_at_once(port, PUT, CLIENTS, WARM_UP_S, ACKNOWLEDGED, SERIAL)
+    before_s = _cpu_seconds(group)
+    puts, elapsed_s = many_at_once(port, PUT, CLIENTS, seconds, ACKNOWLEDGED, SERIAL)
+    used_s = _cpu_seconds(group) - before_s
+    return round(puts / used_s), round(puts / elapsed_s)
 
 
 def _cpu_seconds(group: LocalGroup) -> float:
