@@ -13,7 +13,6 @@ from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.process.backup import send_backup
-from plugins.raft.process.login import Login
 from plugins.raft.process.probes import READY_TIMEOUT_S as READY_TIMEOUT_S
 from plugins.raft.process.probes import add_probes
 from plugins.raft.process.probes import status_of as status_of
@@ -105,7 +104,6 @@ def make_app(
     transport: TcpTransport,
     options: NodeOptions,
     health: Health | None = None,
-    login: Login | None = None,
 ) -> Router:
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
     router = Router()
@@ -114,10 +112,7 @@ def make_app(
     add_probes(router, runner, machine, transport, health)
 
     def admit(request: Request) -> None:
-        """Where there is a secret, only those who know it or can log in change the members."""
-        if login is not None:
-            login.admit(request.scope)
-            return
+        """Where there is a secret, only those who know it change the members or take a backup."""
         given = request.headers.get("authorization", "").removeprefix("Bearer ").encode()
         if options.secret and not hmac.compare_digest(given, options.secret):
             raise HttpProblem(401, "this needs the group's secret: set --secret-file", type="secret")

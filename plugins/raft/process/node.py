@@ -75,9 +75,7 @@ class NodeProcess(Replica):
         assert self.health is not None
         port, options = self._port, self.options
         login = Login(port.users, self.directory.group, options.secret, port.token_ttl_s) if port.users else None
-        app = make_app(
-            runner, self._store, self._feed, members, self.directory, self.transport, options, self.health, login
-        )
+        app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
         self._app = app if login is None else behind_login(app, login)
         member = Member(runner, self.directory, members, self._store)
         self._gateway = gateway = Gateway(StoreClient(self, self._store, self._feed), member, self.health, login)

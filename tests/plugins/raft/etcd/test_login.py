@@ -119,8 +119,10 @@ async def test_strangers_reach_only_probes(tmp_path: Path) -> None:
         for given in (token, f"Bearer {token}", basic(b"bob:other"), b"Bearer " + SECRET):
             headers = {"authorization": given}
             assert (await group.ask("kv/put", {"key": b64("a")}, headers=headers))[0] == 200
-            for path in ("/kv/a", "/backup"):
-                assert (await group.client.get(group.url(path), headers=headers)).status_code == 200
+            assert (await group.client.get(group.url("/kv/a"), headers=headers)).status_code == 200
+            for method, path, status in (("GET", "/backup", 200), ("DELETE", "/members/9", 404)):
+                answer = await group.client.request(method, group.url(path), headers=headers)
+                assert answer.status_code == (status if given == b"Bearer " + SECRET else 401)
 
 
 @pytest.mark.trio
