@@ -37,7 +37,6 @@ from quartet_raft.network.members import Members
 from quartet_raft.network.options import PROCESS_SETTINGS as PROCESS_SETTINGS
 from quartet_raft.network.options import NodeOptions as NodeOptions
 from quartet_raft.network.peering import Peering
-from quartet_raft.network.server import Server
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.upgrade import Upgrade
 from quartet_raft.proposer import FIRST_ATTEMPT_S, RETRY_S, Proposer
@@ -57,12 +56,11 @@ class Replica(Peering):
     def __init__(self, options: NodeOptions, machine: Machine, log: Callable[[str], None] = _log.warning) -> None:
         if missing := [name for name in ("apply", "read", "snapshot", "restore") if not hasattr(machine, name)]:
             raise TypeError(f"the state machine {type(machine).__name__} lacks these methods: {', '.join(missing)}")
-        super().__init__(options)
+        super().__init__(options, log)
         self.machine = CheckedSessions(machine)
         self._log = log
         self.members: Members | None = None
         self.health: Health | None = None
-        self._server = Server(self, options.id, log, secret=options.secret, tls=options.tls_server)
         self._proposer: Proposer | None = None
         self._running = trio.Event()
         self._end: HostError | None = None
@@ -230,10 +228,11 @@ class Replica(Peering):
         self.members = Members(
             runner, transport, directory, self._log, self._removed, self._is_current, self._why_not_add
         )
-        self.health = Health(runner, self._log, transport.refusals)
+        self.health = Health(runner, self._log, self._obstacles)
         self.runner = runner
         self._running.set()
         nursery.start_soon(self.members.run)
+        nursery.start_soon(self._save_leaders)
         if not directory.identity:
             self._upgrade = Upgrade(options, directory, runner, self._is_old)
             nursery.start_soon(self._run_upgrade, self._upgrade, self.members)
@@ -251,7 +250,7 @@ class Replica(Peering):
         await self._enter(group)
         await upgrade.wait_for_members()
         # The connections so far were made without the identity, so they may lead to any version.
-        self._server.disconnect_all()
+        self._disconnect_all()
         members.finish_upgrade()
         self._log(f"all members are upgraded: group {group.id} has the identity {group.identity}")
 

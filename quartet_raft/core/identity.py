@@ -13,9 +13,11 @@ The caller draws all random values, and saves a changed `Founder` before it show
 """
 
 from collections.abc import Iterable, Mapping
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from quartet_raft.core.configuration import number_of
+
+RECOVER_HINT: Final = "If no majority can come back, see `quartet raft recover --help`"
 
 Ballot = tuple[int, str]
 """A round, and the token of the node that began it."""
@@ -197,12 +199,14 @@ def _join(node: Newcomer, begun: Mapping[int, Report], all_answer: bool, has_wai
         # One wrong address must not decide the group. Waiting costs nothing, because only a majority can refill a node.
         is_backed = len(largest) >= min(len(members) // 2 + 1, len(members - {node.number}))
         if not is_backed and (members.issubset(node.numbers) or not has_waited):
-            return Wait(node.founder, f"has no data and waits for more of the members {_list(members)} to answer")
+            reason = f"has no data and waits for more of the members {_list(members)} to answer. {RECOVER_HINT}"
+            return Wait(node.founder, reason)
     if is_met or (node.joins and not node.is_restored):
         return Start(group, False)
     # Whoever counted a vote or an acknowledgement of this number has met it, so all of them must say that they did not.
     took_part = any(number == node.number for number, _ in group.founders)
-    if all_answer and len(groups) == 1 and group.origin == node.origin and not took_part:
+    all_members_answer = all_answer and members.issubset(node.numbers)
+    if all_members_answer and len(groups) == 1 and group.origin == node.origin and not took_part:
         return Start(group, True)
     return Start(group, False) if has_waited else Wait(node.founder, "waits for the other members to answer")
 
@@ -247,9 +251,9 @@ def _strangers(node: Newcomer, reports: Mapping[int, Report]) -> str:
     found = []
     for number, report in sorted(reports.items()):
         if report.name not in (None, node.name):
-            found.append(f"node {number} has --group {report.name!r}, and this node {node.name!r}")
+            found.append(f"node {number} has --group {report.name!r}, and this node {node.name!r}: use one name")
         elif report.has_begun:
-            found.append(f"node {number} is in another group, of nodes {_list(report.members)}")
+            found.append(f"node {number} is in another group, of nodes {_list(report.members)}: check --peers")
         elif report.group.origin != node.origin and not node.joins:
             found.append(f"node {number} has other --peers, or began with another backup")
     return "; " + ("; ".join(found) or "if they are running, check --peers and --tls-*")

@@ -96,6 +96,8 @@ class Directory:
     """How often this member has started since its group has an identity."""
     peer_starts: dict[int, int] = field(default_factory=dict)
     """The same for each peer, by number, as it last said."""
+    leaders: dict[int, int] = field(default_factory=dict)
+    """By term, the run of its leader. See `core.leaders`."""
 
     @property
     def own_group(self) -> Group:
@@ -149,11 +151,15 @@ def load_directory(folder: Path) -> Directory | None:
             all_upgraded=bool(document.get("all_upgraded")),
             starts=int(document.get("starts", 0)),
             peer_starts={int(number): int(count) for number, count in document.get("peer_starts", {}).items()},
+            leaders={int(term): int(run) for term, run in document.get("leaders", {}).items()},
         )
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise StorageDamaged(f"{path} cannot be read: {error} — delete the folder, and the group refills it") from None
+        raise StorageDamaged(
+            f"{path} cannot be read: {error} — if a majority of the other nodes runs, delete the folder, and the group "
+            "refills it. If not, `quartet raft recover` keeps this node's data"
+        ) from None
 
 
 def holds_a_log(folder: Path) -> bool:

@@ -60,6 +60,9 @@ class Greeting(_Record):
     identity: str = Field(default="", max_length=64)
     all_upgraded: bool = False
     starts: int = 0
+    run: int = 0
+    leaders: dict[int, int] = {}
+    """See `core.leaders` for this field and `run`."""
 
 
 class Challenge(_Record):
@@ -102,6 +105,7 @@ class Welcome(_Record):
     all_upgraded: bool = False
     met_starts: int = 0
     """How often the member in `met` had started when it last connected."""
+    leaders: dict[int, int] = {}
 
     @property
     def own_group(self) -> Group:
@@ -162,7 +166,16 @@ def why_apart(ours: Group, theirs: Group, number: int, version: int) -> str:
         )
     return (
         f"node {number} belongs to group {theirs.identity or theirs.id}, its peer to group {ours.identity or ours.id}. "
-        "They were started apart, and each keeps its data: move the folder of the wrong one away and start it again"
+        "They were started apart, and each keeps its data: check --peers and --data-dir. If those are right, move the "
+        "folder of the wrong one away and start it again"
+    )
+
+
+def why_forked(number: int, term: int) -> str:
+    """Why a node cannot work with node `number`, which knows another leader for a term."""
+    return (
+        f"node {number} and its peer have different histories: term {term} had two leaders, because nodes were started "
+        "from older copies of their folders. Each keeps its data: move the wrong folders away and start again"
     )
 
 

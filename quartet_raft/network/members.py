@@ -114,9 +114,7 @@ class Members:
         return self._all_current
 
     def finish_upgrade(self) -> None:
-        """Make all connections anew, now that the group has an identity, which earlier versions cannot show."""
-        for number in self._transport.numbers:
-            self._transport.drop(number)
+        """Connect anew, now that the group has an identity and all earlier connections have ended."""
         self._connect()
         self._all_current = True
 

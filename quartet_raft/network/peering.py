@@ -1,17 +1,32 @@
 """What a node tells other nodes about itself, whom it lets in, and what it remembers of them."""
 
+import secrets
+from collections.abc import Callable
 from copy import deepcopy
 from typing import Any
 
 import trio
 
 from quartet_raft.core.configuration import number_of
-from quartet_raft.core.identity import Group, Wait
+from quartet_raft.core.effects import Role
+from quartet_raft.core.identity import RECOVER_HINT, Group, Wait
+from quartet_raft.core.leaders import forked_term, merged
+from quartet_raft.core.messages import AppendResponse, Message
 from quartet_raft.network.directory import Address, Directory, forget_founder, group_of, numbers_in
-from quartet_raft.network.handshake import VERSION, Greeting, Known, Welcome, needs_upgrade, new_nonce, why_apart
+from quartet_raft.network.handshake import (
+    VERSION,
+    Greeting,
+    Known,
+    Welcome,
+    needs_upgrade,
+    new_nonce,
+    why_apart,
+    why_forked,
+)
 from quartet_raft.network.joining import probe_at
 from quartet_raft.network.members import REJOIN_HINT
 from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.server import Server
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.upgrade import Upgrade
 from quartet_raft.network.wire import PEER, Hello, WireError
@@ -21,18 +36,21 @@ from quartet_raft.runner import NodeRunner
 class Peering:
     """The side of a `Replica` that faces other nodes (`server.Host`). The replica fills the fields as it starts."""
 
-    def __init__(self, options: NodeOptions) -> None:
+    def __init__(self, options: NodeOptions, log: Callable[[str], None]) -> None:
         self.options = options
         self.runner: NodeRunner | None = None
         self.transport: TcpTransport | None = None
         self.directory: Directory | None = None
         self.http_url = options.http_url
+        self._server = Server(self, options.id, log, secret=options.secret, tls=options.tls_server)
         self._waiting: Wait | None = None
         self._upgrade: Upgrade | None = None
         self._numbers_on_disk: tuple[int, ...] = ()
         self._is_current: dict[int, bool] = {}
         """By number, whether a peer ran this version when it last connected."""
         self._saving = trio.Lock()
+        self._run = secrets.randbits(52)
+        self._knows_new_leader = trio.Event()
 
     @property
     def waits_for(self) -> str:
@@ -87,6 +105,7 @@ class Peering:
             "url": self.http_url,
             "known": self._known(),
             "all_upgraded": directory.all_upgraded,
+            "leaders": self._leaders(),
         }
 
     def _why_not(self, greeting: Greeting, runner: NodeRunner, directory: Directory) -> dict[str, Any]:
@@ -99,6 +118,8 @@ class Peering:
             return {"refused": reason}
         if greeting.kind == "client":
             return {}
+        if term := forked_term(self._leaders(), greeting.leaders):
+            return {"refused": why_forked(number, term)}
         is_newer = 0 <= greeting.configuration < node.configuration_index <= node.commit_index
         if is_newer and greeting.member not in node.configuration.members:
             text = f"node {number} is no longer a member: it was removed, or another took its place"
@@ -143,6 +164,17 @@ class Peering:
         directory.learn(hello.sender, "", hello.url)
         self._is_current[hello.sender] = False
 
+    def note_leader(self, message: Message, greeting: Greeting) -> None:
+        """Take note of a term's first message from or to a leader. Raises WireError when the term had another."""
+        known = self._leaders()  # For a response, this notes all there is to note.
+        if type(message) is AppendResponse or not greeting.identity:
+            return
+        if forked_term(known, {message.term: greeting.run}):
+            # The others may follow that leader, too. Their next greetings show it.
+            self._disconnect_all()
+            raise WireError(why_forked(number_of(greeting.member), message.term))
+        self._learn_leaders({message.term: greeting.run})
+
     # --- Calls to others
 
     def _greeting(self, number: int) -> Greeting:
@@ -163,6 +195,8 @@ class Peering:
             known=self._known(),
             all_upgraded=directory.all_upgraded,
             starts=directory.starts,
+            run=self._run,
+            leaders=self._leaders(),
         )
 
     def _welcomed(self, number: int, welcome: Welcome) -> None:
@@ -199,9 +233,60 @@ class Peering:
         """Take what a peer of this group tells."""
         self._is_current[number] = told.version > 0
         directory.all_upgraded |= told.all_upgraded
+        if not forked_term(self._leaders(), told.leaders):
+            self._learn_leaders(told.leaders)
         for other, known in told.known.items():
             if other not in directory.peers and other != self.options.id:
                 directory.learn(other, known.address, known.url)
+
+    def _leaders(self) -> dict[int, int]:
+        """By term, the run of its leader. This node's own term as the leader is added here."""
+        assert self.directory is not None
+        if self.directory.identity and self.runner is not None and self.runner.node.role is Role.LEADER:
+            self._learn_leaders({self.runner.node.term: self._run})
+        return self.directory.leaders
+
+    def _learn_leaders(self, runs: dict[int, int]) -> None:
+        assert self.directory is not None
+        if (leaders := merged(self.directory.leaders, runs)) != self.directory.leaders:
+            self.directory.leaders = leaders
+            self._knows_new_leader.set()
+
+    async def _save_leaders(self) -> None:
+        """Save each new leader. No message waits for this, so a slow disk does not prolong an election."""
+        assert self.directory is not None
+        while True:
+            await self._knows_new_leader.wait()
+            self._knows_new_leader = trio.Event()
+            async with self._saving:
+                await trio.to_thread.run_sync(deepcopy(self.directory).save, self.options.data_dir)
+
+    def _disconnect_all(self) -> None:
+        """End all connections in both directions. `Members` opens this node's own again."""
+        assert self.transport is not None
+        self._server.disconnect_all()
+        for number in self.transport.numbers:
+            self.transport.drop(number)
+
+    def _obstacles(self) -> dict[int, str]:
+        """By number, why a node does not count towards a majority, and what to do about it."""
+        assert self.runner is not None
+        assert self.transport is not None
+        assert self.directory is not None
+        node, own, peers = self.runner.node, self.options.id, self.directory.peers
+        found = self.transport.refusals()
+        for number in self._numbers():
+            member = node.id if number == own else self.transport.member_at(number)
+            if not member and number in peers:
+                found.setdefault(number, f"it does not run at {peers[number].address}, or cannot be reached")
+            elif member and member not in node.configuration.members:
+                found[number] = f"it lost its data, and has no vote until a majority has refilled it. {RECOVER_HINT}"
+        if not node.configuration.members and not found:
+            found[own] = (
+                f"if it is new, run `quartet raft member add {own} {self.options.peers[own]}`. If it lost its disk, it "
+                f"needs a majority of the other members. {RECOVER_HINT}"
+            )
+        return found
 
     def _is_old(self, number: int) -> bool:
         """Whether a peer is connected and runs an earlier version."""

@@ -9,7 +9,7 @@ import trio
 from quartet_raft.core.codec import Malformed, decode_message
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Reason
-from quartet_raft.core.messages import RequestVote
+from quartet_raft.core.messages import AppendEntries, AppendResponse, InstallSnapshot, Message, RequestVote
 from quartet_raft.network.handshake import (
     MAGIC,
     Greeting,
@@ -43,6 +43,7 @@ UNANSWERED_MAX: Final = 16_384
 SEND_TIMEOUT_S: Final = 10.0
 COMPLAINT_PAUSE_S: Final = 60.0
 COMPLAINTS_MAX: Final = 100
+SHOW_A_LEADER: Final = (AppendEntries, InstallSnapshot, AppendResponse)
 
 
 class Host(Protocol):
@@ -61,6 +62,10 @@ class Host(Protocol):
 
     def meet_old(self, hello: Hello) -> None:
         """A node or client of the first release calls. Raises WireError or EndOfChannel when it is not welcome."""
+        ...
+
+    def note_leader(self, message: Message, greeting: Greeting) -> None:
+        """Take note of a term's first message from or to a leader. Raises WireError when the term had another."""
         ...
 
 
@@ -90,7 +95,7 @@ class Server:
     def disconnect_all(self) -> None:
         """End all connections, so that each caller must identify itself again."""
         for scope in self._connections:
-            scope.cancel(reason="the group has got its identity")
+            scope.cancel(reason="all callers must identify themselves again")
 
     async def _serve(self, stream: trio.abc.Stream) -> None:
         if self._tls is not None:
@@ -148,11 +153,15 @@ class Server:
         greeting: Greeting | None,
         payloads: list[bytes],
     ) -> None:
+        noted_term = 0
         while True:
             messages = [decode_message(payload) for payload in payloads]
             for message in messages:
                 if message.sender != sender:
                     raise WireError(f"node {sender} speaks for node {message.sender}")
+                if message.term != noted_term and greeting and type(message) in SHOW_A_LEADER:
+                    noted_term = message.term
+                    self._host.note_leader(message, greeting)
                 if type(message) is RequestVote and greeting and self._host.answer_to(greeting).is_removed:
                     # Nobody sends a removed member the entry that says so. It is told when it connects again.
                     raise trio.EndOfChannel(f"node {sender} is no longer a member")

@@ -8,7 +8,7 @@ from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import CONFIGURATION, Entry
 from quartet_raft.network.directory import Directory, group_of, holds_a_log, load_directory, new_id
-from quartet_raft.storage import Storage, StorageError
+from quartet_raft.storage import Storage, StorageDamaged, StorageError
 
 
 def recover_alone(folder: Path, number: int, group: str) -> int:
@@ -24,7 +24,10 @@ def recover_alone(folder: Path, number: int, group: str) -> int:
         raise StorageError(f"{folder} holds no log of a node")
     storage, durable = Storage.open(folder, number, first=Durable.empty())
     try:
-        known = load_directory(folder)
+        try:
+            known = load_directory(folder)
+        except StorageDamaged:
+            known = None  # The file is written anew, and the log has all the data.
         member = known.member if known is not None else number
         snapshot = durable.snapshot.index if durable.snapshot is not None else 0
         last = durable.entries[-1].index if durable.entries else snapshot

@@ -225,3 +225,11 @@ def test_empty_node_among_several_groups_joins_only_one_that_is_clearly_its_own(
     else:
         assert isinstance(step, Wait)
         assert wanted in step.reason
+
+
+def test_late_node_is_no_first_member_while_members_outside_its_peers_may_have_met_it() -> None:
+    group = Group("id", "id", ORIGIN, ((1, "a"), (2, "b")))
+    node = Newcomer(3, (1, 2, 3), ORIGIN, Founder("c"))
+    for members, is_first in (((1, 2, 3), True), ((1, 2, 3, 4, 5), False)):
+        reports = dict.fromkeys((1, 2), Report(group, True, "", members))
+        assert decide_start(node, reports, True, "new") == Start(group, is_first)

@@ -25,7 +25,7 @@ from quartet_raft.network.handshake import (
 from quartet_raft.network.lane import Lane
 from quartet_raft.network.wire import CLIENT, Frames, Hello, WireError, encode_hello, encode_read, framed
 from quartet_raft.replica import NotThisGroup
-from quartet_raft.storage import Storage, StorageFailed
+from quartet_raft.storage import Storage, StorageDamaged, StorageFailed
 from tests.plugins.raft.process.nodes import Nodes, nodes_in
 
 RELEASED = Path(__file__).parents[3] / "released" / "format_2"
@@ -215,6 +215,92 @@ async def test_older_copy_of_a_folder_has_no_vote_until_it_is_refilled(tmp_path:
         await nodes.start(1, among=(1, 2, 3))
         assert await nodes.get(3, "owner") == "new"
         await nodes.settled(1, 2, 3)
+
+
+@pytest.mark.slow
+async def test_two_older_copies_that_went_on_are_kept_apart_from_the_third_node(tmp_path: Path) -> None:
+    """Both histories reach the same term and index, so Raft would take them for equal."""
+
+    async def write_in_term(term: int, value: str, *numbers: int) -> None:
+        await nodes.put(2, "owner", value)
+        while (leader := nodes.processes[await nodes.leader(2)]).runner.node.term < term:
+            await leader.hand_over()
+        await nodes.put(2, "owner", value)
+        for number in numbers:
+            await eventually(lambda n=number: max(load_directory(nodes.data_dir(n)).leaders, default=0) >= term)
+
+    async with nodes_in(tmp_path, 3) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.settled(1, 2, 3)
+        await nodes.stop(1, 2, 3)
+        for number in (2, 3):
+            shutil.copytree(nodes.data_dir(number), tmp_path / f"copy{number}")
+        await nodes.start(1, 2, 3)
+        await write_in_term(6, "real", 1)
+        await nodes.stop(1)
+        for number in (2, 3):
+            await nodes.lose_disk(number)
+            (tmp_path / f"copy{number}").rename(nodes.data_dir(number))
+        await nodes.start(2, 3, among=(1, 2, 3))
+        await write_in_term(6, "fork", 2, 3)
+
+        await nodes.start(1, among=(1, 2, 3))
+        assert "different histories" in await refusal_of(nodes, 1)
+        await nodes.lose_disk(1)
+        await nodes.start(1, among=(1, 2, 3))
+        assert await nodes.get(1, "owner") == "fork"
+
+
+async def test_second_leader_of_a_term_is_noticed_on_an_open_connection(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1, 2)
+        await nodes.put(1, "owner", "a")
+        await nodes.settled(1, 2)
+        leader = nodes.processes[await nodes.leader(1)]
+        term = leader.runner.node.term
+        for number in (1, 2):
+            directory_of(nodes, number).leaders |= dict.fromkeys(range(term + 1, term + 50), 1)
+        while leader.runner.node.term == term:
+            await leader.hand_over()
+            await trio.sleep(0.02)
+        assert "different histories" in await refusal_of(nodes, 1)
+
+
+@pytest.mark.slow
+async def test_nodes_without_a_majority_say_who_is_missing_and_what_to_do(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 4) as nodes:
+        await nodes.start(1, 2, 3)
+        await nodes.settled(1, 2, 3)
+        await nodes.lose_disk(2)
+        await nodes.lose_disk(3)
+        await nodes.start(2, among=(1, 2, 3))
+        await eventually(lambda: "quartet raft recover" in nodes.processes[2].waits_for)
+        await nodes.start(3, among=(1, 2, 3))
+        await eventually(lambda: nodes.processes[2].runner)
+        await nodes.stop(3)
+        await nodes.start(4, among=(1, 4), joins=True)
+
+        def problem_of(number: int) -> str:
+            health = nodes.processes[number].health
+            return health.problem if health is not None else ""
+
+        await eventually(lambda: f"node 3: it does not run at {nodes.peers[3]}" in problem_of(1))
+        await eventually(lambda: "node 2: it lost its data" in problem_of(1) and problem_of(2) and problem_of(4))
+        assert all("quartet raft recover" in problem_of(number) for number in (1, 2))
+        assert f"quartet raft member add 4 {nodes.peers[4]}" in problem_of(4)
+
+
+async def test_recovery_keeps_the_data_of_a_folder_with_a_damaged_directory(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 1) as nodes:
+        await nodes.start(1)
+        await nodes.put(1, "owner", "a")
+        await nodes.stop(1)
+        (nodes.data_dir(1) / "node.json").write_text("")
+        with pytest.raises(StorageDamaged, match="quartet raft recover"):
+            load_directory(nodes.data_dir(1))
+        recover_alone(nodes.data_dir(1), 1, "recovered")
+        await nodes.start(1)
+        assert await nodes.get(1, "owner") == "a"
 
 
 @pytest.mark.slow
