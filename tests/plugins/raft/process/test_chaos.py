@@ -52,6 +52,7 @@ def insist(group: LocalGroup, number: int, method: str, body: Any = None) -> Any
         time.sleep(0.05)
 
 
+@pytest.mark.slow
 @pytest.mark.chaos
 def test_group_that_is_broken_in_every_way_keeps_its_promises(capsys: pytest.CaptureFixture[str]) -> None:
     code = main(["--seconds", "0", "--clients", "4", "--seed", "1"])
