@@ -109,9 +109,8 @@ def decide_start(node: Newcomer, reports: Mapping[int, Report], has_waited: bool
     if node.joins and not node.is_restored:
         return Wait(node.founder, "waits for a member of the group to answer" + _strangers(node, reports))
     fresh = {number: r for number, r in reports.items() if not r.has_begun and _is_for(node, r)}
-    for number, report in reports.items():
-        if number not in fresh and not report.has_begun and not node.is_restored and node.number in report.members:
-            return Wait(node.founder, f"is empty, but node {number} was restored from a backup: restore this one, too")
+    if not node.is_restored and (reason := _why_not_found(node, reports)):
+        return Wait(node.founder, reason)
     quorum = len(node.numbers) // 2 + 1
     if len(fresh) + 1 >= quorum and node.founder.accepted is None and any(r.is_legacy for r in fresh.values()):
         return Start(Group(node.origin, "", node.origin), True)
@@ -180,6 +179,17 @@ def _may_join(node: Newcomer, report: Report) -> bool:
     if node.is_restored or report.name not in (None, node.name):
         return False
     return node.joins or node.number in report.members
+
+
+def _why_not_found(node: Newcomer, reports: Mapping[int, Report]) -> str:
+    """Why an empty node founds no empty group: a peer holds the data that the operator wants to go on with."""
+    for number, report in sorted(reports.items()):
+        if not report.has_begun and not _is_for(node, report) and node.number in report.members:
+            return f"is empty, but node {number} was restored from a backup: restore this one, too"
+        # Only `recover` makes an identity without founders.
+        if report.group.identity and not report.group.founders and report.name in (None, node.name):
+            return f"is empty, but node {number} was recovered: start this one with --join, and add it"
+    return ""
 
 
 def _join(node: Newcomer, begun: Mapping[int, Report], all_answer: bool, has_waited: bool) -> Start | Wait:
@@ -252,6 +262,8 @@ def _strangers(node: Newcomer, reports: Mapping[int, Report]) -> str:
     for number, report in sorted(reports.items()):
         if report.name not in (None, node.name):
             found.append(f"node {number} has --group {report.name!r}, and this node {node.name!r}: use one name")
+        elif report.has_begun and node.is_restored:
+            found.append(f"node {number} is in a group that did not begin with this backup: an empty folder joins it")
         elif report.has_begun:
             found.append(f"node {number} is in another group, of nodes {_list(report.members)}: check --peers")
         elif report.group.origin != node.origin and not node.joins:

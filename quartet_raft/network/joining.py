@@ -202,7 +202,7 @@ async def find_group_conflict(options: NodeOptions, directory: Directory, member
         if answer.has_begun and (answer.group != directory.group or len(identities) > 1):
             return (
                 f"{options.data_dir} holds a group of node {_list(members)}, but node {number} of --peers belongs to a "
-                f"group of nodes {_list(answer.members)}: they were started apart. To join them, delete the folder "
-                "(its data is lost) and start this node again"
+                f"group of nodes {_list(answer.members)}: they were started apart. To keep this node's data, take "
+                "the others out of --peers. To join them, delete the folder (its data is lost) and start it again"
             )
     return ""

@@ -233,3 +233,22 @@ def test_late_node_is_no_first_member_while_members_outside_its_peers_may_have_m
     for members, is_first in (((1, 2, 3), True), ((1, 2, 3, 4, 5), False)):
         reports = dict.fromkeys((1, 2), Report(group, True, "", members))
         assert decide_start(node, reports, True, "new") == Start(group, is_first)
+
+
+def test_empty_majority_founds_no_group_beside_a_recovered_node() -> None:
+    nodes = {number: Newcomer(number, (1, 2, 3), ORIGIN, Founder(f"token{number}")) for number in (2, 3)}
+    recovered = Report(Group("id", "random", "id"), True, "", (1,))
+    for number in (2, 3) * 10:
+        other = Report(Group(ORIGIN, "", ORIGIN), name="", founder=nodes[5 - number].founder)
+        step = decide_start(nodes[number], {1: recovered, 5 - number: other}, True, "new")
+        assert isinstance(step, Wait)
+        nodes[number] = nodes[number]._replace(founder=step.founder)
+    assert "--join" in step.reason
+
+
+def test_restored_node_beside_a_running_group_says_how_to_be_refilled() -> None:
+    node = Newcomer(3, (1, 2, 3), "backup", Founder("c"), is_restored=True)
+    running = Report(Group("id", "id", ORIGIN, ((1, "a"), (2, "b"))), True, "", (1, 2, 3))
+    step = decide_start(node, {1: running, 2: running}, True, "new")
+    assert isinstance(step, Wait)
+    assert "empty folder" in step.reason
