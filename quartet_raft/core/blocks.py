@@ -17,9 +17,11 @@ Block = dict[bytes, bytes]
 class Blocks:
     """Not for concurrent use, but for what `freeze` returned."""
 
-    __slots__ = ("_blocks", "_epoch", "_epochs", "_firsts", "_size")
+    __slots__ = ("_block_max", "_blocks", "_epoch", "_epochs", "_firsts", "_size")
 
-    def __init__(self) -> None:
+    def __init__(self, block_max: int = 0) -> None:
+        """`block_max` replaces `BLOCK_MAX`. Smaller blocks make `items_from` begin sooner, because it sorts one."""
+        self._block_max = block_max or BLOCK_MAX
         self._blocks: list[Block] = [{}]
         self._firsts: list[bytes] = [b""]
         """The lower limit of each block."""
@@ -43,7 +45,7 @@ class Blocks:
         block[key] = value
         if len(block) != size:
             self._size += 1
-            if size >= BLOCK_MAX:
+            if size >= self._block_max:
                 self._split(place)
 
     def pop(self, key: bytes) -> bytes | None:
@@ -82,7 +84,7 @@ class Blocks:
 
     def copy(self) -> "Blocks":
         """A map with the same items. It shares the blocks with this one until either writes to them."""
-        twin = Blocks()
+        twin = Blocks(self._block_max)
         twin._blocks, twin._firsts, twin._size = list(self.freeze()), list(self._firsts), self._size
         twin._epochs = [-1] * len(self._blocks)
         return twin

@@ -8,7 +8,7 @@ from host.api import OutcomeUnknown
 from plugins.raft.process.upkeep import wait_for_upgrade
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, StoreError, check, encode_command, is_read
-from quartet_raft.core.store.ranges import scan
+from quartet_raft.core.store.ranges import defer_range, scan
 from quartet_raft.core.store.records import Range, Request, Result
 from quartet_raft.replica import Replica
 
@@ -33,6 +33,7 @@ class StoreClient:
 
     def __init__(self, replica: Replica, store: Store, feed: Feed) -> None:
         self.store = store
+        store.range_reader = defer_range
         self._replica = replica
         self._feed = feed
         # Drawn by lot, so that no entry of another node or of an earlier run is taken for one of this run.
@@ -40,6 +41,8 @@ class StoreClient:
 
     async def execute(self, request: Request, stale: bool = False) -> Result:
         """Carry out a request at most once. A read is linearizable unless it may be `stale`.
+
+        The ranges of a transaction come as `DeferredRange`, so that its answer is never in memory as a whole.
 
         Raises:
             StoreError, NotTaken: nothing happened.
@@ -76,6 +79,10 @@ class StoreClient:
     async def changed(self) -> None:
         """Wait for the next change of any key."""
         await self._feed.wait()
+
+    async def take_turn(self) -> None:
+        """See `Feed.take_turn`."""
+        await self._feed.take_turn()
 
     async def _write(self, request: Request) -> Result:
         self._ticket += 1

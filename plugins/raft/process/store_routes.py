@@ -6,9 +6,9 @@ POST   /changes                       {"if": [{"key", "value"}], "writes": [{"ke
 GET    /watch?prefix=…&after=INDEX    server-sent events, one for each entry that changed something
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
-from itertools import groupby, islice
+from itertools import count, groupby, islice
 from math import ceil
 from typing import Final, Protocol
 
@@ -22,7 +22,7 @@ from plugins.raft.kv_routes import KvRoutes, answer_of, check_key, session_of
 from plugins.raft.process.upkeep import EXPIRY_S as EXPIRY_S
 from plugins.raft.process.upkeep import run_expiry as run_expiry
 from plugins.raft.process.upkeep import wait_for_upgrade, wall_clock_ms
-from plugins.raft.process.watch import Feed
+from plugins.raft.process.watch import STEPS_MAX, Change, Feed
 from quartet_raft.core import kv
 from quartet_raft.core.store import TIMED_CHANGES, Changes, Store, Write, encode_changes
 from quartet_raft.network.options import VALUE_BYTES_MAX
@@ -88,7 +88,7 @@ def _value(text: str) -> bytes:
 def _cursor_of(key: bytes) -> str:
     """Where a list goes on. That is the key itself, if `/kv` could have written it."""
     text = _text(key)
-    return text if text.encode() == key and key[:1] != b"\0" else "\0" + key.hex()
+    return text if text.encode() == key and key[:1] not in (b"", b"\0") else "\0" + key.hex()
 
 
 def _key_of_cursor(cursor: str) -> bytes:
@@ -190,14 +190,18 @@ class StoreRoutes(KvRoutes):
         return encode_changes(changes._replace(writes=writes))
 
     async def list(self, request: Request) -> Response:
-        prefix, after = request.query.get("prefix", "").encode(), _key_of_cursor(request.query.get("after", ""))
+        prefix, cursor = request.query.get("prefix", "").encode(), request.query.get("after", "")
         limit = request.query.get("limit", str(LIST_MAX))
         if not limit.isascii() or not limit.isdigit() or not 0 < int(limit[:9]) <= LIST_MAX:
             raise HttpProblem(422, f"limit is a number from 1 to {LIST_MAX:,}")
-        index = (await self._store.read(b"", None, is_stale=request.query.get("stale", "") not in ("", "0"))).index
+        await self._store.read(b"", None, is_stale=request.query.get("stale", "") not in ("", "0"))
+        # More entries may have been applied since the read. A watch from its index would repeat their changes.
+        index = self._feed.index()
         found: list[dict[str, str]] = []
         size, last = 0, b""
-        for key, value in islice(self._machine.items(prefix, after), int(limit) + 1):
+        # `items` cannot begin behind the empty key, and every cursor lies behind it.
+        items = (item for item in self._machine.items(prefix, _key_of_cursor(cursor)) if item[0] or not cursor)
+        for key, value in islice(items, int(limit) + 1):
             if len(found) == int(limit) or size > LIST_BYTES_MAX:
                 return json_response({"items": found, "index": index, "after": _cursor_of(last)})
             found.append({"key": _text(key), "value": _text(value)})
@@ -216,21 +220,24 @@ class StoreRoutes(KvRoutes):
             await self._store.read(b"", None, is_stale=False)
         async with EventStream(request.scope, request.receive, request.send, trio.Event()) as stream:
             while True:
-                changes = self._feed.since(index) if index <= self._feed.index() else None
-                if changes is None:
+                collected = await self._feed.collect(index, prefix) if index <= self._feed.index() else None
+                if collected is None:
                     # What came between is not known here: the watcher must list the keys again.
                     index = self._feed.index()
                     await stream.send({"index": index}, event="reset", id=str(index))
                     continue
-                for index, group in groupby(changes, lambda change: change.index):
-                    found = [
-                        {"key": _text(key), "value": None if value is None else _text(value)}
-                        for _, key, value in group
-                        if key.startswith(prefix)
-                    ]
-                    if found:
-                        await stream.send({"index": index, "changes": found}, event="changes", id=str(index))
-                if changes:
-                    await trio.lowlevel.checkpoint()
-                else:
+                changes, last = collected
+                await self._send_changes(stream, changes)
+                if last == index:
                     await self._feed.wait()
+                index = last
+
+    async def _send_changes(self, stream: EventStream, changes: Iterable[Change]) -> None:
+        steps = count(1)
+        for index, group in groupby(changes, lambda change: change.index):
+            found = []
+            for _, key, value in group:
+                found.append({"key": _text(key), "value": None if value is None else _text(value)})
+                if next(steps) % STEPS_MAX == 0:
+                    await self._feed.take_turn()
+            await stream.send({"index": index, "changes": found}, event="changes", id=str(index))

@@ -1,17 +1,21 @@
 """Wakes the tasks that follow the store, and gives them its changes by log index."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple
 
 import trio
 
-from quartet_raft.core.store import Limits, Store
+from quartet_raft.core.store import Limits, Store, history
 from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP, History
 from quartet_raft.core.store.history import PASS_MAX as PASS_MAX
 from quartet_raft.core.store.keyspace import OLD_STAMP
 
 KEPT_BYTES_MAX: Final = Limits().history_bytes
 KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
+STEPS_MAX: Final = 200
+"""The changes that a watcher looks at in one turn, which takes about 1 ms."""
+TURNS_MAX: Final = 16
+"""The watchers that work between two looks at the node's sockets and timers."""
 
 
 class Change(NamedTuple):
@@ -20,6 +24,10 @@ class Change(NamedTuple):
     index: int  # type: ignore[assignment]
     key: bytes
     value: bytes | None
+
+
+def _told(changes: Iterable[history.Change]) -> list[Change]:
+    return [Change(at, key, after[STAMP.size :] if after else None) for _, at, key, after, _ in changes]
 
 
 class Feed:
@@ -32,6 +40,7 @@ class Feed:
         self._store = store
         self._history = History() if store is None else store.history
         self._woken: trio.Event | None = None
+        self._turns = trio.Semaphore(TURNS_MAX)
         if store is not None:
             store.listener, store.index = self, lambda: self.index()  # noqa: PLW0108 - `index` is set later
 
@@ -56,9 +65,23 @@ class Feed:
     def since(self, index: int) -> list[Change] | None:
         """The changes after `index`, not all at once but never half an entry; None when they are not kept any more."""
         changes = self._history.next_after(index)
+        return None if changes is None else _told(changes)
+
+    async def collect(self, index: int, prefix: bytes) -> tuple[list[Change], int] | None:
+        """Like `since`, but in turns and for the keys with a prefix. It also gives the last index that it looked at."""
+        changes = self._history.next_after(index)
         if changes is None:
             return None
-        return [Change(at, key, after[STAMP.size :] if after else None) for _, at, key, after, _ in changes]
+        found: list[Change] = []
+        for first in range(0, len(changes), STEPS_MAX):
+            await self.take_turn()
+            found += _told(change for change in changes[first : first + STEPS_MAX] if change[2].startswith(prefix))
+        return found, changes[-1][1] if changes else index
+
+    async def take_turn(self) -> None:
+        """Wait until few other watchers work. Trio runs all ready tasks before it looks at sockets and timers again."""
+        await self._turns.acquire()
+        self._turns.release()
 
     async def wait(self) -> None:
         """Wait until there is more."""

@@ -113,9 +113,15 @@ class History:
 
     def _pass_from(self, first: int) -> list[Change]:
         changes, end, size = self._changes, first, 0
-        while end < len(changes):
-            if (end - first >= PASS_MAX or size >= PASS_BYTES_MAX) and changes[end][1] != changes[end - 1][1]:
-                break
+        while end < len(changes) and end - first < PASS_MAX and size < PASS_BYTES_MAX:
             size += _size_of(changes[end])
             end += 1
+        if first < end < len(changes):
+            end = bisect_right(changes, changes[end - 1][1], end, key=lambda change: change[1])
         return changes[first:end]
+
+    def copy_from(self, revision: int) -> "History":
+        """The changes from a revision on, for reading only."""
+        twin = History()
+        twin._changes = self.all_from(revision)
+        return twin

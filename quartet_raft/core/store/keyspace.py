@@ -9,10 +9,12 @@ from quartet_raft.core.blocks import Blocks
 from quartet_raft.core.store.commands import Limits
 from quartet_raft.core.store.history import STAMP, History, record_of
 from quartet_raft.core.store.records import FROM_KEY, Record, StoreError
-from quartet_raft.core.store.timers import Timers
+from quartet_raft.core.store.timers import Timers, timer_bytes
 
 KEY_OVERHEAD_BYTES: Final = 160
 """An estimate of the memory that a key takes beside its name and value."""
+ATTACHED_BLOCK_MAX: Final = 64
+"""The end of each lease sorts one block of the leases' keys, and thousands of leases may end in one command."""
 OLD_STAMP: Final = STAMP.pack(1, 1, 1, 0)
 """The stamp of every key from before the upgrade. Nodes that began from different snapshots know no more in common."""
 
@@ -46,6 +48,13 @@ def lease_of(owner: bytes) -> int:
 def is_in_range(key: bytes, first: bytes, end: bytes) -> bool:
     """Whether a key is in a range, as `records` defines ranges."""
     return key >= first and (end == FROM_KEY or key < end) if end else key == first
+
+
+def _items_in(values: Blocks, first: bytes, end: bytes) -> Iterator[tuple[bytes, bytes]]:
+    if not end:
+        return iter([(first, stamped)] if (stamped := values.get(first)) else [])
+    items = values.items_from(first)
+    return items if end == FROM_KEY else takewhile(lambda item: item[0] < end, items)
 
 
 def _key_bytes(key: bytes, stamped: bytes | None) -> int:
@@ -83,7 +92,7 @@ class Keyspace:
         self.limits = Limits()
         self.revision = 0
         self.upgrade_index = 0
-        self._attached = Blocks()
+        self._attached = Blocks(ATTACHED_BLOCK_MAX)
         """For each key with a lease, the lease's owner followed by the key."""
         self._is_dirty = False
         self._key_bytes = 0
@@ -107,15 +116,26 @@ class Keyspace:
 
     def records(self, first: bytes, end: bytes, revision: int = 0, *, is_frozen: bool = False) -> Iterator[Record]:
         """The keys of a range in order, now or at a revision. Nothing may change meanwhile, unless `is_frozen`."""
-        if end:
-            items: Iterator[tuple[bytes, bytes]] = (self.values.copy() if is_frozen else self.values).items_from(first)
-            if end != FROM_KEY:
-                items = takewhile(lambda item: item[0] < end, items)
-        else:
-            items = iter([(first, self.values.get(first) or b"")])
+        items = _items_in(self.values.copy() if is_frozen else self.values, first, end)
         if earlier := self._values_at(first, end, revision):
             items = merge((item for item in items if item[0] not in earlier), sorted(earlier.items()))
         return (record_of(key, stamped) for key, stamped in items if stamped)
+
+    def keys_in(self, first: bytes, end: bytes) -> list[bytes]:
+        """The keys of a range in order, without a copy of their values."""
+        return [key for key, _ in _items_in(self.values, first, end)]
+
+    def view(self, first: bytes, end: bytes, revision: int) -> "Keyspace":
+        """A keyspace in which this range reads as it does now, whatever is written later. It copies no values."""
+        view = Keyspace()
+        view.revision = self.written_revision
+        if end:
+            view.values = self.values.copy()
+        elif stamped := self.values.get(first):
+            view.values.put(first, stamped)
+        if revision > 0:
+            view.history = self.history.copy_from(revision + 1)
+        return view
 
     def count(self, first: bytes, end: bytes, revision: int = 0) -> int:
         """The number of keys in a range, now or at a revision."""
@@ -144,6 +164,7 @@ class Keyspace:
         room = self.limits.quota_bytes - self.size_bytes
         if growth > room and self.revision:
             growth -= sum(_key_bytes(key, self.values.get(key)) for key in writes)
+            growth -= sum(timer_bytes(KEY_OWNER + key) for key in writes if self.timers.get(KEY_OWNER + key))
             if growth > max(room, 0):
                 raise StoreError("no-space")
 
@@ -194,12 +215,14 @@ class Keyspace:
         if self.listener is not None:
             self.listener.changed(key, value)
 
-    def end(self, owner: bytes) -> None:
-        """End a lease with its keys, or a key with a lifetime, in a revision of its own."""
-        for key in self.keys_of(lease_of(owner)) if owner.startswith(LEASE_OWNER) else [owner[1:]]:
+    def end(self, owner: bytes) -> int:
+        """End a lease with its keys, or a key with a lifetime, in a revision of its own. Returns the number of keys."""
+        keys = self.keys_of(lease_of(owner)) if owner.startswith(LEASE_OWNER) else [owner[1:]]
+        for key in keys:
             self.delete(key)
         self.timers.cancel(owner)
         self.commit()
+        return len(keys)
 
     def commit(self) -> None:
         """Close the revision, if anything was written."""

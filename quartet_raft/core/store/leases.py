@@ -15,7 +15,7 @@ from quartet_raft.core.store.records import (
     StoreError,
     TimeToLive,
 )
-from quartet_raft.core.store.timers import timer_bytes
+from quartet_raft.core.store.timers import EXPIRED_MAX, timer_bytes
 
 ADVANCE_MS: Final = 1000
 """While there are timers, the leader advances the clock at least this often. A change of leader loses no more."""
@@ -55,5 +55,9 @@ def advance(keys: Keyspace, command: Advance) -> None:
     timers = keys.timers
     if command.number == timers.advances and 0 <= command.elapsed_ms < 1 << 40:
         timers.advance(command.elapsed_ms, command.renewal)
+        deleted = 0
         for owner in timers.due(timers.clock_ms):
-            keys.end(owner)
+            deleted += keys.end(owner)
+            if deleted >= EXPIRED_MAX:
+                # The other timers stay due, so the leader sends the next advance at once.
+                break

@@ -10,6 +10,7 @@ from quartet_raft.core.store.checks import TTL_MS_MAX, check, is_read
 from quartet_raft.core.store.commands import REQUEST, Advance, Command, Configure, Limits, decode_command
 from quartet_raft.core.store.history import STAMP
 from quartet_raft.core.store.keyspace import KEY_OWNER, Keyspace, Listener
+from quartet_raft.core.store.ranges import read_range
 from quartet_raft.core.store.records import Compact, DeleteRange, Done, Put, Range, Request, Result, StoreError, Txn
 from quartet_raft.core.store.timers import timer_bytes
 
@@ -21,12 +22,14 @@ REFUSED: Final = b"~"
 class Store(Keyspace):
     """The state machine. Set `index` if its history is to be read by log index."""
 
-    __slots__ = ("waiting",)
+    __slots__ = ("range_reader", "waiting")
 
     def __init__(self, listener: Listener | None = None) -> None:
         super().__init__(listener)
         self.waiting: dict[int, Callable[[Result | StoreError], None]] = {}
         """By ticket, who is told the result of a request. This belongs to one node and is not replicated."""
+        self.range_reader: transactions.RangeReader = read_range
+        """Reads the ranges of a transaction whose result this node wants. A server sets `ranges.defer_range`."""
 
     def __len__(self) -> int:
         return len(self.values)
@@ -102,8 +105,8 @@ class Store(Keyspace):
         for key, expected in changes.conditions:
             if self.value_of(key) != expected:
                 return MISMATCH + key
-        owners = [KEY_OWNER + key for key, value, ends_ms in changes.writes if ends_ms and value is not None]
-        new_timers = sum(timer_bytes(owner) for owner in owners if timers.get(owner) is None)
+        has_lifetime = {key: ends_ms and value is not None for key, value, ends_ms in changes.writes}
+        new_timers = sum(timer_bytes(KEY_OWNER + key) for key in has_lifetime if has_lifetime[key])
         self.must_fit({key: value for key, value, _ in changes.writes}, new_timers)
         for key, value, ends_ms in changes.writes:
             if value is None:
@@ -121,16 +124,17 @@ class Store(Keyspace):
         if decoded is None:
             return BAD
         command, ticket = decoded
+        tell = self.waiting.get(ticket)
         result: Result | StoreError
         try:
-            result, output = self._run(command), OK
+            result, output = self._run(command, is_wanted=tell is not None), OK
         except StoreError as error:
             result, output = error.with_traceback(None), FULL if error.reason == "no-space" else REFUSED
-        if (tell := self.waiting.get(ticket)) is not None:
+        if tell is not None:
             tell(result)
         return output
 
-    def _run(self, command: Command) -> Result:
+    def _run(self, command: Command, *, is_wanted: bool = True) -> Result:
         check(command)
         if isinstance(command, Configure):
             if not self.is_upgraded:
@@ -140,7 +144,8 @@ class Store(Keyspace):
         elif not self.revision:
             raise StoreError("not-upgraded")
         elif isinstance(command, (Put, Txn, Range, DeleteRange)):
-            return transactions.run(self, command)
+            read = self.range_reader if isinstance(command, Txn) else read_range
+            return transactions.run(self, command, read if is_wanted else None)
         elif isinstance(command, Advance):
             leases.advance(self, command)
         elif isinstance(command, Compact):

@@ -15,6 +15,7 @@ from quartet_raft.core.store.records import (
     UNSORTED,
     VALUE,
     VERSION,
+    DeferredRange,
     Range,
     RangeResult,
     Record,
@@ -23,6 +24,8 @@ from quartet_raft.core.store.records import (
 
 STEP_KEYS: Final = 2000
 """The keys that one step looks at, which takes about 3 ms."""
+STEP_BYTES: Final = 4 * 1024 * 1024
+"""A step also ends after values of this size."""
 FIELDS: Final = {
     KEY: "key",
     VERSION: "version",
@@ -47,6 +50,11 @@ def read_range(keys: Keyspace, wanted: Range) -> RangeResult:
     return next(step for step in scan(keys, wanted) if step is not None)
 
 
+def defer_range(keys: Keyspace, wanted: Range) -> DeferredRange:
+    """Keep what a range needs, so that it can be read later and in steps. Its revision must have been checked."""
+    return DeferredRange(keys.written_revision, scan(keys.view(wanted.key, wanted.end, wanted.revision), wanted))
+
+
 def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
     """Yield None after each step, and then the result as of the first step. Raises StoreError in the first step."""
     check_revision(keys, wanted.revision)
@@ -60,7 +68,7 @@ def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
     # etcd cuts before it sorts when a sort target comes without an order and without a filter.
     is_cut_first = not any(bounds) and (is_in_order or wanted.sort_order == UNSORTED)
     looked_at = min(limit + 1, count) if is_cut_first else count
-    found = islice(keys.records(wanted.key, wanted.end, wanted.revision, is_frozen=looked_at > STEP_KEYS), looked_at)
+    found = islice(keys.records(wanted.key, wanted.end, wanted.revision, is_frozen=looked_at > 1), looked_at)
     name, is_reversed = FIELDS.get(wanted.sort_target, "key"), wanted.sort_order == DESCEND
 
     def field(record: Record) -> bytes | int:
@@ -68,9 +76,11 @@ def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
 
     runs: list[list[Record]] = []
     matches = 0
-    while run := list(islice(found, STEP_KEYS)):
+    while run := _next_step(found):
         if runs:
             yield None
+        if wanted.keys_only and wanted.sort_target != VALUE:
+            run = _without_values(run)
         if any(bounds):
             run = [record for record in run if _is_within(record, *bounds)]
         if not is_in_order:
@@ -85,8 +95,22 @@ def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
     while run := list(islice(ordered, STEP_KEYS)):
         if records:
             yield None
-        records += [record._replace(value=b"") for record in run] if wanted.keys_only else run
+        records += _without_values(run) if wanted.keys_only else run
     yield RangeResult(revision, tuple(records), matches > limit, count)
+
+
+def _next_step(records: Iterator[Record]) -> list[Record]:
+    step, size = [], 0
+    for record in islice(records, STEP_KEYS):
+        step.append(record)
+        size += len(record.value)
+        if size >= STEP_BYTES:
+            break
+    return step
+
+
+def _without_values(records: list[Record]) -> list[Record]:
+    return [record._replace(value=b"") if record.value else record for record in records]
 
 
 def _is_within(record: Record, min_mod: int, max_mod: int, min_create: int, max_create: int) -> bool:

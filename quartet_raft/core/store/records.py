@@ -4,6 +4,7 @@ A range is `key` and `end`. An empty `end` means that key alone, `FROM_KEY` ever
 the keys from `key` up to, but without, `end`.
 """
 
+from collections.abc import Iterator
 from typing import Final, Literal, NamedTuple
 
 FROM_KEY: Final = b"\0"
@@ -19,6 +20,7 @@ Reason = Literal[
     "value-provided",
     "lease-provided",
     "too-many-operations",
+    "too-many-comparisons",
     "duplicate-key",
     "compacted",
     "future-revision",
@@ -159,6 +161,13 @@ class RangeResult(NamedTuple):
     count: int  # type: ignore[assignment]
 
 
+class DeferredRange(NamedTuple):
+    """A range of a transaction that is not read yet. `steps` gives None after each step, and at last its result."""
+
+    revision: int
+    steps: Iterator[RangeResult | None]
+
+
 class PutResult(NamedTuple):
     """`previous` is set only for `prev_kv`."""
 
@@ -179,7 +188,7 @@ class TxnResult(NamedTuple):
 
     revision: int
     succeeded: bool
-    results: "tuple[RangeResult | PutResult | DeleteResult | TxnResult, ...]"
+    results: "tuple[RangeResult | DeferredRange | PutResult | DeleteResult | TxnResult, ...]"
 
 
 class Done(NamedTuple):
@@ -206,6 +215,6 @@ class LeaseList(NamedTuple):
 
 
 Operation = Range | Put | DeleteRange | Txn
-OperationResult = RangeResult | PutResult | DeleteResult | TxnResult
+OperationResult = RangeResult | DeferredRange | PutResult | DeleteResult | TxnResult
 Request = Operation | Compact | Grant | Revoke | KeepAlive | TimeToLive | ListLeases
 Result = OperationResult | Done | LeaseResult | LeaseList

@@ -1,6 +1,7 @@
 """Ranges, puts, deletions and transactions, with etcd's semantics. All checks come before the first write."""
 
-from collections.abc import Iterator
+import operator
+from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any, Final
 
@@ -16,6 +17,7 @@ from quartet_raft.core.store.records import (
     NOT_EQUAL,
     VALUE,
     Compare,
+    DeferredRange,
     DeleteRange,
     DeleteResult,
     Operation,
@@ -23,51 +25,79 @@ from quartet_raft.core.store.records import (
     Put,
     PutResult,
     Range,
+    RangeResult,
     Record,
     StoreError,
     Txn,
     TxnResult,
 )
 
+COMPARED_KEYS_MAX: Final = 250_000
+"""The keys that the comparisons of one transaction look at. Every node does that in one piece, in about 0.5 s."""
+COMPARED_KEY_BYTES: Final = 4096
+"""A key counts once more for each such part of its value."""
+COMPARED_RANGE_KEYS: Final = 200
+"""Finding the first key of a range takes as long as looking at this many."""
+
+RangeReader = Callable[[Keyspace, Range], RangeResult | DeferredRange]
+
 _MISSING: Final = Record(b"", b"", 0, 0, 0, 0)
+_UNREAD: Final = RangeResult(0, (), False, 0)
+_RELATIONS: Final = {EQUAL: operator.eq, NOT_EQUAL: operator.ne, GREATER: operator.gt, LESS: operator.lt}
 
 
-def run(keys: Keyspace, operation: Operation) -> OperationResult:
-    """Carry out an operation in one revision. Raises StoreError before it changes anything."""
+class _Path:
+    """The way through the branches of a transaction."""
+
+    def __init__(self, keys: Keyspace) -> None:
+        self.outcomes: list[bool] = []
+        self._keys = keys
+        self._compared = 0
+
+    def follow(self, operation: Operation) -> Iterator[Operation]:
+        """The operations that will be carried out. The outcome of each transaction is added to `outcomes`."""
+        if type(operation) is not Txn:
+            yield operation
+            return
+        self.outcomes.append(all(map(self._holds, operation.compare)))
+        for inner in operation.success if self.outcomes[-1] else operation.failure:
+            yield from self.follow(inner)
+
+    def _holds(self, compare: Compare) -> bool:
+        self._count(COMPARED_RANGE_KEYS if compare.end else 0)
+        records = self._keys.records(compare.key, compare.end)
+        first = next(records, None)
+        if first is None and compare.target == VALUE:
+            return False
+        wanted: Any = compare.value if compare.target in (KEY, VALUE) else compare.number
+        field, relation = FIELDS.get(compare.target), _RELATIONS.get(compare.result)
+        for record in chain([first or _MISSING], records):
+            self._count(1 + len(record.value) // COMPARED_KEY_BYTES)
+            if relation and not relation(getattr(record, field) if field else wanted, wanted):
+                return False
+        return True
+
+    def _count(self, keys: int) -> None:
+        self._compared += keys
+        if self._compared > COMPARED_KEYS_MAX:
+            raise StoreError("too-many-comparisons")
+
+
+def run(keys: Keyspace, operation: Operation, read: RangeReader | None = read_range) -> OperationResult:
+    """Carry out an operation in one revision. Raises StoreError before it changes anything.
+
+    `read` reads its ranges. None means that nobody wants the result, which then lacks ranges and deleted keys.
+    """
     if type(operation) is Put:
         keys.must_fit({operation.key: _value_to_put(keys, operation)})
         result: OperationResult = _put(keys, operation)
     else:
         # Every comparison sees the store as it was before the transaction, also one in a nested transaction.
-        path: list[bool] = []
-        _check(keys, list(_follow(keys, operation, path)), is_txn=type(operation) is Txn)
-        result = _run(keys, operation, iter(path))
+        path = _Path(keys)
+        _check(keys, list(path.follow(operation)), is_txn=type(operation) is Txn)
+        result = _run(keys, operation, iter(path.outcomes), read)
     keys.commit()
     return result
-
-
-def _follow(keys: Keyspace, operation: Operation, path: list[bool]) -> Iterator[Operation]:
-    """The operations that will be carried out. The outcome of each transaction on the way is added to `path`."""
-    if type(operation) is not Txn:
-        yield operation
-        return
-    path.append(all(_holds(keys, compare) for compare in operation.compare))
-    for inner in operation.success if path[-1] else operation.failure:
-        yield from _follow(keys, inner, path)
-
-
-def _holds(keys: Keyspace, compare: Compare) -> bool:
-    records = keys.records(compare.key, compare.end)
-    first = next(records, None)
-    if first is None and compare.target == VALUE:
-        return False
-    wanted: Any = compare.value if compare.target in (KEY, VALUE) else compare.number
-    for record in chain([first or _MISSING], records):
-        found = getattr(record, FIELDS[compare.target]) if compare.target in FIELDS else wanted
-        outcomes = {EQUAL: found == wanted, NOT_EQUAL: found != wanted, GREATER: found > wanted, LESS: found < wanted}
-        if not outcomes.get(compare.result, True):
-            return False
-    return True
 
 
 def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None:
@@ -82,9 +112,19 @@ def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None
         elif type(one) is Range:
             check_revision(keys, one.revision, is_txn=is_txn)
     if puts:
-        ranges = [one for one in operations if type(one) is DeleteRange]
-        deleted = [record.key for one in ranges for record in keys.records(one.key, one.end)]
+        deleted = _keys_in_any(keys, [one for one in operations if type(one) is DeleteRange])
         keys.must_fit(dict.fromkeys(deleted) | puts)
+
+
+def _keys_in_any(keys: Keyspace, ranges: list[DeleteRange]) -> list[bytes]:
+    """The keys of ranges that may overlap. Each key is looked at once."""
+    found: list[bytes] = []
+    for first, end, _ in sorted(ranges):
+        if not found or first > found[-1]:
+            found += keys.keys_in(first, end)
+        elif end:
+            found += keys.keys_in(found[-1] + b"\0", end)
+    return found
 
 
 def _value_to_put(keys: Keyspace, put: Put) -> bytes:
@@ -97,18 +137,18 @@ def _value_to_put(keys: Keyspace, put: Put) -> bytes:
     return value if put.ignore_value else put.value
 
 
-def _run(keys: Keyspace, operation: Operation, path: Iterator[bool]) -> OperationResult:
+def _run(keys: Keyspace, operation: Operation, path: Iterator[bool], read: RangeReader | None) -> OperationResult:
     if isinstance(operation, Put):
         return _put(keys, operation)
     if isinstance(operation, Range):
-        return read_range(keys, operation)
+        return read(keys, operation) if read else _UNREAD
     if isinstance(operation, DeleteRange):
-        records = tuple(keys.records(operation.key, operation.end))
-        for record in records:
-            keys.delete(record.key)
-        return DeleteResult(keys.written_revision, len(records), records if operation.prev_kv else ())
+        previous = tuple(keys.records(operation.key, operation.end)) if read and operation.prev_kv else ()
+        deleted = sum(map(keys.delete, keys.keys_in(operation.key, operation.end)))
+        return DeleteResult(keys.written_revision, deleted, previous)
     succeeded = next(path)
-    results = tuple([_run(keys, inner, path) for inner in (operation.success if succeeded else operation.failure)])
+    branch = operation.success if succeeded else operation.failure
+    results = tuple([_run(keys, inner, path, read) for inner in branch])
     return TxnResult(keys.written_revision, succeeded, results)
 
 

@@ -1,6 +1,6 @@
 """Follows the changes of a range of keys, revision by revision."""
 
-from quartet_raft.core.store.history import event_of
+from quartet_raft.core.store.history import Change, event_of
 from quartet_raft.core.store.keyspace import Keyspace, is_in_range
 from quartet_raft.core.store.records import Event, StoreError
 
@@ -25,6 +25,10 @@ class Watcher:
 
     def take(self) -> list[Event]:
         """The events of the next revisions, never half of one. Raises StoreError if they are compacted."""
+        return [event_of(change) for change in self.take_changes() if is_in_range(change[2], self._key, self._end)]
+
+    def take_changes(self) -> list[Change]:
+        """Like `take`, but with the changes of all keys, as the history holds them. This is quick at any size."""
         store = self._store
         if not store.revision or not self.is_behind:
             return []
@@ -32,4 +36,4 @@ class Watcher:
             raise StoreError("compacted")
         changes = store.history.next_from(self.next_revision)
         self.next_revision = (changes[-1][0] if changes else store.revision) + 1
-        return [event_of(change) for change in changes if is_in_range(change[2], self._key, self._end)]
+        return changes

@@ -12,6 +12,7 @@ import trio
 from host.api import Response, Send
 from plugins.raft.process.etcd.errors import JSON
 from quartet_raft.core.store.records import (
+    DeferredRange,
     DeleteResult,
     Event,
     LeaseList,
@@ -20,12 +21,20 @@ from quartet_raft.core.store.records import (
     PutResult,
     RangeResult,
     Record,
+    TxnResult,
 )
 
 PART_BYTES: Final = 64 * 1024
 """Other tasks run after this much of an answer has been written, which takes about 2 ms."""
+PAUSE: Final = b""
+"""A piece after which other tasks run."""
 
-_RESPONSE_NAMES: Final = {RangeResult: b"range", PutResult: b"put", DeleteResult: b"delete_range"}
+_RESPONSE_NAMES: Final = {
+    RangeResult: b"range",
+    DeferredRange: b"range",
+    PutResult: b"put",
+    DeleteResult: b"delete_range",
+}
 
 
 async def send_pieces(send: Send, pieces: Iterable[bytes]) -> None:
@@ -43,6 +52,8 @@ async def send_pieces(send: Send, pieces: Iterable[bytes]) -> None:
             await send({"type": "http.response.body", "body": b"".join(part), "more_body": True})
             await trio.lowlevel.checkpoint()
             part, size = [], 0
+        elif piece == PAUSE:
+            await trio.lowlevel.checkpoint()
     if has_begun:
         await send({"type": "http.response.body", "body": b"".join(part)})
     else:
@@ -89,15 +100,26 @@ def write_operation(header: bytes, result: OperationResult) -> Iterator[bytes]:
         yield b"{" + header + number(b"deleted", result.deleted)
         yield from _list(b"prev_kvs", map(_record, result.previous))
         yield b"}"
+    elif isinstance(result, DeferredRange):
+        for step in result.steps:
+            yield PAUSE
+            if step is not None:
+                yield from write_operation(header, step)
     else:
         yield b"{" + header + (b',"succeeded":true' if result.succeeded else b"")
         for place, inner in enumerate(result.results):
             name = _RESPONSE_NAMES.get(type(inner), b"txn")
             yield b'%b{"response_%b":' % (b"," if place else b',"responses":[', name)
-            revision = b"" if name == b"txn" else b'"revision":"%d"' % inner.revision
-            yield from write_operation(b'"header":{%b}' % revision, inner)
+            yield from write_operation(_inner_header(inner), inner)
             yield b"}"
         yield b"]}" if result.results else b"}"
+
+
+def _inner_header(result: OperationResult) -> bytes:
+    """The header of an operation in a transaction. As in etcd, that of a nested transaction is empty."""
+    if isinstance(result, TxnResult):
+        return b'"header":{}'
+    return b'"header":{"revision":"%d"}' % result.revision
 
 
 def write_lease(header: bytes, lease: LeaseResult) -> bytes:

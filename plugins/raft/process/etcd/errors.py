@@ -6,6 +6,7 @@ from typing import Final
 
 from host.api import HostError, HttpProblem, OutcomeUnknown, Response
 from quartet_raft.core.store.records import Reason, StoreError
+from quartet_raft.core.store.transactions import COMPARED_KEYS_MAX
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeStopped
 
@@ -41,6 +42,10 @@ _OF_STORE: Final[dict[Reason, tuple[int, str]]] = {
     "value-provided": (INVALID_ARGUMENT, "etcdserver: value is provided"),
     "lease-provided": (INVALID_ARGUMENT, "etcdserver: lease is provided"),
     "too-many-operations": (INVALID_ARGUMENT, "etcdserver: too many operations in txn request"),
+    "too-many-comparisons": (
+        INVALID_ARGUMENT,
+        f"the comparisons of a transaction look at more than {COMPARED_KEYS_MAX:,} keys: compare smaller ranges",
+    ),
     "duplicate-key": (INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request"),
     "compacted": (OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"),
     "future-revision": (OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"),

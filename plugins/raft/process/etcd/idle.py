@@ -51,6 +51,10 @@ class IdleWatches:
                     del table[keys]
         return sleeper.unchanged_until if sleeper.woken.is_set() else self._checked
 
+    async def take_turn(self) -> None:
+        """Wait until few other watches work."""
+        await self._client.take_turn()
+
     async def run(self) -> None:
         """Wake sleepers until cancelled."""
         store = self._client.store
@@ -68,7 +72,7 @@ class IdleWatches:
         store = self._client.store
         try:
             watcher = Watcher(store, FROM_KEY, FROM_KEY, self._checked + 1)
-            changed = sorted({event.key for event in watcher.take()})
+            changed = sorted({key for _, _, key, _, _ in watcher.take_changes()})
             touched = [self._by_key[key, b""] for key in changed if (key, b"") in self._by_key]
             for (key, end), sleepers in self._by_range.items():
                 place = bisect_left(changed, key)

@@ -11,8 +11,11 @@ from plugins.raft.process.etcd.errors import NO_LEADER, EtcdError
 from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT, WatchCancel, WatchCreate, WatchRequest
+from plugins.raft.process.watch import STEPS_MAX
 from quartet_raft.core.store import Store, Watcher
-from quartet_raft.core.store.records import FROM_KEY, Event, Record, StoreError
+from quartet_raft.core.store.history import Change, event_of
+from quartet_raft.core.store.keyspace import is_in_range
+from quartet_raft.core.store.records import FROM_KEY, StoreError
 
 PROGRESS_S: Final = 10.0
 """The time between progress notifications of an idle watch. etcd's ten minutes outlast the patience of proxies."""
@@ -20,8 +23,6 @@ LEADERLESS_TIMEOUTS_MAX: Final = 3
 """A watch that requires a leader ends after this many election timeouts without one, as in etcd."""
 MESSAGE_BYTES: Final = 1024 * 1024
 """A longer message ends with its revision, or at once if the client accepts fragments."""
-STEPS_MAX: Final = 200
-"""Events that are written, or watches that are looked at, before other tasks run."""
 NO_WATCH: Final = -1
 
 
@@ -64,18 +65,17 @@ class WatchStream:
         # A progress answer promises that all events up to its revision have been sent.
         promised = self._store.revision
         while self._watches or progress_requests:
+            await self._idle.take_turn()
             for step, watch in enumerate(list(self._watches.values()), start=1):
                 await self._advance(watch)
                 if step % STEPS_MAX == 0:
-                    await trio.lowlevel.checkpoint()
+                    await self._idle.take_turn()
             served = min((watch.next_revision - 1 for watch in self._watches.values()), default=promised)
             while progress_requests and served >= promised:
                 progress_requests -= 1
                 await self._send(min(served, self._store.revision), NO_WATCH)
             if self._watches and served >= self._store.revision:
                 await self._sleep()
-            else:
-                await trio.lowlevel.checkpoint()
             self._check_leader()
 
     async def _create(self, request: WatchCreate) -> None:
@@ -104,39 +104,51 @@ class WatchStream:
         request, store = watch.request, self._store
         try:
             watcher = Watcher(store, request.key, request.range_end, watch.next_revision)
-            events = watcher.take()
+            changes = watcher.take_changes()
         except StoreError:
             del self._watches[watch.id]
             await self._send(0, watch.id, b',"canceled":true' + number(b"compact_revision", store.compacted))
             return
         watch.next_revision = watcher.next_revision
-        if request.prev_kv:
-            events = _with_previous_revisions(events, store.compacted)
         served = min(store.revision, watch.next_revision - 1)
-        if request.filters:
-            events = [event for event in events if (NOPUT if event.record else NODELETE) not in request.filters]
-        if events:
-            await self._send_events(watch, events, served)
+        if await self._send_events(watch, changes, served):
             watch.note_message()
         elif watch.progress_at <= trio.current_time():
             await self._send(served, watch.id)
             watch.note_message()
 
-    async def _send_events(self, watch: _Watch, events: list[Event], served: int) -> None:
-        """Send whole revisions. No header names a revision whose events are still to come, except in a fragment."""
+    async def _send_events(self, watch: _Watch, changes: list[Change], served: int) -> bool:
+        """Send whole revisions, and say whether there were any events.
+
+        No header names a revision whose events are still to come, except in a fragment.
+        """
+        request, compacted = watch.request, self._store.compacted
         written: list[bytes] = []
-        size = 0
-        for step, event in enumerate(events, start=1):
-            written.append(write_event(event, with_previous=watch.request.prev_kv))
-            size += len(written[-1])
-            is_last = step == len(events)
-            is_whole = is_last or events[step].revision != event.revision
-            if is_last or (size >= MESSAGE_BYTES and (is_whole or watch.request.fragment)):
-                opening = b',"events":[' if is_whole else b',"fragment":true,"events":['
-                await self._send(served if is_last else event.revision, watch.id, opening, b",".join(written), b"]")
+        size = last_revision = 0
+        earlier: dict[tuple[int, bytes], bytes] = {}
+        for step, (revision, index, key, after, before) in enumerate(changes, start=1):
+            if step % STEPS_MAX == 0:
+                await self._idle.take_turn()
+            if not is_in_range(key, request.key, request.range_end):
+                continue
+            # As in etcd, the previous key is that of the revision before, even if a transaction writes it twice.
+            previous = earlier.setdefault((revision, key), before) if request.prev_kv and revision > compacted else b""
+            if (NOPUT if after else NODELETE) in request.filters:
+                continue
+            if size >= MESSAGE_BYTES and (revision != last_revision or request.fragment):
+                await self._send_written(watch, last_revision, written, is_fragment=revision == last_revision)
                 written, size = [], 0
-            elif step % STEPS_MAX == 0:
-                await trio.lowlevel.checkpoint()
+            event = event_of((revision, index, key, after, previous))
+            written.append(write_event(event, with_previous=request.prev_kv))
+            size, last_revision = size + len(written[-1]), revision
+        if written:
+            await self._send_written(watch, served, written, is_fragment=False)
+        return bool(written)
+
+    async def _send_written(self, watch: _Watch, revision: int, events: list[bytes], *, is_fragment: bool) -> None:
+        opening = b',"fragment":true,"events":[' if is_fragment else b',"events":['
+        await self._send(revision, watch.id, opening, b",".join(events), b"]")
+        await self._idle.take_turn()
 
     async def _sleep(self) -> None:
         watches = self._watches.values()
@@ -156,18 +168,3 @@ class WatchStream:
 
     async def _send(self, revision: int, watch_id: int, *fields: bytes) -> None:
         await self._stream.send(self._member.header(revision), number(b"watch_id", watch_id), *fields)
-
-
-def _with_previous_revisions(events: list[Event], compacted: int) -> list[Event]:
-    """Give each event its key as it was in the revision before, as etcd does.
-
-    That differs from the change before if a transaction writes a key twice, or if that revision is compacted.
-    """
-    before: dict[tuple[int, bytes], Record | None] = {}
-    for place, event in enumerate(events):
-        previous = before.setdefault(
-            (event.revision, event.key), event.previous if event.revision > compacted else None
-        )
-        if previous is not event.previous:
-            events[place] = event._replace(previous=previous)
-    return events

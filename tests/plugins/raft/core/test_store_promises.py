@@ -169,6 +169,19 @@ def test_full_store_refuses_growth_and_takes_everything_else():
     assert (ask(store, DeleteRange(b"b")).deleted, store.size_bytes) == (1, 0)
 
 
+def test_full_store_takes_a_write_that_frees_the_lifetime_that_it_needs():
+    store = upgraded()
+
+    def change(*writes):
+        return store.apply(encode_changes(Changes(writes=writes), TIMED_CHANGES))
+
+    change(Write(b"a", b"me", 5000))
+    store.apply(encode_command(Configure(store.size_bytes, 1000, 0)))
+    assert change(Write(b"a", b"me", 5000)) == change(Write(b"a", None), Write(b"b", b"me", 5000)) == kv.OK
+    assert change(Write(b"b", b"longer", 5000)) == FULL
+    assert change(Write(b"b", b"longer")) == kv.OK
+
+
 def test_key_that_is_rewritten_often_takes_limited_space_and_a_late_watcher_is_told():
     store = upgraded(history_bytes=1_000_000)
     late, prompt = Watcher(store, b"one"), Watcher(store, b"one")

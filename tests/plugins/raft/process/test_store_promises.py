@@ -61,12 +61,13 @@ async def test_list_pages_through_keys_that_are_not_text(tmp_path):
         await nodes.insist(1, "PUT", "/kv/a", {"value": "2", "ttl_s": 600})
         for key, value in ((b"\0", b"0"), (b"\0ab", b"1"), (b"\x80", b"3"), (b"\x81", b"4"), (b"\xff", b"5")):
             await nodes.processes[1].propose(encode_command(Put(key, value)))
+        await nodes.insist(1, "PUT", "/kv/", {"value": "-"})
         values, after = [], ""
-        while after is not None:
+        while after is not None and len(values) < 10:
             _, page = await nodes.ask(1, "GET", "/kv", params={"limit": 1, "after": after})
             values += [item["value"] for item in page["items"]]
             after = page["after"]
-        assert values == list("012345")
+        assert values == list("-012345")
 
 
 @pytest.mark.slow
