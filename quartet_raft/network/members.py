@@ -184,6 +184,8 @@ class Members:
                 while not transport.member_at(number):  # noqa: ASYNC110
                     await trio.sleep(POLL_S / 2)
             member = transport.member_at(number)
+            if not member and (refusal := transport.refusals().get(number)):
+                raise MembershipError(f"node {number} at {address} cannot be added: {refusal}", "no-answer")
             if not member:
                 raise MembershipError(
                     f"no node {number} answers at {address}: start it with --id {number} --join", "no-answer"

@@ -12,6 +12,7 @@ import trio.testing
 from plugins.raft.process.backup import restore
 from plugins.raft.process.recovery import recover_alone
 from quartet_raft.network import joining
+from quartet_raft.network import members as membership
 from quartet_raft.network.directory import Directory, load_directory
 from quartet_raft.network.handshake import (
     Greeting,
@@ -103,6 +104,17 @@ async def test_node_of_another_group_is_not_added_and_gets_no_command_through(tm
         async with await trio.open_tcp_stream(*nodes.peers[1]) as stream:
             await stream.send_all(framed(encode_hello(Hello(CLIENT, 0, 1, ""))) + framed(encode_read(1, b"owner")))
             assert await stream.receive_some() == b""
+
+
+async def test_adding_a_node_that_refuses_says_why(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(membership, "ANSWER_TIMEOUT_S", 0.5)
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1)
+        await nodes.start(2, secret=b"another secret")
+        await nodes.put(1, "owner", "1")
+        detail = ""
+        while "--secret-file" not in detail:  # A busy machine may not connect in time.
+            detail = (await nodes.insist(1, "POST", "/members", {"id": 2, "address": str(nodes.peers[2])}))[1]["detail"]
 
 
 @pytest.mark.parametrize("welcome", [Welcome(group="id"), Welcome(group="id", refused="removed", is_removed=True)])
