@@ -253,6 +253,7 @@ class NodeRunner:
 
     async def propose(self, command: bytes, timeout_s: float) -> Applied:
         """Have a command applied and wait for its result. Raises NotTaken, OutcomeUnknown."""
+        await trio.lowlevel.checkpoint_if_cancelled()
         call = Call()
         self._queue(command, call.finish, 0)
         if self._callers.was_alone and self._was_leader and self.node.commit_index == self.node.log.last_index:
@@ -276,12 +277,14 @@ class NodeRunner:
         self, voters: tuple[int, ...], learners: tuple[int, ...], timeout_s: float, transition: int = AUTO
     ) -> None:
         """Make these the members. Raises NotTaken, OutcomeUnknown."""
+        await trio.lowlevel.checkpoint_if_cancelled()
         call = Call()
         self._post(ChangeMembership(self._register(call.finish), transition, voters, learners))
         await self._timeouts.wait(call, timeout_s)
 
     async def transfer(self, target: int, timeout_s: float) -> None:
         """Hand the leadership over. Raises NotTaken, OutcomeUnknown."""
+        await trio.lowlevel.checkpoint_if_cancelled()
         call = Call()
         self._post(TransferLeadership(self._register(call.finish), target))
         await self._timeouts.wait(call, timeout_s)

@@ -147,3 +147,18 @@ async def test_contradicted_node_stops_with_the_reason_also_after_a_restart(tmp_
         async with running(tmp_path, Blob(), 3) as runner:
             runner.receive(append(2, 1, 1, 0))
             await trio.sleep(20)
+
+
+@pytest.mark.parametrize("request_name", ["propose", "change_members", "transfer"])
+async def test_request_in_a_cancelled_scope_has_no_effect(tmp_path: Path, request_name: str) -> None:
+    arguments = {"propose": (KIB,), "change_members": ((1,), (2,)), "transfer": (2,)}[request_name]
+    async with running(tmp_path, Blob()) as runner:
+        last = runner.node.log.last_index
+        runner.pause()
+        with trio.CancelScope() as scope:
+            scope.cancel(reason="the caller gave up before it asked")
+            await getattr(runner, request_name)(*arguments, 30)
+        assert scope.cancelled_caught
+        assert not runner.inbox.events
+        runner.resume()
+        assert (await runner.propose(KIB, 30)).index == last + 1
