@@ -50,7 +50,7 @@ class Health:
         self.problem = ""
         """Why this node cannot commit or catch up; "" when nothing is known to be wrong."""
         self.leader_changes = 0
-        runner.on_status = self._note_leader
+        runner.on_status.append(self._note_leader)
 
     @property
     def disk_wait_s(self) -> float:

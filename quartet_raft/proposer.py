@@ -7,6 +7,7 @@ import trio
 
 from host.api import OutcomeUnknown
 from quartet_raft.core.configuration import number_of
+from quartet_raft.core.effects import Status
 from quartet_raft.core.sessions import COMMAND_HEAD_BYTES, EXPIRED, register_command, session_command
 from quartet_raft.machine import result_of
 from quartet_raft.network.forward import Forwarder
@@ -35,6 +36,9 @@ class Proposer:
         self._forwarder = forwarder
         self._idle: list[_Session] = []
         self._slots = trio.Semaphore(SESSIONS_MAX)
+        self._forwarded: dict[trio.CancelScope, int] = {}
+        """The attempts that wait for another node, each with the leader that it went to."""
+        runner.on_status.append(self._give_up_on_former_leaders)
 
     async def propose(self, command: bytes, deadline: float) -> bytes:
         """Apply a command at most once and return its result. Raises NotTaken, OutcomeUnknown, MachineError."""
@@ -97,7 +101,7 @@ class Proposer:
             try:
                 if node.leader in (0, node.id) or not self._runner.started:
                     return await self._runner.propose(entry, timeout_s)
-                return await self._forwarder.propose(number_of(node.leader), entry, timeout_s)
+                return await self._forward(node.leader, entry, timeout_s)
             except (NotTaken, OutcomeUnknown) as error:
                 if isinstance(error, OutcomeUnknown):
                     unknown, attempt_s = error, attempt_s * 2
@@ -105,3 +109,18 @@ class Proposer:
                 if is_final or deadline - trio.current_time() <= 2 * RETRY_S:
                     raise unknown or error from None
             await trio.sleep(RETRY_S)
+
+    async def _forward(self, leader: int, entry: bytes, timeout_s: float) -> Applied:
+        with trio.CancelScope() as scope:
+            self._forwarded[scope] = leader
+            try:
+                return await self._forwarder.propose(number_of(leader), entry, timeout_s)
+            finally:
+                del self._forwarded[scope]
+        raise OutcomeUnknown("another node leads now: the command may have been applied, or may still be")
+
+    def _give_up_on_former_leaders(self, status: Status) -> None:
+        """A frozen leader never answers. A lease would run out at its successor while the renewal still waited."""
+        for scope, leader in self._forwarded.items():
+            if status.leader not in (0, leader):
+                scope.cancel(reason="another node leads")

@@ -107,8 +107,8 @@ class NodeRunner:
         self.persisted = 0
         """The token of the last durable write. The disk has work while it is below `node.token`."""
         self.inbox = Inbox()
-        self.on_status: Callable[[Status], None] = lambda status: None
-        """Called when the role, term, leader or configuration changes."""
+        self.on_status: list[Callable[[Status], None]] = []
+        """Each is called when the role, term, leader or configuration changes."""
         self.snapshots = Snapshotter(
             node, machine, storage, self._post, snapshot_every, snapshot_bytes, in_background, threads
         )
@@ -381,7 +381,8 @@ class NodeRunner:
             if self._was_leader and not is_leader:
                 self._callers.abandon_waiting(self.node.leader)
             self._was_leader = is_leader
-            self.on_status(status)
+            for listener in self.on_status:
+                listener(status)
 
 
 Shell = NodeRunner

@@ -22,7 +22,7 @@ from quartet_raft.storage.frames import (
 
 _MARK: Final = struct.Struct("<QI")
 _PLACE: Final = struct.Struct("<qq")
-_MENDING: Final = "restore the node from another, under a new id"
+_MENDING: Final = "if a majority of the others runs, start this node with an empty folder; if not, restore a backup"
 
 
 @dataclass(slots=True)

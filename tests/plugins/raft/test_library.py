@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from plugins.raft.process.local import free_addresses
-from quartet_raft import Machine, MembershipError, NotTaken, Replica, open_replica
+from quartet_raft import Machine, MembershipError, NotTaken, Replica, open_replica, proposer
 from tests.plugins.raft.process.nodes import PATIENT
 
 ROOT = Path(__file__).parents[3]
@@ -62,7 +62,11 @@ async def test_job_is_given_to_one_worker_and_comes_back(tmp_path: Path) -> None
 
 
 @pytest.mark.slow
-async def test_commands_are_applied_once_while_the_leader_freezes(tmp_path: Path) -> None:
+async def test_commands_are_applied_once_while_the_leader_freezes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # No attempt ends by its own timeout, so only the change of leader can make the followers try again.
+    monkeypatch.setattr(proposer, "FIRST_ATTEMPT_S", 600)
     results: list[int] = []
 
     async def count(replica: Replica) -> None:
