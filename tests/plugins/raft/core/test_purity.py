@@ -18,7 +18,7 @@ CORE = sorted(Path(core.__file__).parent.rglob("*.py"))
 SIM = sorted(Path(sim.__file__).parent.glob("*.py"))
 OURS = "quartet_raft.core"
 ALLOWED = {"abc", "bisect", "collections", "collections.abc", "dataclasses", "enum", "heapq", "struct", "typing"}
-ALLOWED |= {"itertools"}
+ALLOWED |= {"itertools", "operator"}
 
 
 @pytest.mark.parametrize("path", CORE, ids=lambda path: path.name)
