@@ -43,7 +43,11 @@ UNANSWERED_MAX: Final = 16_384
 SEND_TIMEOUT_S: Final = 10.0
 COMPLAINT_PAUSE_S: Final = 60.0
 COMPLAINTS_MAX: Final = 100
-SHOW_A_LEADER: Final = (AppendEntries, InstallSnapshot, AppendResponse)
+
+
+def _shows_a_leader(message: Message) -> bool:
+    """Whether a message is from or to its term's leader. A rejection may answer the leader of an earlier term."""
+    return message.success if type(message) is AppendResponse else type(message) in (AppendEntries, InstallSnapshot)
 
 
 class Host(Protocol):
@@ -159,7 +163,7 @@ class Server:
             for message in messages:
                 if message.sender != sender:
                     raise WireError(f"node {sender} speaks for node {message.sender}")
-                if message.term != noted_term and greeting and type(message) in SHOW_A_LEADER:
+                if message.term != noted_term and greeting and _shows_a_leader(message):
                     noted_term = message.term
                     self._host.note_leader(message, greeting)
                 if type(message) is RequestVote and greeting and self._host.answer_to(greeting).is_removed:
