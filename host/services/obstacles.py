@@ -1,4 +1,4 @@
-"""What is wrong with the way that an operator has set up Postgres or Redis. The start and `quartet doctor` report it."""
+"""What is wrong with the set-up of an operator's Postgres or Redis. The start and `quartet doctor` report it."""
 
 from dataclasses import dataclass
 
