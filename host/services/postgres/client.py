@@ -14,9 +14,10 @@ from psycopg.abc import Params, Query
 from psycopg.conninfo import conninfo_to_dict
 from psycopg.rows import TupleRow
 
-from host.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.errors import HostError
 from host.services.postgres.connection import TrioConnection
-from host.services.postgres.exchange import RESPONSE_TIMEOUT_S, PGresult, ResponseTimeout, row_count
+from host.services.postgres.exchange import RESPONSE_TIMEOUT_S, PGresult, row_count
+from host.services.postgres.outcomes import release_failed
 from host.services.postgres.pool import (
     IDLE_CHECK_S,
     LIFETIME_MAX_S,
@@ -26,7 +27,6 @@ from host.services.postgres.pool import (
     PostgresStatistics,
     one_line,
 )
-from host.services.postgres.unavailable import ENDED_WITHOUT_EFFECT, OUTCOME_UNKNOWN, READ_ONLY, means_unavailable
 
 T = TypeVar("T")
 
@@ -148,7 +148,7 @@ class Postgres:
             finally:
                 self._pool.restore(connection)
         except BaseException as error:
-            await self._release_failed(connection, error, in_transaction=True)
+            await release_failed(self._pool, connection, error, in_transaction=True)
             raise
         self._pool.release(connection)
 
@@ -171,7 +171,7 @@ class Postgres:
             finally:
                 await self._pool.reset_session(connection)
         except BaseException as error:
-            await self._release_failed(connection, error)
+            await release_failed(self._pool, connection, error)
             raise
         self._pool.release(connection)
 
@@ -190,36 +190,10 @@ class Postgres:
         try:
             found = read(connection, (await connection.perform(connection.to_statement(query, params)))[0])
         except BaseException as error:
-            await self._release_failed(connection, error)
+            await release_failed(self._pool, connection, error)
             raise
         self._pool.release(connection)
         return found
-
-    async def _release_failed(
-        self, connection: PooledConnection, error: BaseException, *, in_transaction: bool = False
-    ) -> None:
-        """Take a connection back after an error, and say what became of the last statement.
-
-        Raises:
-            ServiceUnavailable, OutcomeUnknown: that is what the error means.
-        """
-        pool = self._pool
-        if not isinstance(error, psycopg.Error):
-            pool.release(connection)
-            pool.cancelled_total += isinstance(error, trio.Cancelled)
-            return
-        was_lost, was_committing = connection.closed, connection.is_committing
-        is_unavailable = means_unavailable(error)
-        if error.sqlstate == READ_ONLY and not was_lost:
-            is_unavailable = await pool.is_read_only(connection)
-        pool.release(connection)
-        may_be_done = was_lost and (was_committing or not in_transaction)
-        if error.sqlstate in OUTCOME_UNKNOWN or (may_be_done and error.sqlstate not in ENDED_WITHOUT_EFFECT):
-            what = "COMMIT" if in_transaction else "the statement"
-            reason = f"the connection was lost after {what} was sent: {one_line(error)}"
-            raise OutcomeUnknown(f"postgres {self.name!r}: {reason}") from error
-        if was_lost or is_unavailable or isinstance(error, ResponseTimeout):
-            raise ServiceUnavailable(f"postgres {self.name!r}: nothing was done: {one_line(error)}") from error
 
 
 def _count_rows(connection: PooledConnection, result: PGresult) -> int:

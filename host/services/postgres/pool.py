@@ -21,7 +21,8 @@ import trio
 from psycopg import IsolationLevel, pq
 from psycopg.rows import TupleRow, tuple_row
 
-from host.errors import HostError, ServiceUnavailable
+from host.errors import ServiceUnavailable
+from host.services.postgres import session_state
 from host.services.postgres.connection import TrioConnection
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.exchange import SETTLE_TIMEOUT_S
@@ -42,11 +43,6 @@ LIFETIME_MAX_S = 1800.0
 
 WAITERS_MAX = 10_000
 """Callers that may wait for a connection; one more is refused at once."""
-
-_ISOLATION = "SET default_transaction_isolation TO 'read committed'"
-_SET_UP = f"{_ISOLATION}; SHOW default_transaction_isolation"
-# What a session can carry from one borrower to the next; prepared statements stay.
-_RESET = f"CLOSE ALL; UNLISTEN *; SELECT pg_advisory_unlock_all(); RESET ALL; {_ISOLATION}"
 
 _MODE = TransactionMode(autocommit=True, isolation_level=IsolationLevel.READ_COMMITTED)
 _IDLE = pq.TransactionStatus.IDLE
@@ -257,12 +253,8 @@ class ConnectionPool:
             self.restore(connection)
             # There is nothing to settle on a connection that nobody has used.
             connection.settle_timeout_s = 0.0
-            cursor = await connection.execute(_SET_UP, prepare=False)
+            await session_state.set_up(connection, self.name)
             connection.settle_timeout_s = SETTLE_TIMEOUT_S
-            cursor.nextset()
-            isolation = await cursor.fetchone()
-            if isolation != ("read committed",):
-                raise HostError(f"postgres {self.name!r}: the server keeps the isolation level {isolation}")
         except BaseException as error:
             if connection is not None:
                 connection.shut()
@@ -340,7 +332,7 @@ class ConnectionPool:
             connection.response_timeout_s = SETTLE_TIMEOUT_S
             with trio.CancelScope(shield=True):
                 try:
-                    await connection.execute(_RESET, prepare=False)
+                    await session_state.reset(connection)
                 except psycopg.Error:
                     connection.shut()
             connection.response_timeout_s = self._response_timeout_s
