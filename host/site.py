@@ -46,6 +46,7 @@ class Site:
         self.proofs: dict[str, dict[str, Any]] = {}
         """The proofs that ran after the start, by plugin: `measured_at` and `result`."""
         self._began_s = trio.current_time()
+        self._has_started = False
         self._without_figures: dict[str, str] = {}
 
     def is_ready(self, plugin: str | None = None) -> tuple[bool, list[str]]:
@@ -56,6 +57,12 @@ class Site:
         found = self.readiness()
         counted = self.required if plugin is None else {plugin}
         return not self.draining and counted <= set(found["up"]), found["lines"]
+
+    def is_open(self) -> bool:
+        """Whether this process has started and does not drain. A plugin or a service that is down does not count."""
+        if not self._has_started:
+            self._has_started = self.required & self.supervisor.units.keys() <= self.supervisor.have_settled
+        return self._has_started and self.takes_connections and not self.draining
 
     def readiness(self) -> dict[str, Any]:
         """The plugins of this process that are up and pass the checks that they require, the others, and why."""

@@ -102,6 +102,8 @@ class Supervisor:
     ) -> None:
         self.units: dict[str, Supervised] = {}
         self.fatal: str = ""
+        self.have_settled: set[str] = set()
+        """The plugins that have been up, backing off, given up or stopped at least once."""
         self._services = services
         self._nursery = nursery
         self._on_run_end = on_run_end
@@ -358,6 +360,8 @@ class Supervisor:
         if (unit.state, unit.reason) == (state, reason):
             return
         unit.state, unit.reason, unit.since_s = state, reason, trio.current_time()
+        if state in SETTLED:
+            self.have_settled.add(unit.name)
         self._notify(unit)
 
     def _notify(self, unit: Supervised) -> None:

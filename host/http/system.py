@@ -41,7 +41,11 @@ def system_routes(
         plugin = request.query.get("plugin")
         if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.order}:
             raise HttpProblem(404, f"no plugin {plugin!r} is enabled")
-        is_ready, lines = await whole.readiness(plugin)
+        if plugin is None and "host" in request.query:
+            is_ready = await whole.is_open()
+            lines = ["[+] the host has started and is not draining" if is_ready else "[-] the host starts or drains"]
+        else:
+            is_ready, lines = await whole.readiness(plugin)
         verdict = "ready" if is_ready else "not ready"
         body = "\n".join([*lines, verdict]) if "verbose" in request.query else verdict
         return text_response(body + "\n", status=200 if is_ready else 503)
@@ -123,10 +127,12 @@ def described() -> Mount:
             Operation(
                 "GET",
                 "/readyz",
-                "Whether the host takes traffic; `?verbose` says why not, `?plugin=NAME` answers for one plugin",
+                "Whether the host takes traffic; `?verbose` says why not, `?plugin=NAME` answers for one plugin, "
+                "and `?host` for the host alone, whatever its plugins and services do",
                 parameters=(
                     {"name": "verbose", "in": "query", "schema": {"type": "string"}},
                     {"name": "plugin", "in": "query", "schema": {"type": "string"}},
+                    {"name": "host", "in": "query", "schema": {"type": "string"}},
                 ),
                 responses={
                     200: "ready",

@@ -47,6 +47,14 @@ class WholeHost:
         moving = {name for report in reports.values() for name in report["moving"]}
         return merged_readiness(reports, self.site.required - moving if plugin is None else {plugin})
 
+    async def is_open(self) -> bool:
+        """Whether the host has started and does not drain. A balancer may ask this before every request."""
+        if self.site.is_open():
+            return True
+        # This worker may be the only one that drains, because it is being replaced.
+        reports = {} if self._link is None else await self._gather("readiness")
+        return any(report.get("is_open") for report in reports.values())
+
     async def metrics(self) -> bytes:
         """All metrics in Prometheus' text format."""
         if self._link is None:
@@ -93,7 +101,7 @@ class WholeHost:
         return to_json(await documents[question](), inf_nan_mode="null")
 
     async def _readiness(self) -> Any:
-        return {**self.site.readiness(), "moving": sorted(self.site.moving)}
+        return {**self.site.readiness(), "moving": sorted(self.site.moving), "is_open": self.site.is_open()}
 
     async def _host(self) -> Any:
         return self.site.host()
