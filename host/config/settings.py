@@ -209,7 +209,9 @@ class PostgresSettings(Section):
 class RedisSettings(Section):
     """`[redis]`: the Redis server provided to plugins."""
 
-    url: Annotated[ServiceUrl, _scheme("redis", "rediss", "unix")] = ServiceUrl("embedded")
+    url: Annotated[ServiceUrl, _scheme("redis", "rediss", "unix", "redis+sentinel", "rediss+sentinel")] = ServiceUrl(
+        "embedded"
+    )
     timeout: Duration = 5.0
 
 

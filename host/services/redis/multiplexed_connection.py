@@ -81,8 +81,10 @@ class MultiplexedConnection:
             async with trio.open_nursery() as nursery:
                 for part in (self._run_writer, self._run_reader, self._run_watch):
                     nursery.start_soon(self._until_broken, part, nursery.cancel_scope)
+                if self._connection.watch is not None:
+                    nursery.start_soon(self._connection.watch)
         finally:
-            reason = self._broken or "it was closed"
+            reason = self._connection.ended_because or self._broken or "it was closed"
             self._connection.close()
             self.unknown, self.unsent = self.calls.lose(
                 lambda: OutcomeUnknown(f"the connection to Redis was lost before the reply came: {reason}"),
