@@ -18,7 +18,11 @@ The HTTP/1.1 lane:
 
 The HTTP/2 lane, on connections that agreed on it:
 
-- `http2`: one connection: what all streams share, and the task that reads for them.
+- `http2`: one connection: the task that reads for all streams, the limits, and its end.
+- `http2_frames`: bytes to frames, and the two kinds of error; pure.
+- `http2_states`: the states of streams, and the windows for receiving; pure.
+- `http2_receiver`: what each frame does, and whether its fault ends a stream or the connection.
+- `http2_writer`: the frames that all streams send.
 - `http2_request`: headers to requests.
 - `http2_stream`: the bytes of one stream, as far as its windows allow.
 - `http2_exchange`: an app's answer, or a WebSocket, on a stream.

@@ -1,41 +1,36 @@
 """HTTP/2 on a connection (RFC 9113): one task reads for all streams, and each stream has a task for its app.
 
-The library h2 reads and writes the frames. This module enforces the limits:
+This module starts the apps, ends the connection and enforces the limits:
 
-- A client that resets many streams is disconnected.
+- A client that resets many streams, or makes us reset them, is disconnected.
 - A client that does not read our frames is not read from.
 - The connection's window is as large as the windows of all streams together, so an app that does not read its request
   holds back no other request.
 """
 
 import math
-import struct
-from typing import Any
 
+import structlog
 import trio
-from h2 import events
-from h2.config import H2Configuration
-from h2.connection import H2Connection
-from h2.errors import ErrorCodes
-from h2.exceptions import ProtocolError
-from h2.settings import SettingCodes, Settings
 
-from host.http.lane.connection import Connection
+from host.http.lane.connection import LINGER_S, Connection
 from host.http.lane.http2_exchange import Http2Exchange
-from host.http.lane.http2_request import request_of
-from host.http.lane.http2_stream import FrameWriter, StreamWire
-from host.http.lane.request import Refusal
+from host.http.lane.http2_frames import ErrorCode, Http2ConnectionError, Http2StreamError, Setting
+from host.http.lane.http2_receiver import FrameReceiver, header_list_bytes_max
+from host.http.lane.http2_request import Fields, declared_length, request_of
+from host.http.lane.http2_states import STREAM_WINDOW_BYTES, StreamTable
+from host.http.lane.http2_stream import StreamWire
+from host.http.lane.http2_writer import FrameWriter
+from host.http.lane.request import Refusal, Request
 from host.http.limits import KIB, MIB
 
-# What a client may send of one body, or to one WebSocket, before its app reads. An upload brings no more than this in
-# each round trip.
-STREAM_WINDOW_BYTES = 512 * KIB
-_FIRST_WINDOW_BYTES = 65535
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+
 # Parsed at a time, because one read can hold thousands of tiny frames.
 _SLICE_BYTES = 16 * KIB
 # Bytes that wait for a client before we stop reading from it.
 _UNSENT_BYTES_MAX = MIB
-# Streams that a client may reset at once, and per second (CVE-2023-44487). nghttp2 has the same limits.
+# Streams that a client may reset or have reset at once, and per second (CVE-2023-44487). nghttp2 has the same limits.
 RESETS_MAX, RESETS_PER_S = 1000, 33
 
 
@@ -47,26 +42,22 @@ class Http2Session:
         self._wire = connection.wire
         self._server_state = connection.server_state
         self._limits = connection.server_state.limits
-        self._h2 = H2Connection(
-            H2Configuration(
-                client_side=False,
-                header_encoding=None,
-                validate_outbound_headers=False,
-                normalize_outbound_headers=False,
-            )
-        )
+        self._streams: StreamTable[StreamWire] = StreamTable()
         self._exchanges: dict[int, Http2Exchange] = {}
         self._writer: FrameWriter
+        self._receiver: FrameReceiver
         self._nursery: trio.Nursery
         self._reading = trio.CancelScope()
         self._resets = self._reset_at_s = 0.0
+        self._linger_s_max = self._limits.keep_alive_s
 
     async def run(self) -> None:
         """Serve until either side ends, and every app with it."""
         self._connection.set_deadline(self._limits.header_read_s)
-        cancel, self._wire.on_lost = self._wire.on_lost, self._lost
+        cancel, self._wire.on_lost = self._wire.on_lost, self._end
         async with trio.open_nursery() as writing:
-            self._writer = FrameWriter(self._h2, self._wire, self._server_state, writing)
+            self._writer = FrameWriter(self._wire, self._server_state, writing)
+            self._receiver = FrameReceiver(self._writer, self._streams, self._begin, self._count_resets)
             self._greet()
             async with trio.open_nursery() as self._nursery:
                 with self._reading:
@@ -74,11 +65,12 @@ class Http2Session:
                 for exchange in list(self._exchanges.values()):
                     exchange.peer_left()
             self._wire.on_lost = cancel
-            self._h2.close_connection()
+            self._connection.deadline = math.inf
+            self._writer.go_away(self._streams.highest)
             self._writer.write_out()
             await self._wire.flush()
             writing.cancel_scope.cancel(reason="the connection has ended")
-        await self._connection.linger()
+        await self._linger()
 
     # The engine's side.
 
@@ -90,39 +82,31 @@ class Http2Session:
     def expire(self) -> None:
         """No request came in time."""
         self._server_state.counts["expired_connections_total"] += 1
-        self._wire.stop_receiving()
+        self._end_idle()
 
     def peer_left(self) -> None:
         """The client has closed its side, which `run` reads by itself."""
 
     def begin_drain(self) -> None:
         """Finish the requests under way and refuse new ones; clients send those again elsewhere (RFC 9113 §6.8)."""
-        # h2 sends nothing more after a GOAWAY of its own.
-        goaway = struct.pack("!HBBBIII", 0, 8, 7, 0, 0, self._h2.highest_inbound_stream_id, ErrorCodes.NO_ERROR)
-        self._writer.write_out()
-        self._wire.send_now(goaway)
+        if not self._exchanges:
+            self._end_idle()
+            return
+        self._writer.go_away(self._streams.highest)
         for exchange in list(self._exchanges.values()):
             if exchange.websocket is not None:
                 exchange.websocket.begin_drain()
-        self._end_when_idle()
 
     # The client's side.
 
     def _greet(self) -> None:
-        limits = self._limits
-        # Beyond it h2 ends the connection; in between a request is answered 431.
-        header_list_bytes_max = 2 * limits.header_bytes_max + 32 * limits.header_count_max
         settings = {
-            SettingCodes.MAX_CONCURRENT_STREAMS: limits.http2_streams_max,
-            SettingCodes.MAX_HEADER_LIST_SIZE: header_list_bytes_max,
-            SettingCodes.INITIAL_WINDOW_SIZE: STREAM_WINDOW_BYTES,
-            SettingCodes.ENABLE_CONNECT_PROTOCOL: 1,
+            Setting.MAX_CONCURRENT_STREAMS: self._limits.http2_streams_max,
+            Setting.MAX_HEADER_LIST_SIZE: header_list_bytes_max(self._limits),
+            Setting.INITIAL_WINDOW_SIZE: STREAM_WINDOW_BYTES,
+            Setting.ENABLE_CONNECT_PROTOCOL: 1,
         }
-        self._h2.local_settings = Settings(client=False, initial_values=settings)
-        self._h2.decoder.max_header_list_size = header_list_bytes_max
-        self._h2.initiate_connection()
-        window_bytes = min(limits.http2_streams_max * STREAM_WINDOW_BYTES, H2Connection.MAX_WINDOW_INCREMENT)
-        self._h2.increment_flow_control_window(window_bytes - _FIRST_WINDOW_BYTES)
+        self._writer.add_preface(settings)
         self._writer.write_out()
 
     async def _read(self) -> None:
@@ -131,59 +115,47 @@ class Http2Session:
                 if start:
                     await trio.lowlevel.checkpoint()
                 try:
-                    for event in self._h2.receive_data(data[start : start + _SLICE_BYTES]):
-                        self._handle(event)
-                except ProtocolError:
-                    # h2 says why in its last frame.
+                    self._receiver.receive(data[start : start + _SLICE_BYTES])
+                except Http2ConnectionError as error:
+                    log.debug("HTTP/2 connection ended", code=error.code.name, reason=str(error))
+                    self._writer.go_away(self._streams.highest, error.code, str(error))
                     self._end()
                     return
+            if self._receiver.goaway_code:
+                # A client closes the connection after its own error (RFC 9113 §5.4.1).
+                self._end()
+                return
             self._writer.write_out()
+            self._end_when_done()
             if self._wire.unsent and sum(map(len, self._wire.unsent)) > _UNSENT_BYTES_MAX:
                 await self._wire.flush()
 
-    def _handle(self, event: Any) -> None:
-        match event:
-            case events.RequestReceived():
-                self._begin(event)
-            case events.DataReceived():
-                exchange = self._exchanges.get(event.stream_id)
-                if exchange is not None:
-                    exchange.wire.take(event.data, event.flow_controlled_length)
-                else:
-                    self._h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
-            case events.StreamEnded():
-                if (exchange := self._exchanges.get(event.stream_id)) is not None:
-                    exchange.wire.take_end()
-            case events.WindowUpdated(stream_id=number) if number:
-                if (exchange := self._exchanges.get(number)) is not None:
-                    exchange.wire.look_at_window()
-            case events.WindowUpdated() | events.RemoteSettingsChanged():
-                for exchange in self._exchanges.values():
-                    exchange.wire.look_at_window()
-            case events.StreamReset():
-                self._count_reset()
-                if (exchange := self._exchanges.get(event.stream_id)) is not None:
-                    exchange.wire.lose()
-            case events.ConnectionTerminated():
-                self._end()
-
-    def _begin(self, event: events.RequestReceived) -> None:
-        number = event.stream_id
-        # Clients count a stream as ended that still has an app.
-        if self._server_state.is_draining or len(self._exchanges) >= 2 * self._limits.http2_streams_max:
-            self._h2.reset_stream(number, ErrorCodes.REFUSED_STREAM)
-            return
-        wire = StreamWire(self._writer, number)
-        exchange = self._exchanges[number] = Http2Exchange(self._server_state, wire)
+    def _begin(self, number: int, fields: Fields, is_end: bool) -> None:
+        streams_max = self._limits.http2_streams_max
+        if self._server_state.is_draining or self._reading.cancel_called:
+            raise Http2StreamError(ErrorCode.REFUSED_STREAM, "the connection is ending")
+        # A closed stream may still have an app.
+        if len(self._streams.open) >= streams_max or len(self._exchanges) >= 2 * streams_max:
+            raise Http2StreamError(ErrorCode.REFUSED_STREAM, "too many streams are open")
+        request: Request | Refusal
+        body_bytes, is_head = None, (b":method", b"HEAD") in fields
+        try:
+            request = request_of(fields, self._limits, is_complete=is_end)
+            if not (is_end or request.has_upgrade):
+                body_bytes = declared_length(request.headers)
+        except Refusal as refusal:
+            request = refusal
+        wire = StreamWire(self._writer, self._streams, number, body_bytes)
+        exchange = self._exchanges[number] = Http2Exchange(self._server_state, wire, is_head=is_head)
+        if is_end:
+            wire.take_end()
         self._writer.streams = len(self._exchanges)
         self._connection.deadline = math.inf
-        self._nursery.start_soon(self._serve, exchange, number, event)
+        self._nursery.start_soon(self._serve, exchange, number, request)
 
-    async def _serve(self, exchange: Http2Exchange, number: int, event: events.RequestReceived) -> None:
-        try:
-            request = request_of(event.headers, self._limits, is_complete=event.stream_ended is not None)
-        except Refusal as refusal:
-            await exchange.refuse(refusal)
+    async def _serve(self, exchange: Http2Exchange, number: int, request: Request | Refusal) -> None:
+        if isinstance(request, Refusal):
+            await exchange.refuse(request)
         else:
             kind = "websocket" if request.has_upgrade else "http"
             await exchange.run(request, self._connection.asgi_scope(request, kind))
@@ -192,27 +164,50 @@ class Http2Session:
         self._writer.streams = len(self._exchanges)
         if not self._exchanges:
             self._connection.set_deadline(self._limits.keep_alive_s)
-            self._end_when_idle()
+            self._end_when_done()
 
-    def _end_when_idle(self) -> None:
-        if self._server_state.is_draining and not self._exchanges:
-            self._wire.stop_receiving()
-
-    def _count_reset(self) -> None:
+    def _count_resets(self, count: int) -> None:
         now_s = self._server_state.now_s
-        self._resets = max(0.0, self._resets - (now_s - self._reset_at_s) * RESETS_PER_S) + 1
+        self._resets = max(0.0, self._resets - (now_s - self._reset_at_s) * RESETS_PER_S) + count
         self._reset_at_s = now_s
         if self._resets > RESETS_MAX:
-            self._h2.close_connection(ErrorCodes.ENHANCE_YOUR_CALM)
-            raise ProtocolError("the client resets more streams than it lets us answer")
+            raise Http2ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many streams were reset")
+
+    # The end.
+
+    def _end_when_done(self) -> None:
+        """End after the last stream, if either side has sent GOAWAY (RFC 9113 §6.8)."""
+        if not self._exchanges and (self._server_state.is_draining or self._receiver.goaway_code is not None):
+            self._reading.cancel(reason="the last stream has ended")
+
+    def _end_idle(self) -> None:
+        """End without waiting for the client, unless an answer is still on its way there."""
+        if self._reading.cancel_called:
+            return
+        if not self._wire.holds_bytes:
+            self._wire.stop_receiving()
+        self._reading.cancel(reason="the connection idles")
 
     def _end(self) -> None:
-        """Send the last frames that h2 has made, and tell every app that its client is gone."""
-        self._writer.write_out()
-        self._wire.stop_receiving()
+        """End after an error or the loss of the client, and tell every app that its client is gone."""
+        self._linger_s_max = min(self._linger_s_max, LINGER_S)
+        self._reading.cancel(reason="the client has left")
         for exchange in list(self._exchanges.values()):
             exchange.wire.lose()
 
-    def _lost(self) -> None:
-        self._reading.cancel(reason="the client has left")
-        self._end()
+    async def _linger(self) -> None:
+        """Shut down sending, and wait until the client closes, or has everything and is silent.
+
+        A client sends WINDOW_UPDATE while it reads. A closed socket would answer that with a reset, which destroys the
+        end of the last answer.
+        """
+        if self._wire.is_lost:
+            return
+        self._wire.send_eof()
+        with trio.move_on_after(self._linger_s_max):
+            while True:
+                with trio.move_on_after(LINGER_S) as silence:
+                    if not await self._wire.receive():
+                        return
+                if silence.cancelled_caught and not self._wire.holds_bytes:
+                    return

@@ -11,6 +11,7 @@ from host.descriptors import Scope
 from host.errors import HttpProblem
 from host.http.lane.connection import LEAVE_S, LINGER_S
 from host.http.lane.cycle import RequestResponseCycle
+from host.http.lane.http2_request import CONNECTION_HEADERS
 from host.http.lane.http2_stream import StreamWire
 from host.http.lane.request import Refusal, Request
 from host.http.lane.server_state import ServerState, run_guarded
@@ -19,18 +20,17 @@ from host.http.limits import KIB
 
 # A file is read so much at a time.
 _FILE_PART_BYTES = 256 * KIB
-# RFC 9113 §8.2.2 has none of them; the length is set here, as in HTTP/1.1.
-_CONNECTION_HEADERS = frozenset({b"connection", b"keep-alive", b"proxy-connection", b"transfer-encoding", b"upgrade"})
 
 
 class Http2Exchange:
     """A stream as what carries an answer or a WebSocket. `run` is its task."""
 
-    def __init__(self, server_state: ServerState, wire: StreamWire) -> None:
+    def __init__(self, server_state: ServerState, wire: StreamWire, *, is_head: bool = False) -> None:
         self.server_state = server_state
         self.wire = wire
         self.scope = trio.CancelScope()
         self.deadline = math.inf
+        self._is_head = is_head
         self._cycle: Http2Cycle | None = None
         self.websocket: WebSocket | None = None
         wire.on_lost = self._lost
@@ -89,7 +89,7 @@ class Http2Exchange:
         body = to_json(HttpProblem(refusal.status, refusal.detail).body())
         headers = [(b"content-type", b"application/problem+json"), (b"content-length", b"%d" % len(body))]
         self.wire.send_headers(self.checked_headers(refusal.status, headers))
-        self.wire.send_last(body)
+        self.wire.send_last(b"" if self._is_head else body)
         await self.wire.flush()
 
     def set_deadline(self, after_s: float) -> None:
@@ -108,7 +108,7 @@ class Http2Exchange:
         text = b"".join([part for field in fields for part in field])
         if len(text) != len(text.translate(None, b"\r\n\0")):
             raise ValueError("a header holds a line break or NUL, which would forge another header")
-        fields = [field for field in fields if field[0] not in _CONNECTION_HEADERS]
+        fields = [field for field in fields if field[0] not in CONNECTION_HEADERS]
         if not any(name == b"date" for name, _ in fields):
             fields.append((b"date", self.server_state.date))
         return [(b":status", b"%d" % status), *fields]

@@ -2,17 +2,15 @@
 
 from collections import deque
 from collections.abc import Callable, Sequence
-from contextlib import suppress
-from dataclasses import dataclass
 
 import structlog
 import trio
-from h2.connection import H2Connection
-from h2.errors import ErrorCodes
-from h2.exceptions import ProtocolError
 
-from host.http.lane.server_state import ServerState
-from host.http.lane.wire import Wire
+from host.http.lane import http2_frames as frames
+from host.http.lane.http2_frames import FRAME_BYTES_MAX, INT31_MAX, ErrorCode, Http2StreamError
+from host.http.lane.http2_request import MalformedRequest
+from host.http.lane.http2_states import STREAM_WINDOW_BYTES, ReceiveWindow, State, StreamTable
+from host.http.lane.http2_writer import FrameWriter
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
@@ -20,77 +18,69 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 _FRAMES_PER_WRITE = 8
 
 
-@dataclass(slots=True)
-class FrameWriter:
-    """The frame writer shared by all streams of a connection."""
-
-    h2: H2Connection
-    wire: Wire
-    server_state: ServerState
-    # Where a task waits for a slow peer.
-    nursery: trio.Nursery
-    # Streams that have an app.
-    streams: int = 0
-    _is_scheduled: bool = False
-    _has_task: bool = False
-
-    def write_soon(self) -> None:
-        """Send the frames that h2 has made, together with those of other streams, if there are any."""
-        if self.streams < 2:
-            self.write_out()
-        elif not self._is_scheduled:
-            self._is_scheduled = True
-            self.server_state.flush_soon(self.write_out)
-
-    def write_out(self) -> None:
-        """Send the frames that h2 has made."""
-        self._is_scheduled = False
-        data = self.h2.data_to_send()
-        if data:
-            self.wire.send_now(data)
-            if self.wire.unsent and not self._has_task:
-                self._has_task = True
-                self.nursery.start_soon(self._flush)
-
-    async def _flush(self) -> None:
-        await self.wire.flush()
-        self._has_task = False
-
-
 class StreamWire:
     """One stream, used like a `Wire`. What a cancelled task could not send goes before the next bytes.
 
-    `on_lost`, which its user sets, is called when the client resets the stream or leaves.
+    `on_lost`, which its user sets, is called when either side resets the stream, or the client leaves. `body_bytes` is
+    the Content-Length of the request, if it has one.
     """
 
     on_lost: Callable[[], None]
 
-    def __init__(self, writer: FrameWriter, number: int) -> None:
+    def __init__(
+        self, writer: FrameWriter, streams: "StreamTable[StreamWire]", number: int, body_bytes: int | None
+    ) -> None:
         self.is_lost = False
         self.unsent: deque[bytes | memoryview] = deque()
         self._writer = writer
+        self._streams = streams
         self._number = number
         self._turn: trio.Lock | None = None
         self._window: trio.Event | None = None
+        self._send_window_bytes = writer.first_window_bytes
         self._is_ending = self._has_said_end = False
-        self._received: list[bytes] = []
-        # Taken from the client's window, and given back once the app reads.
-        self._unread_bytes = 0
+        # One buffer, because an object per frame would let tiny frames take many times their window in memory.
+        self._received = bytearray()
+        self._receive_window = ReceiveWindow(STREAM_WINDOW_BYTES)
+        self._missing_bytes = body_bytes
         self._has_peer_ended = False
         self._news: trio.Event | None = None
+        streams.open[number] = self
 
     # The client's side, told by the session.
 
-    def take(self, data: bytes, window_bytes: int) -> None:
-        """Bytes have come, which took that much of the window."""
-        self._received.append(data)
-        self._unread_bytes += window_bytes
+    def check_is_receiving(self) -> None:
+        """Raise `Http2StreamError` if the client has ended its side (RFC 9113 §5.1)."""
+        if self._has_peer_ended:
+            raise Http2StreamError(ErrorCode.STREAM_CLOSED, "the client sends after the end of its request")
+
+    def take(self, data: bytes, window_bytes: int, *, is_end: bool = False) -> None:
+        """Bytes have come, which took that much of the window. Raises `Http2StreamError`, and then keeps none."""
+        self.check_is_receiving()
+        if not self._receive_window.take(window_bytes):
+            raise Http2StreamError(ErrorCode.FLOW_CONTROL_ERROR, "DATA exceeds the stream's window")
+        if self._missing_bytes is not None:
+            self._missing_bytes -= len(data)
+            if self._missing_bytes < 0 or (is_end and self._missing_bytes):
+                raise MalformedRequest("the body has another length than its Content-Length says")
+        self._received += data
         self._tell()
+        if is_end:
+            self.take_end()
+        elif padding_bytes := window_bytes - len(data):
+            self._writer.give_back(self._receive_window, self._number, padding_bytes)
 
     def take_end(self) -> None:
         """The client has said that nothing more comes."""
         self._has_peer_ended = True
+        self._close_when_ended()
         self._tell()
+
+    def grant(self, size: int) -> bool:
+        """Change the window for sending, which may become negative. Returns False if it is too large (§6.9.1)."""
+        self._send_window_bytes += size
+        self.look_at_window()
+        return self._send_window_bytes <= INT31_MAX
 
     def look_at_window(self) -> None:
         """The client may have granted a larger window: wake the task that waits for it."""
@@ -126,16 +116,18 @@ class StreamWire:
                 return b""
             self._news = trio.Event()
             await self._news.wait()
-        data = self._received[0] if len(self._received) == 1 else b"".join(self._received)
-        self._received.clear()
-        self._give_window_back()
+        data = bytes(self._received)
+        self._drop_received()
+        if not (self._has_peer_ended or self.is_lost):
+            self._writer.give_back(self._receive_window, self._number, len(data))
         return data
 
     def send_headers(self, headers: Sequence[tuple[bytes, bytes]], *, is_end: bool = False) -> None:
         """Have the headers go out with the next bytes, or with `send_now(b"")`."""
-        if not self.is_lost:
-            self._writer.h2.send_headers(self._number, headers, end_stream=is_end)
+        if not (self.is_lost or self._has_said_end):
+            self._writer.add_headers(self._number, headers, is_end=is_end)
             self._has_said_end = is_end
+            self._close_when_ended()
 
     def send_now(self, data: bytes) -> None:
         """Send as much as flow control and the kernel allow without blocking; queue the rest."""
@@ -165,14 +157,15 @@ class StreamWire:
 
     def abort(self) -> None:
         """Give the stream up, and let the client see it."""
-        self.reset(ErrorCodes.INTERNAL_ERROR)
+        self.reset(ErrorCode.INTERNAL_ERROR)
 
-    def reset(self, code: ErrorCodes) -> None:
+    def reset(self, code: ErrorCode) -> None:
         """End the stream at once, if it has not ended yet."""
         if not self.is_lost:
-            with suppress(ProtocolError):
-                self._writer.h2.reset_stream(self._number, code)
-            self._writer.write_out()
+            if self._number in self._streams.open:
+                self._streams.close(self._number, State.RESET_BY_US)
+                self._writer.add(frames.RST_STREAM, 0, self._number, code.to_bytes(4))
+                self._writer.write_soon()
             self.lose()
 
     def close(self) -> None:
@@ -180,31 +173,37 @@ class StreamWire:
         if not self._has_said_end:
             self.abort()
         elif not self._has_peer_ended:
-            self.reset(ErrorCodes.NO_ERROR)
-        self._give_window_back()
+            self.reset(ErrorCode.NO_ERROR)
+        self._drop_received()
 
     def _room(self) -> int:
         """How many bytes the next frame may have."""
-        h2 = self._writer.h2
-        return max(0, min(h2.local_flow_control_window(self._number), h2.max_outbound_frame_size))
+        return max(0, min(self._send_window_bytes, self._writer.send_window_bytes, FRAME_BYTES_MAX))
 
     def _hand_over(self) -> None:
         writer, unsent = self._writer, self.unsent
-        frames = 0
+        count = 0
         while unsent and not writer.wire.unsent and (room := self._room()):
             part = unsent.popleft()
             if len(part) > room:
                 unsent.appendleft(memoryview(part)[room:])
                 part = memoryview(part)[:room]
             self._has_said_end = self._is_ending and not unsent
-            writer.h2.send_data(self._number, part, end_stream=self._has_said_end)
-            frames += 1
-            if frames % _FRAMES_PER_WRITE == 0:
+            self._send_window_bytes -= len(part)
+            writer.send_window_bytes -= len(part)
+            writer.add(frames.DATA, frames.END_STREAM if self._has_said_end else 0, self._number, part)
+            count += 1
+            if count % _FRAMES_PER_WRITE == 0:
                 writer.write_out()
         if self._is_ending and not (unsent or self._has_said_end or self.is_lost):
             self._has_said_end = True
-            writer.h2.end_stream(self._number)
+            writer.add(frames.DATA, frames.END_STREAM, self._number)
+        self._close_when_ended()
         writer.write_soon()
+
+    def _close_when_ended(self) -> None:
+        if self._has_said_end and self._has_peer_ended and self._number in self._streams.open:
+            self._streams.close(self._number, State.ENDED)
 
     async def _wait_for_window(self) -> None:
         stall_s = self._writer.server_state.limits.write_stall_s
@@ -215,14 +214,12 @@ class StreamWire:
         if patience.cancelled_caught:
             self._writer.server_state.counts["stalled_connections_total"] += 1
             log.info("stream cut: its client stopped reading", write_stall_s=stall_s)
-            self.reset(ErrorCodes.CANCEL)
+            self.reset(ErrorCode.CANCEL)
 
-    def _give_window_back(self) -> None:
-        if self._unread_bytes:
-            with suppress(ProtocolError):
-                self._writer.h2.acknowledge_received_data(self._unread_bytes, self._number)
-            self._unread_bytes = 0
-            self._writer.write_out()
+    def _drop_received(self) -> None:
+        if size := len(self._received):
+            self._received.clear()
+            self._writer.give_back(self._writer.receive_window, 0, size)
 
     def _tell(self) -> None:
         if self._news is not None:
