@@ -19,6 +19,7 @@ from urllib.parse import quote
 
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
+from psycopg.rows import dict_row
 
 from host.services.embedded.owner import server_user
 from tests.servers.postgres import PATIENCE_S, free_port, wait_until
@@ -51,7 +52,8 @@ class PgBouncer:
 
     def start(self) -> None:
         """Start it, also after `kill`, and wait until it takes connections."""
-        assert (found := program()) is not None, "there is no pgbouncer on this machine: apt install pgbouncer"
+        found = program()
+        assert found is not None, "there is no pgbouncer on this machine: apt install pgbouncer"
         owner = server_user()
         user: dict[str, Any] = {"user": owner.uid, "group": owner.gid, "extra_groups": []} if owner.needs_switch else {}
         with self.log.open("ab") as log:
@@ -86,7 +88,7 @@ class PgBouncer:
         """Run a command of its console, such as SHOW POOLS or RECONNECT, and return the rows."""
         url = f"postgresql://{self._server['user']}@127.0.0.1:{self.port}/pgbouncer"
         with psycopg.connect(url, autocommit=True, connect_timeout=int(PATIENCE_S)) as connection:
-            cursor = connection.cursor(row_factory=psycopg.rows.dict_row).execute(command.encode())
+            cursor = connection.cursor(row_factory=dict_row).execute(command.encode())
             return cursor.fetchall() if cursor.description else []
 
     def configure(self, **options: str | int) -> None:
