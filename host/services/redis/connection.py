@@ -58,7 +58,7 @@ async def open_connection(
     except Obstructed as error:
         raise Obstructed(error.obstacle, prefix) from None
     except ServiceUnavailable as error:
-        raise ServiceUnavailable(f"{prefix}{error}") from None
+        raise ServiceUnavailable(f"{prefix}{error}") from error.__cause__
 
 
 async def _open_host(

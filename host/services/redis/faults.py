@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from redis.crc import REDIS_CLUSTER_HASH_SLOTS
 from redis.exceptions import NoPermissionError
 
 from host.errors import ServiceUnavailable
@@ -16,6 +17,10 @@ class Obstructed(ServiceUnavailable):
     def __init__(self, obstacle: Obstacle, prefix: str = "") -> None:
         super().__init__(f"{prefix}{obstacle.cause} — {obstacle.remedy}")
         self.obstacle = obstacle
+
+
+class PublishRefused(NoPermissionError, ServiceUnavailable):
+    """Redis refused a PUBLISH to this user. Nothing was published, and it works once the user has the right."""
 
 
 def not_redis(address: RedisAddress) -> Obstacle:
@@ -65,4 +70,21 @@ def several_hosts_without_cluster(server: RedisAddress) -> Obstacle:
     return Obstacle(
         f"the URL lists several hosts, but {server.hosts_text} is no node of a cluster",
         "name only the primary in [redis] url, or use redis+sentinel:// with Sentinels for a failover",
+    )
+
+
+def cluster_without_slots(assigned: int) -> Obstacle:
+    """Only `assigned` hash slots have a primary."""
+    command = "--cluster fix" if assigned else "--cluster create"
+    return Obstacle(
+        f"only {assigned} of the cluster's {REDIS_CLUSTER_HASH_SLOTS} slots are assigned to a node",
+        f"assign all slots with redis-cli {command}",
+    )
+
+
+def cluster_out_of_reach(hosts_text: str) -> Obstacle:
+    """A seed answers, but the addresses that the cluster announces do not."""
+    return Obstacle(
+        f"the cluster announces addresses that cannot be reached from here: {hosts_text}",
+        "set cluster-announce-ip and cluster-announce-port on each node to an address that this machine can reach",
     )

@@ -10,9 +10,10 @@ from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from time import monotonic
-from typing import Any, Final, Literal
+from typing import Final, Literal
 
 import trio
+from redis.exceptions import NoPermissionError
 
 from host.errors import ServiceUnavailable
 from host.services.redis.calls import ConnectionLost
@@ -20,16 +21,12 @@ from host.services.redis.connection import BROKEN, Connection, describe, reconne
 from host.services.redis.verbs import pack_words
 
 # A peer that has vanished sends no FIN: after this long without a word it is asked for one.
-PING_INTERVAL_S: Final = 10.0
+PING_INTERVAL_S: Final = 2.0
+# Redis does not announce a new right, so a refused subscription is asked for again after this time.
+REFUSAL_RETRY_S: Final = 3.0
 
 _Kind = Literal["SUBSCRIBE", "PSUBSCRIBE"]
 _UNDO: Final[dict[_Kind, str]] = {"SUBSCRIBE": "UNSUBSCRIBE", "PSUBSCRIBE": "PUNSUBSCRIBE"}
-_CONFIRMS: Final[dict[bytes, tuple[_Kind, bool]]] = {
-    b"subscribe": ("SUBSCRIBE", True),
-    b"unsubscribe": ("SUBSCRIBE", False),
-    b"psubscribe": ("PSUBSCRIBE", True),
-    b"punsubscribe": ("PSUBSCRIBE", False),
-}
 _Name = tuple[_Kind, bytes]
 
 
@@ -100,6 +97,11 @@ class PubSub:
         self._messages = self._dropped = self._reconnections = 0
         self._wanted: set[_Name] = set()
         self._subscribed: set[_Name] = set()
+        # The commands that await their reply, oldest first: a name and whether it is subscribed, or None for a PING.
+        self._awaited: deque[tuple[_Name, bool] | None] = deque()
+        # The names last asked for on this connection, and the server's words for those that it has refused.
+        self._asked: set[_Name] = set()
+        self._refused: dict[_Name, str] = {}
         # Confirmations still due on this connection, by name: a name is settled when there are none.
         self._unconfirmed: dict[_Name, int] = {}
         self._is_connected = False
@@ -119,7 +121,8 @@ class PubSub:
         back.
 
         Raises:
-            ServiceUnavailable: not confirmed within the time-out of a command; Redis is down, most likely.
+            ServiceUnavailable: not confirmed within the time-out of a command; Redis is down, most likely. Or, at
+                once: Redis refuses one of the channels to this user. The other channels are not affected.
         """
         await self._want("SUBSCRIBE", channels)
 
@@ -129,13 +132,11 @@ class PubSub:
 
     def unsubscribe(self, *channels: str) -> None:
         """Give up channels, without waiting. What has been received already, or is on its way, may still be read."""
-        self._wanted -= _names("SUBSCRIBE", channels)
-        self._wake_sender.set()
+        self._give_up(_names("SUBSCRIBE", channels))
 
     def punsubscribe(self, *patterns: str) -> None:
         """Give up patterns; otherwise as `unsubscribe`."""
-        self._wanted -= _names("PSUBSCRIBE", patterns)
-        self._wake_sender.set()
+        self._give_up(_names("PSUBSCRIBE", patterns))
 
     async def receive(self) -> PubSubMessage | Missed:
         """Wait for the next item. Cancelled, it takes none.
@@ -179,6 +180,11 @@ class PubSub:
         """Leave the connection for a new one."""
         self._connected.cancel(reason=reason)
 
+    def report_gap(self) -> None:
+        """Tell the reader that messages may be lost although the connection stands."""
+        if self._subscribed & self._wanted:
+            self._put(Missed("reconnected"))
+
     def close(self) -> None:
         """Close at once; a waiting reader gets `ServiceUnavailable`."""
         self._is_closed = True
@@ -206,22 +212,38 @@ class PubSub:
     async def _want(self, kind: _Kind, names: Iterable[str]) -> None:
         wished = _names(kind, names)
         self._wanted |= wished
+        self._asked -= {name for name in wished if name in self._refused}
         self._wake_sender.set()
-        is_granted = False
+        is_answered = False
         try:
             with trio.move_on_after(self._timeout_s):
                 await trio.lowlevel.checkpoint()
-                while not self._is_closed and not (is_granted := self._grants(wished)):
+                while not self._is_closed and not (is_answered := self._has_answered(wished)):
                     await self._settled.park()
         finally:
-            self._gap_due = self._gap_due or not is_granted
-        if not is_granted:
+            self._gap_due = self._gap_due or not is_answered
+        if not is_answered:
             raise ServiceUnavailable("the subscription was not confirmed in time; it will be made when Redis is there")
+        if refused := min((name for name in wished if name in self._refused), default=None):
+            raise ServiceUnavailable(
+                f"Redis refuses the subscription to {_text(refused[1])!r}: {self._refused[refused]}"
+                " — it will be made when the user has the right"
+            )
 
-    def _grants(self, wished: set[_Name]) -> bool:
-        """Whether all of them still wished for are in effect; `unsubscribe` may have taken some back."""
-        due = wished & self._wanted
-        return due <= self._subscribed and not any(name in self._unconfirmed for name in due)
+    def _give_up(self, names: set[_Name]) -> None:
+        self._wanted -= names
+        for name in names:
+            if self._refused.pop(name, None) is not None and name not in self._unconfirmed:
+                self._asked.discard(name)
+        self._wake_sender.set()
+
+    def _has_answered(self, wished: set[_Name]) -> bool:
+        """Whether all of them still wished for are in effect or refused; `unsubscribe` may have taken some back."""
+        return all(
+            name not in self._unconfirmed
+            and (name in self._subscribed or (name in self._refused and name in self._asked))
+            for name in wished & self._wanted
+        )
 
     async def _serve(self, connection: Connection) -> None:
         self._is_connected = True
@@ -231,6 +253,8 @@ class PubSub:
         self._reconnections += bool(self._subscribed)
         self._subscribed.clear()
         self._unconfirmed.clear()
+        self._awaited.clear()
+        self._asked.clear()
         try:
             async with trio.open_nursery() as nursery:
                 self._connected = nursery.cancel_scope
@@ -250,52 +274,68 @@ class PubSub:
 
     async def _send(self, connection: Connection) -> None:
         """Sync the server's subscriptions with the desired ones; ping if the connection is silent."""
-        asked: set[_Name] = set()
+        retry_at_s = monotonic() + REFUSAL_RETRY_S
         while True:
             self._wake_sender = trio.Event()
-            commands: list[tuple[str | bytes, ...]] = []
-            for names, is_new in ((self._wanted - asked, True), (asked - self._wanted, False)):
-                for kind, name in sorted(names):
-                    commands.append((kind if is_new else _UNDO[kind], name))
-                    self._unconfirmed[kind, name] = self._unconfirmed.get((kind, name), 0) + 1
-            asked = set(self._wanted)
-            silent_s = monotonic() - self._heard_at_s
-            if silent_s >= self._ping_interval_s + self._timeout_s:
+            now_s = monotonic()
+            silent_s, was_awaiting = now_s - self._heard_at_s, bool(self._awaited)
+            if was_awaiting and silent_s >= self._timeout_s:
                 raise ConnectionLost(f"Redis has been silent for {silent_s:.0f} s")
-            if silent_s >= self._ping_interval_s:
+            if now_s >= retry_at_s:
+                retry_at_s = now_s + REFUSAL_RETRY_S
+                self._asked -= self._refused.keys() - self._unconfirmed.keys()
+            commands = self._changes()
+            if not self._awaited and silent_s >= self._ping_interval_s:
                 commands.append(("PING",))
+                self._awaited.append(None)
+            if commands and not was_awaiting:
+                # The server is not to blame for the time in which nobody asked it.
+                self._heard_at_s = now_s
             if commands:
                 with trio.move_on_after(self._timeout_s) as patience:
                     await connection.transport.send_all(b"".join([pack_words(args) for args in commands]))
                 if patience.cancelled_caught:
                     raise ConnectionLost("Redis takes nothing any more")
-            with trio.move_on_after(min(self._timeout_s, self._ping_interval_s)):
+            patience_s = self._timeout_s if self._awaited else self._ping_interval_s
+            with trio.move_on_after(max(0, min(self._heard_at_s + patience_s - monotonic(), self._ping_interval_s))):
                 await self._wake_sender.wait()
+
+    def _changes(self) -> list[tuple[str | bytes, ...]]:
+        """The commands that bring the server up to date. Each has one name, so that a refusal hits only that name."""
+        commands: list[tuple[str | bytes, ...]] = []
+        for names, is_new in ((self._wanted - self._asked, True), (self._asked - self._wanted, False)):
+            for kind, name in sorted(names):
+                commands.append((kind if is_new else _UNDO[kind], name))
+                self._awaited.append(((kind, name), is_new))
+                self._unconfirmed[kind, name] = self._unconfirmed.get((kind, name), 0) + 1
+        self._asked = set(self._wanted)
+        return commands
 
     async def _receive(self, connection: Connection) -> None:
         while True:
             reply = await connection.receive()
             self._heard_at_s = monotonic()
-            # The answer to PING is "+PONG" before the first subscription and ["pong", ""] after it.
-            if isinstance(reply, Exception):
-                raise ConnectionLost(f"Redis refused a subscription: {reply}")
-            if isinstance(reply, list):
-                self._take(reply)
+            kind = reply[0] if isinstance(reply, list) and reply else None
+            if kind == b"message":
+                if ("SUBSCRIBE", reply[1]) in self._wanted:
+                    self._put(PubSubMessage(_text(reply[1]), reply[2]))
+            elif kind == b"pmessage":
+                if ("PSUBSCRIBE", reply[1]) in self._wanted:
+                    self._put(PubSubMessage(_text(reply[2]), reply[3], _text(reply[1])))
+            elif isinstance(reply, ServiceUnavailable) and not isinstance(reply, NoPermissionError):
+                raise ConnectionLost(str(reply))
+            elif self._awaited and (command := self._awaited.popleft()):
+                self._settle(*command, refusal=str(reply) if isinstance(reply, Exception) else None)
 
-    def _take(self, reply: list[Any]) -> None:
-        kind = reply[0]
-        if kind == b"message":
-            if ("SUBSCRIBE", reply[1]) in self._wanted:
-                self._put(PubSubMessage(_text(reply[1]), reply[2]))
-        elif kind == b"pmessage":
-            if ("PSUBSCRIBE", reply[1]) in self._wanted:
-                self._put(PubSubMessage(_text(reply[2]), reply[3], _text(reply[1])))
-        elif kind in _CONFIRMS:
-            self._confirm(*_CONFIRMS[kind], reply[1])
-
-    def _confirm(self, kind: _Kind, is_subscribed: bool, name: bytes) -> None:
-        key = (kind, name)
-        (self._subscribed.add if is_subscribed else self._subscribed.discard)(key)
+    def _settle(self, key: _Name, is_new: bool, refusal: str | None) -> None:
+        """Note the reply to a command. After a refused UNSUBSCRIBE the messages still come, and are ignored."""
+        if is_new and refusal is None:
+            self._subscribed.add(key)
+            self._gap_due = self._refused.pop(key, None) is not None or self._gap_due
+        else:
+            self._subscribed.discard(key)
+        if is_new and refusal is not None and key in self._wanted:
+            self._refused[key] = refusal
         due = self._unconfirmed.pop(key, 0) - 1
         if due > 0:
             self._unconfirmed[key] = due

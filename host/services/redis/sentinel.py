@@ -180,7 +180,7 @@ class Sentinels:
                 if named is None:
                     raise Obstructed(faults.unknown_primary(self._name, await monitored_names(connection)))
         except trio.TooSlowError:
-            raise ServiceUnavailable(f"no answer within {timeout_s:.2g} s") from None
+            raise ServiceUnavailable(f"no answer within {timeout_s:g} s") from None
         except BROKEN as error:
             raise ServiceUnavailable(describe(error)) from None
         match named:

@@ -86,7 +86,6 @@ async def open_server(address: RedisAddress, client_name: str, timeout_s: float)
         ServiceUnavailable: nobody there, wrong password, still loading, or no answer within `timeout_s`. The message
             is the reason alone, without the address.
     """
-    reason = f"no answer within {timeout_s:.2g} s"
     with trio.move_on_after(timeout_s):
         try:
             connection = Connection(await open_transport(address))
@@ -99,8 +98,8 @@ async def open_server(address: RedisAddress, client_name: str, timeout_s: float)
         except hiredis.ProtocolError:
             raise Obstructed(faults.not_redis(address)) from None
         except (*BROKEN, UnicodeError) as error:
-            reason = describe(error)
-    raise ServiceUnavailable(reason)
+            raise ServiceUnavailable(describe(error)) from error
+    raise ServiceUnavailable(f"no answer within {timeout_s:g} s")
 
 
 def fields_of(reply: object) -> dict[str, str]:

@@ -125,7 +125,8 @@ async def open_transport(address: RedisAddress) -> Transport:
         stream.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
         if not address.uses_tls:
             return SocketTransport(stream)
-        tls = trio.SSLStream(stream, address.tls_context(), server_hostname=address.host, https_compatible=True)
+        name = address.tls_name or address.host
+        tls = trio.SSLStream(stream, address.tls_context(), server_hostname=name, https_compatible=True)
         await tls.do_handshake()
         return TLSTransport(stream, tls)
     except BaseException:

@@ -32,7 +32,8 @@ class RedisAddress:
     """A parsed URL. Its `str` and `repr` omit the passwords, so it is safe in logs and messages.
 
     `path` is a Unix socket; where it is None, `host` and `port` are used. `more_hosts` are the URL's other hosts. With
-    a `primary_name` all hosts are Sentinels.
+    a `primary_name` all hosts are Sentinels. `tls_name`, if set, is the name that the certificate must have instead
+    of `host`.
     """
 
     path: str | None = None
@@ -50,6 +51,7 @@ class RedisAddress:
     primary_name: str | None = None
     sentinel_username: str | None = None
     sentinel_password: str | None = field(default=None, repr=False)
+    tls_name: str | None = None
 
     def __str__(self) -> str:
         if self.path is not None:
