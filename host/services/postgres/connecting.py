@@ -1,4 +1,4 @@
-"""Connecting to Postgres on Trio: each host and address in turn, names resolved by `trio.socket`.
+"""Connecting to Postgres on Trio, with names resolved by `trio.socket`. `choosing` decides among several addresses.
 
 libpq connects without blocking (PQconnectPoll), but resolves names in a blocking call and knows no time-out then. So
 each address is an attempt of its own, with `hostaddr` set. Source: libpq 17, "Database Connection Control Functions".
@@ -8,7 +8,7 @@ import os
 import random
 import socket
 from collections.abc import Callable, Mapping
-from functools import cache
+from functools import cache, partial
 from ipaddress import ip_address
 from typing import Any, Final, Protocol
 
@@ -17,11 +17,20 @@ import trio
 from psycopg import pq
 from psycopg.conninfo import make_conninfo
 
+from host.services.postgres.choosing import Attempt, Candidate, Route, Timeline, choose
+from host.services.postgres.unavailable import READ_ONLY_PARAMETERS
+
 CONNECT_TIMEOUT_S: Final = 130
 """The longest attempt when the URL has no `connect_timeout`: about what Linux gives a TCP connection."""
 
 CONNECT_TIMEOUT_MIN_S: Final = 2
 """libpq allows no shorter `connect_timeout`."""
+
+# The name of a WAL file begins with its timeline, as eight hexadecimal digits. Every role may call these functions.
+_TIMELINE: Final = b"""
+    SELECT system_identifier, left(pg_walfile_name(pg_current_wal_lsn()), 8)
+    FROM pg_control_system() WHERE NOT pg_is_in_recovery()
+"""
 
 _READING, _WRITING, _DONE = pq.PollingStatus.READING, pq.PollingStatus.WRITING, pq.PollingStatus.OK
 
@@ -37,25 +46,41 @@ class _Link(Protocol):
     def get_error_message(self) -> str: ...
 
 
-async def connect(parameters: Parameters) -> pq.abc.PGconn:
-    """Connect to the first address that accepts; `connect_timeout` bounds each attempt. Cancelled, nothing stays open.
+async def connect(parameters: Parameters, *, doubted: str | None = None) -> pq.abc.PGconn:
+    """Connect to the best address that accepts; `connect_timeout` bounds each attempt. Cancelled, nothing stays open.
+
+    The address that worked last comes first. Without `target_session_attrs`, a server that takes writes is preferred.
+    With `doubted`, a result of `address_of`, that address comes first and all others are asked for a newer primary.
 
     Raises:
         psycopg.OperationalError: no attempt succeeded; the message has them all.
     """
     timeout_s = _timeout(parameters)
-    errors: list[psycopg.Error] = []
-    for attempt in await connection_attempts(parameters):
-        try:
-            with trio.fail_after(timeout_s):
-                return await _connect_once(make_conninfo("", **dict(attempt)))
-        except trio.TooSlowError:
-            where = attempt.get("hostaddr") or attempt.get("host") or "the default host"
-            errors.append(psycopg.errors.ConnectionTimeout(f"no connection to {where} within {timeout_s} s"))
-        except psycopg.Error as error:
-            errors.append(error)
-    messages = dict.fromkeys(str(error).strip() for error in errors)
-    raise type(errors[-1])("; ".join(messages))
+    each = await connection_attempts(parameters)
+    if len(each) == 1:
+        return (await _attempt(each[0], timeout_s, has_rivals=False)).pgconn
+    route = route_of(parameters)
+    attempts = [Attempt(_address(one), partial(_attempt, one, timeout_s, has_rivals=True)) for one in each]
+    prefers_standby = _setting(parameters, "target_session_attrs") == "prefer-standby"
+    keeps_order = prefers_standby or _setting(parameters, "load_balance_hosts") == "random"
+    first = doubted or (None if keeps_order else route.address)
+    attempts.sort(key=lambda attempt: attempt.address != first)
+    return await choose(attempts, route, asks_all=doubted is not None or route.address is None)
+
+
+def route_of(parameters: Parameters) -> Route:
+    """What is known about the servers that the parameters name."""
+    return Route.of(tuple(_setting(parameters, key) for key in ("host", "hostaddr", "port", "target_session_attrs")))
+
+
+def address_of(pgconn: pq.abc.PGconn) -> str:
+    """Where an open connection leads."""
+    return _address({"hostaddr": pgconn.hostaddr.decode(), "host": pgconn.host.decode(), "port": pgconn.port.decode()})
+
+
+def began_read_only(pgconn: pq.abc.PGconn) -> bool:
+    """Whether the server of a new connection says that it takes no writes."""
+    return b"on" in map(pgconn.parameter_status, READ_ONLY_PARAMETERS)
 
 
 async def poll_until_done(link: _Link, poll: Callable[[], int], status: int) -> None:
@@ -101,6 +126,38 @@ async def connection_attempts(parameters: Parameters) -> list[Parameters]:
     if prefers_standby:
         attempts = [{**attempt, "target_session_attrs": "standby"} for attempt in attempts] + attempts
     return attempts
+
+
+async def _attempt(parameters: Parameters, timeout_s: int, *, has_rivals: bool) -> Candidate:
+    with trio.move_on_after(timeout_s):
+        pgconn = await _connect_once(make_conninfo("", **dict(parameters)))
+        try:
+            timeline = await _ask_timeline(pgconn) if has_rivals else None
+        except BaseException:
+            pgconn.finish()
+            raise
+        has_target = parameters.get("target_session_attrs") or os.environ.get("PGTARGETSESSIONATTRS")
+        return Candidate(pgconn, not has_target and began_read_only(pgconn), timeline)
+    raise psycopg.errors.ConnectionTimeout(f"no connection to {_address(parameters)} within {timeout_s} s")
+
+
+async def _ask_timeline(pgconn: pq.abc.PGconn) -> Timeline | None:
+    """The timeline of a primary. A server that refuses the question is usable all the same."""
+    timeline = None
+    pgconn.send_query(_TIMELINE)
+    while True:
+        while pgconn.is_busy():
+            await trio.lowlevel.wait_readable(pgconn.socket)
+            pgconn.consume_input()
+        if (result := pgconn.get_result()) is None:
+            return timeline
+        if result.ntuples:
+            timeline = Timeline(int(result.get_value(0, 0) or b"0"), int(result.get_value(0, 1) or b"0", 16))
+
+
+def _address(parameters: Parameters) -> str:
+    host = _setting(parameters, "hostaddr") or _setting(parameters, "host") or "the default host"
+    return f"{host} port {_setting(parameters, 'port') or 5432}"
 
 
 async def _connect_once(conninfo: str) -> pq.abc.PGconn:

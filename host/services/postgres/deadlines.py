@@ -51,6 +51,10 @@ class Deadlines:
         """The answer is there, or no longer waited for."""
         self._limits.pop(waiter, None)
 
+    def has(self, waiter: Waiter) -> bool:
+        """Whether `waiter` is between `begin` and `end`."""
+        return waiter in self._limits
+
     async def _run(self) -> None:
         try:
             while self._limits:

@@ -7,6 +7,7 @@
   statement means that it had no effect, unless the connection is closed.
 - Every wait for an answer ends within `response_timeout_s`, also when the server is stalled or the link is dead.
 - A cancellation does not interrupt a COMMIT that was sent.
+- A commit that the synchronous standby has not confirmed raises `UnconfirmedCommit`, and closes the connection.
 
 Source: libpq 17, "Asynchronous Command Processing" and "Canceling Queries in Progress".
 """
@@ -25,6 +26,7 @@ from psycopg.errors import error_from_result
 
 from host.services.postgres.connecting import poll_until_done
 from host.services.postgres.deadlines import Deadlines
+from host.services.postgres.replication import ReplicationNotices, UnconfirmedCommit
 from host.services.postgres.sockets import SocketWaiter
 
 T = TypeVar("T")
@@ -73,14 +75,20 @@ class Exchange:
         response_timeout_s: the longest wait for the answer to a statement; may be changed between statements.
         settle_timeout_s: bounds the clean-up after a cancellation, and ROLLBACK.
         is_committing: a COMMIT was sent and not yet answered; stays set when the connection is lost so.
+        was_silent: the connection was closed because the server did not answer.
+        activity: grows with each wait that begins and with each read, so it stands still while the server is silent.
     """
 
     response_timeout_s: float = RESPONSE_TIMEOUT_S
     settle_timeout_s: float = SETTLE_TIMEOUT_S
     is_committing: bool = False
+    was_silent: bool = False
+    activity: int = 0
 
     def __init__(self, pgconn: pq.abc.PGconn) -> None:
         self.pgconn = pgconn
+        self.replication = ReplicationNotices()
+        pgconn.notice_handler = self.replication.note
         self._socket = SocketWaiter(pgconn.socket)
         self._is_shut = False
         self._is_finishing = False
@@ -108,6 +116,15 @@ class Exchange:
             self._is_shut = True
             self._socket.wake()
         self.pgconn.finish()
+
+    def abandon(self) -> None:
+        """Close the connection because the server is silent."""
+        self.was_silent = True
+        self.shut()
+
+    def is_waiting(self) -> bool:
+        """Whether a task waits for the server's answer."""
+        return self._deadlines.has(self)
 
     def cancel(self) -> None:
         """Ask the server to cancel what this connection is doing, in a blocking call: see `cancel_safe`."""
@@ -151,18 +168,26 @@ class Exchange:
         if self._is_finishing:
             await step(found)
             return found
+        self.activity += 1
         self._deadlines.begin(self, self.response_timeout_s)
         try:
             await step(found)
         except (trio.Cancelled, KeyboardInterrupt) as interruption:
             await self._settle(step, found, interruption)
         except (trio.ClosedResourceError, OSError) as error:
+            if self.was_silent:
+                raise psycopg.OperationalError(
+                    "the server went silent, and the connection was found dead"
+                ) from error
             if not self._is_overdue:
                 raise psycopg.OperationalError("the connection was closed while a statement was running") from error
             await self._settle(step, found, None)
         finally:
             self._deadlines.end(self)
             self._is_overdue = False
+        if self.replication.is_unconfirmed:
+            self.shut()
+            raise UnconfirmedCommit
         return found
 
     def wake_overdue(self) -> None:
@@ -237,6 +262,7 @@ class Exchange:
             if count < 0:
                 return None
             await trio.lowlevel.wait_readable(self._socket.fd)
+            self.activity += 1
             self.pgconn.consume_input()
 
     async def send_all(self) -> None:
@@ -247,6 +273,7 @@ class Exchange:
     async def flush(self) -> None:
         """Send what libpq has in its buffer, and read meanwhile: a server that cannot answer reads nothing more."""
         while self.pgconn.flush():
+            self.activity += 1
             if await self._socket.readable_or_writable():
                 self.pgconn.consume_input()
 
@@ -255,8 +282,10 @@ class Exchange:
         with trio.CancelScope(shield=True, deadline=trio.current_time() + self.settle_timeout_s):
             with contextlib.suppress(psycopg.Error, trio.ClosedResourceError, OSError):
                 await self._cancel_and_run(step, [])
+            if self.replication.is_unconfirmed:
+                self.shut()
             return
-        self.shut()
+        self.abandon()
 
     async def finish(self, action: Callable[[], Awaitable[T]]) -> T:
         """Do what cleans up within `settle_timeout_s`, under a shield; when time is up the connection is closed.
@@ -272,7 +301,7 @@ class Exchange:
             raise psycopg.OperationalError("the connection was closed by another task") from error
         finally:
             self._is_finishing = False
-        self.shut()
+        self.abandon()
         raise self._no_answer(self.settle_timeout_s, "settle_timeout_s")
 
     async def _read_result(self) -> None:
@@ -287,6 +316,7 @@ class Exchange:
                     raise trio.ClosedResourceError
             else:
                 await trio.lowlevel.wait_readable(self._socket.fd)
+                self.activity += 1
             pgconn.consume_input()
         self._was_quick = perf_counter() < quick_until_s
 
@@ -310,10 +340,10 @@ class Exchange:
             # Still active: it was a part of COPY or of a pipeline that was completed, not all of it.
             is_whole = self.pgconn.transaction_status != _ACTIVE and bool(found) and found[-1] is not None
             was_completed = self.is_committing or (is_whole and getattr(found[-1], "status", None) not in _FAILED)
-            if was_completed and not isinstance(interruption, KeyboardInterrupt):
+            if (was_completed or self.replication.is_unconfirmed) and not isinstance(interruption, KeyboardInterrupt):
                 return
             raise interruption or no_answer()
-        self.shut()
+        self.abandon()
         if self.is_committing and interruption is not None:
             raise self._no_answer(self.settle_timeout_s, "settle_timeout_s")
         raise interruption or no_answer()

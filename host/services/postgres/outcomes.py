@@ -6,7 +6,8 @@ import trio
 from host.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.postgres.exchange import ResponseTimeout
 from host.services.postgres.pool import ConnectionPool, PooledConnection, one_line
-from host.services.postgres.unavailable import ENDED_WITHOUT_EFFECT, OUTCOME_UNKNOWN, READ_ONLY, means_unavailable
+from host.services.postgres.replication import UnconfirmedCommit
+from host.services.postgres.unavailable import OUTCOME_UNKNOWN, READ_ONLY, ended_without_effect, means_unavailable
 
 
 async def release_failed(
@@ -26,8 +27,10 @@ async def release_failed(
     if error.sqlstate == READ_ONLY and not was_lost:
         is_unavailable = await pool.is_read_only(connection)
     pool.release(connection)
+    if isinstance(error, UnconfirmedCommit):
+        raise OutcomeUnknown(f"postgres {pool.name!r}: {error}") from error
     may_be_done = was_lost and (was_committing or not in_transaction)
-    if error.sqlstate in OUTCOME_UNKNOWN or (may_be_done and error.sqlstate not in ENDED_WITHOUT_EFFECT):
+    if error.sqlstate in OUTCOME_UNKNOWN or (may_be_done and not ended_without_effect(error)):
         what = "COMMIT" if in_transaction else "the statement"
         reason = f"the connection was lost after {what} was sent: {one_line(error)}"
         raise OutcomeUnknown(f"postgres {pool.name!r}: {reason}") from error

@@ -5,8 +5,8 @@ Invariants, each of them tested:
 - While callers wait, no connection is idle: one that comes back goes to the caller who waits longest.
 - Only a connection that is open, outside any transaction and not busy is lent again; any other is closed.
 
-The last returned is the first lent, so that in quiet times the surplus goes unused and grows too old. Nothing here runs
-between calls: there is no background task to supervise, and the first connection is opened at the first call.
+The last returned is the first lent, so that in quiet times the surplus goes unused and grows too old. The first
+call opens the first connection. `watch` looks after the lent ones, and nothing runs while none is lent.
 """
 
 import random
@@ -19,21 +19,29 @@ import outcome
 import psycopg
 import trio
 from psycopg import IsolationLevel, pq
-from psycopg.rows import TupleRow, tuple_row
+from psycopg.rows import tuple_row
 
 from host.errors import ServiceUnavailable
 from host.services.postgres import session_state
-from host.services.postgres.connection import TrioConnection
+from host.services.postgres.connecting import address_of, began_read_only, route_of
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.exchange import SETTLE_TIMEOUT_S
+from host.services.postgres.pooled import PooledConnection as PooledConnection
 from host.services.postgres.transaction_mode import TransactionMode
-from host.services.postgres.unavailable import IS_READ_ONLY, READ_ONLY_PARAMETERS
+from host.services.postgres.unavailable import IS_READ_ONLY
+from host.services.postgres.watch import PROBE_TIMEOUT_S, Watch
 
 IDLE_CHECK_S = 30.0
 """A connection idle for longer is asked for a sign of life first: a firewall may have dropped it in silence."""
 
 IDLE_CHECK_TIMEOUT_S = 1.0
 """How long that sign may take."""
+
+IDLE_CHECK_SETTLE_S = 0.25
+"""How much longer it is waited for. An answer that came while this process was busy is read in that time."""
+
+HEARD_S = 1.0
+"""For so long after a connection came back in order, the server counts as reachable without being asked."""
 
 QUIET_S = 0.0002
 """For so long after its last answer a connection is taken to be alive; looking at the socket costs a system call."""
@@ -46,7 +54,6 @@ WAITERS_MAX = 10_000
 
 _MODE = TransactionMode(autocommit=True, isolation_level=IsolationLevel.READ_COMMITTED)
 _IDLE = pq.TransactionStatus.IDLE
-_OK = pq.ConnStatus.OK
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,32 +80,6 @@ class PostgresStatistics:
     timeouts_total: int
     refused_total: int
     cancelled_total: int
-
-
-class PooledConnection(TrioConnection[TupleRow]):
-    """A connection of a pool. Its limits are times of Trio's clock: until when it is taken to be alive, from when it is
-    asked for a sign of life, and from when it is replaced."""
-
-    quiet_until_s: float = 0.0
-    check_at_s: float = inf
-    expires_at_s: float = inf
-    generation: int = 0
-    began_read_only: bool = False
-
-    def is_quiet(self) -> bool:
-        """Whether the server has said nothing since the last answer; a goodbye or a broken link is something."""
-        return not self._socket.is_readable()
-
-    def is_clean(self) -> bool:
-        """Whether the next borrower finds nothing of the last one's: no transaction, no pipeline, no answer due."""
-        pgconn = self.pgconn
-        return (
-            pgconn.status == _OK
-            and pgconn.transaction_status == _IDLE
-            and self.pipeline_block is None
-            and not self.blocks
-            and not self.lock.locked()
-        )
 
 
 class _Waiter:
@@ -150,6 +131,8 @@ class ConnectionPool:
         self._idle: list[PooledConnection] = []
         # Insertion order is the order of the queue; a cancelled waiter leaves it in O(1).
         self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
+        self._watch = Watch(parameters, lambda: self._size > len(self._idle), self.replace_all)
+        self._heard_at_s = -inf
         self._size = 0
         self._generation = 0
         self._is_closed = False
@@ -167,6 +150,8 @@ class ConnectionPool:
         if now >= connection.check_at_s or (now >= connection.quiet_until_s and not connection.is_quiet()):
             return None
         self._acquired += 1
+        if not self._watch.is_running:
+            self._watch.start()
         return self._idle.pop()
 
     async def acquire(self) -> PooledConnection:
@@ -187,6 +172,8 @@ class ConnectionPool:
                 with trio.fail_at(deadline_s):
                     connection = await self._open()
             self._acquired += 1
+            if not self._watch.is_running:
+                self._watch.start()
             return connection
         except trio.Cancelled:
             self.cancelled_total += 1
@@ -198,12 +185,32 @@ class ConnectionPool:
             f"{self._size - len(self._idle)} of {self._connections_max} in use, {len(self._waiting)} callers waiting"
         )
 
-    async def _checked_idle(self) -> PooledConnection | None:
+    async def require_reachable(self) -> None:
+        """Return if the server answers. It waits for no slot, so a pool that is merely busy passes.
+
+        Raises:
+            ServiceUnavailable: the server does not answer, or refuses a connection.
+        """
+        if trio.current_time() < self._heard_at_s + HEARD_S:
+            return
+        if (connection := await self._checked_idle(always_asks=True)) is not None:
+            self.release(connection)
+            return
+        try:
+            with trio.move_on_after(PROBE_TIMEOUT_S):
+                async with self._watch.extra_connection() as extra:
+                    await extra.execute("SELECT 1")
+                return
+        except psycopg.Error as error:
+            raise ServiceUnavailable(f"postgres {self.name!r}: cannot connect: {one_line(error)}") from error
+        raise ServiceUnavailable(f"postgres {self.name!r}: no server answered within {PROBE_TIMEOUT_S:g} s")
+
+    async def _checked_idle(self, *, always_asks: bool = False) -> PooledConnection | None:
         """An idle connection that is alive; those found dead or too old on the way are closed."""
         while self._idle:
             connection = self._idle.pop()
             try:
-                if await self._is_alive(connection):
+                if await self._is_alive(connection, always_asks):
                     return connection
             except BaseException:
                 self._discard(connection)
@@ -211,13 +218,13 @@ class ConnectionPool:
             self._discard(connection)
         return None
 
-    async def _is_alive(self, connection: PooledConnection) -> bool:
+    async def _is_alive(self, connection: PooledConnection, always_asks: bool) -> bool:
         now = trio.current_time()
         if now >= connection.expires_at_s:
             return False
         # News may be a notice or a notification, or the first part of a goodbye: asking tells them apart.
-        if now >= connection.check_at_s or not connection.is_quiet():
-            connection.response_timeout_s = IDLE_CHECK_TIMEOUT_S
+        if always_asks or now >= connection.check_at_s or not connection.is_quiet():
+            connection.response_timeout_s, connection.settle_timeout_s = IDLE_CHECK_TIMEOUT_S, IDLE_CHECK_SETTLE_S
             try:
                 await connection.run("SELECT 1")
             except psycopg.Error:
@@ -245,11 +252,12 @@ class ConnectionPool:
     async def _open(self) -> PooledConnection:
         """Open a connection into a slot that is the caller's; failing or cancelled, the slot is passed on."""
         connection: PooledConnection | None = None
-        generation = self._generation
+        route_of(self._parameters).followers.add(self)
         try:
             connection = await PooledConnection.connect(
                 autocommit=True, prepare_threshold=self._prepare_threshold, **self._parameters
             )
+            connection.generation, connection.address = self._generation, address_of(connection.pgconn)
             self.restore(connection)
             # There is nothing to settle on a connection that nobody has used.
             connection.settle_timeout_s = 0.0
@@ -264,8 +272,8 @@ class ConnectionPool:
                 raise ServiceUnavailable(f"postgres {self.name!r}: cannot connect: {one_line(error)}") from error
             raise
         connection.expires_at_s = trio.current_time() + self._lifetime_max_s * random.uniform(0.9, 1.0)
-        connection.generation = generation
-        connection.began_read_only = b"on" in map(connection.pgconn.parameter_status, READ_ONLY_PARAMETERS)
+        connection.began_read_only = began_read_only(connection.pgconn)
+        self._watch.connections.add(connection)
         self._opened += 1
         return connection
 
@@ -275,7 +283,9 @@ class ConnectionPool:
         is_usable = connection.is_clean() and connection.generation == self._generation
         if not is_usable or now >= connection.expires_at_s or self._is_closed:
             self._discard(connection)
-        elif self._waiting:
+            return
+        self._heard_at_s = now
+        if self._waiting:
             waiter, _ = self._waiting.popitem(last=False)
             trio.lowlevel.reschedule(waiter.task, outcome.Value(connection))
         else:
@@ -287,7 +297,20 @@ class ConnectionPool:
         self._lost += connection.broken
         self._closed += 1
         connection.shut()
+        self._watch.connections.discard(connection)
         self._pass_on_slot()
+        if connection.was_silent and connection.generation == self._generation:
+            # The others lead to the same server, and finding that out would cost each of them a time-out.
+            self.replace_all()
+
+    def replace_all(self) -> None:
+        """Close the idle connections now, and the lent ones when they come back or the watch finds them dead."""
+        self._generation += 1
+        while self._idle:
+            self._discard(self._idle.pop())
+        self._watch.doubt_all()
+
+    note_failover = replace_all
 
     def _pass_on_slot(self) -> None:
         if self._waiting:
@@ -319,9 +342,7 @@ class ConnectionPool:
             # It has failed since.
             return True
         if is_read_only:
-            self._generation += 1
-            while self._idle:
-                self._discard(self._idle.pop())
+            self.replace_all()
         return is_read_only
 
     async def reset_session(self, connection: PooledConnection) -> None:
@@ -340,6 +361,7 @@ class ConnectionPool:
     def close(self) -> None:
         """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._is_closed = True
+        self._watch.stop_probing()
         while self._idle:
             self._discard(self._idle.pop())
         while self._waiting:

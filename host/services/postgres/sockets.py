@@ -12,12 +12,17 @@ BUSY_MAX_S: Final = 0.005
 
 class ConnectionLock:
     """Keeps one task at a time on a connection. Uncontended it costs no checkpoint, so clean-up under a cancelled
-    scope always gets through; waiting for it is a checkpoint, in FIFO order."""
+    scope always gets through; waiting for it is a checkpoint, in FIFO order.
 
-    __slots__ = ("_locked", "_waiting")
+    Attributes:
+        is_held_briefly: the holder is no user of the connection and lets go soon, so waiting cannot be cancelled.
+    """
+
+    __slots__ = ("_locked", "_waiting", "is_held_briefly")
 
     def __init__(self) -> None:
         self._locked = False
+        self.is_held_briefly = False
         self._waiting = trio.lowlevel.ParkingLot()
 
     def locked(self) -> bool:
@@ -26,7 +31,8 @@ class ConnectionLock:
 
     async def __aenter__(self) -> None:
         if self._locked:
-            await self._waiting.park()
+            with trio.CancelScope(shield=self.is_held_briefly and not self._waiting):
+                await self._waiting.park()
         else:
             self._locked = True
 

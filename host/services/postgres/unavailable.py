@@ -34,6 +34,18 @@ or transaction timeout. After a crash (57P02) the outcome is unknown."""
 OUTCOME_UNKNOWN: Final = frozenset({"08007", "40003"})
 """The server itself does not know what became of the transaction."""
 
+# PgBouncer gives all its errors one SQLSTATE, and closes the connection. With these it has sent nothing to a server.
+# After any other, such as "server conn crashed?" or "query_timeout", the server may have carried out the statement.
+_POOLER_ERROR: Final = "08P01"
+_POOLER_REFUSALS: Final = (
+    "query_wait_timeout",
+    "server login has been failing",
+    "pgbouncer cannot connect to server",
+    "no more connections allowed",
+    "client_idle_timeout",
+    "idle transaction timeout",
+)
+
 # No memory, no disk, no connection, a limit of the operator's (53); the session ended, or none may begin (57P0x); the
 # machine failed (58000, 58030: the others of class 58 are about files that a statement names).
 _PREFIXES: Final = ("53", "57P0", "58000", "58030", READ_ONLY)
@@ -42,3 +54,10 @@ _PREFIXES: Final = ("53", "57P0", "58000", "58030", READ_ONLY)
 def means_unavailable(error: psycopg.Error) -> bool:
     """Whether the answer means "not now". For `READ_ONLY` that is so only if the server is, see `IS_READ_ONLY`."""
     return error.sqlstate is not None and error.sqlstate.startswith(_PREFIXES)
+
+
+def ended_without_effect(error: psycopg.Error) -> bool:
+    """Whether the server or a pooler ended the session, and thereby said that the last statement had no effect."""
+    if error.sqlstate == _POOLER_ERROR:
+        return str(error).startswith(_POOLER_REFUSALS)
+    return error.sqlstate in ENDED_WITHOUT_EFFECT
