@@ -44,6 +44,8 @@ class Http2Session:
         self._limits = connection.server_state.limits
         self._streams: StreamTable[StreamWire] = StreamTable()
         self._exchanges: dict[int, Http2Exchange] = {}
+        # The exchanges whose app runs. A stream that is reset at once never gets an app.
+        self._apps = 0
         self._writer: FrameWriter
         self._receiver: FrameReceiver
         self._nursery: trio.Nursery
@@ -135,7 +137,7 @@ class Http2Session:
         if self._server_state.is_draining or self._reading.cancel_called:
             raise Http2StreamError(ErrorCode.REFUSED_STREAM, "the connection is ending")
         # A closed stream may still have an app.
-        if len(self._streams.open) >= streams_max or len(self._exchanges) >= 2 * streams_max:
+        if len(self._streams.open) >= streams_max or self._apps >= 2 * streams_max:
             raise Http2StreamError(ErrorCode.REFUSED_STREAM, "too many streams are open")
         request: Request | Refusal
         body_bytes, is_head = None, (b":method", b"HEAD") in fields
@@ -158,7 +160,9 @@ class Http2Session:
             await exchange.refuse(request)
         else:
             kind = "websocket" if request.has_upgrade else "http"
+            self._apps += 1
             await exchange.run(request, self._connection.asgi_scope(request, kind))
+            self._apps -= 1
         exchange.wire.close()
         del self._exchanges[number]
         self._writer.streams = len(self._exchanges)
