@@ -12,6 +12,10 @@ _URL: Final = re.compile(r"""[a-z][a-z0-9+.-]*://[^\s"'<>\x1b]+""", re.IGNORECAS
 _OPEN_PARAMETERS: Final = frozenset(
     {"host", "port", "dbname", "db", "sslmode", "application_name", "connect_timeout", "protocol", "api-version"}
 )
+_PASSWORD_IN_QUERY: Final = re.compile(r"[?&]\w*password=")
+_KNOWN_PARAMETER: Final = re.compile(r"[\w-]+=")
+# A colon that no port follows begins a password.
+_PASSWORD_BEFORE_HOST: Final = re.compile(r"[^:/?\[]*:(?!\d+[,/?]).*@")
 _SECRET_HEADER: Final = re.compile(r"authorization|cookie|key|token|secret|password", re.IGNORECASE)
 # Drawn at random to be known by: a UUID, 16 letters and digits in a row, or as many of base64url with all three kinds.
 _RANDOM: Final = re.compile(
@@ -30,6 +34,12 @@ def redact_url(url: str) -> str:
     scheme, separator, rest = url.partition("://")
     if not separator:
         return url if url == "embedded" else REDACTED
+    if in_query := _PASSWORD_IN_QUERY.search(rest):
+        # An "@" or "&" after this point may be a part of that password.
+        start, later = rest[: in_query.end()], rest[in_query.end() :].split("&")[1:]
+        if "@" in start or not _PASSWORD_BEFORE_HOST.match(rest):
+            kept = [one for one in later if _KNOWN_PARAMETER.match(one)]
+            rest = "&".join([start + _HIDDEN, *map(_redact_parameter, kept)])
     credentials, at, address = rest.rpartition("@")
     user, colon, _ = credentials.partition(":")
     if at and (colon or scheme.lower() in ("http", "https")):

@@ -27,7 +27,7 @@ def not_redis(address: RedisAddress) -> Obstacle:
     """The reply was not RESP."""
     return Obstacle(
         f"the server at {address.hosts_text} does not speak the Redis protocol",
-        "check the host and the port in [redis] url, and write rediss:// if the server needs TLS",
+        "check [redis] url for a wrong host or port",
     )
 
 

@@ -32,6 +32,7 @@ POLL_INTERVAL_S: Final = 0.25
 POLL_TIMEOUT_S: Final = 2.0
 # The poll leaves a Sentinel alone for this time after a failure.
 POLL_RETRY_S: Final = 1.0
+_PASSWORD_HINT: Final = " — add ?sentinel_password= to [redis] url, and check that its hosts are Sentinels"
 
 _known: Final = trio.lowlevel.RunVar[dict[RedisAddress, "Sentinels"]]("sentinels")
 
@@ -115,7 +116,7 @@ class Sentinels:
             elif isinstance(error, Obstructed):
                 raise
             else:
-                hint = "; set sentinel_password in the URL's query" if "Authentication required" in str(error) else ""
+                hint = _PASSWORD_HINT if "Authentication required" in str(error) else ""
                 raise ServiceUnavailable(f"no Sentinel names the primary ({error}){hint}") from None
         self._adopt(answer)
         self._last_named[answer.sentinel] = answer.primary

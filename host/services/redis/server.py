@@ -97,7 +97,9 @@ async def open_server(address: RedisAddress, client_name: str, timeout_s: float)
             return connection
         except hiredis.ProtocolError:
             raise Obstructed(faults.not_redis(address)) from None
-        except (*BROKEN, UnicodeError) as error:
+        except UnicodeError as error:
+            raise ServiceUnavailable("the host name is malformed") from error
+        except BROKEN as error:
             raise ServiceUnavailable(describe(error)) from error
     raise ServiceUnavailable(f"no answer within {timeout_s:g} s")
 
@@ -124,14 +126,18 @@ async def _introduce(connection: Connection, address: RedisAddress, client_name:
     commands |= {"HELLO": (2, "SETNAME", client_name), "PING": ()}
     answers = await connection.ask(*[(verb, *words) for verb, words in commands.items()])
     replies = dict(zip(commands, answers, strict=True))
-    if isinstance(refusal := replies.get("AUTH"), Exception):
+    hello = fields_of(replies["HELLO"])
+    # A Sentinel that needs no password is told from a data server even if it was given one.
+    if isinstance(refusal := replies.get("AUTH"), Exception) and hello.get("mode") != "sentinel":
         # A server that does not know AUTH quotes the arguments.
         raise ServiceUnavailable(str(refusal).partition(", with args")[0])
     # An account without the right to PING is alive all the same; one that must log in first, or a server that
     # loads, is not.
     if isinstance(pong := replies["PING"], Exception) and not isinstance(pong, NoPermissionError):
         raise ServiceUnavailable(str(pong))
-    if hello := fields_of(replies["HELLO"]):
+    if not isinstance(pong, Exception) and pong != b"PONG":
+        raise Obstructed(faults.not_redis(address))
+    if hello:
         connection.server_version = hello.get("version", "")
         connection.mode = _MODES.get(hello.get("mode", ""), "standalone")
         connection.is_replica = hello.get("role") == "replica"

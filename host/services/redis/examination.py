@@ -1,0 +1,151 @@
+"""Examines the Redis behind a URL for the start and for `quartet doctor`: what it is, and what stands in the way."""
+
+from collections.abc import Collection
+from contextlib import closing, suppress
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+import trio
+from redis.crc import REDIS_CLUSTER_HASH_SLOTS
+
+from host.errors import ServiceUnavailable
+from host.services.obstacles import Obstacle
+from host.services.redis import faults
+from host.services.redis.connection import BROKEN, Connection, describe, open_connection
+from host.services.redis.faults import Obstructed
+from host.services.redis.rights import rights_missing
+from host.services.redis.server import fields_of
+from host.services.redis.url import RedisAddress, parse_redis_url
+
+CONNECT_TIMEOUT_S: Final = 2.0
+# For all questions to a server that has let us in.
+ANSWER_TIMEOUT_S: Final = 10.0
+_CLIENT_NAME: Final = "quartet:examination"
+
+
+@dataclass(frozen=True, slots=True)
+class Examination:
+    """What was found.
+
+    Attributes:
+        description: the version and the kind of set-up, such as "version 9.1.0, a cluster of 3 primaries".
+        obstacles: the faults of the set-up. The eviction policy is left to the caller's judgement.
+        eviction_policy: the server's `maxmemory-policy`, or None if the user may not read it.
+        memory_bytes_max: the server's `maxmemory`; 0 for no limit, and where the policy is None.
+    """
+
+    description: str
+    obstacles: tuple[Obstacle, ...] = ()
+    eviction_policy: str | None = None
+    memory_bytes_max: int = 0
+
+
+async def examine(url: str, plugins: Collection[str] | None = None) -> Examination:
+    """Examine the servers at `url` without changing their data.
+
+    `plugins` are the names of the plugins that use Redis, whose rights are tried. With None the rights of all built-in
+    plugins are tried, and no missing right is fatal.
+
+    Raises:
+        ServiceUnavailable: nobody answers, the password is wrong, or the server is loading or failing over.
+        HostError: the URL is malformed.
+    """
+    address = parse_redis_url(url)
+    try:
+        connection = await open_connection(address, _CLIENT_NAME, CONNECT_TIMEOUT_S)
+    except Obstructed as error:
+        if not error.obstacle.is_fatal:
+            # Other hosts of the URL are away, and may work when they return.
+            raise
+        return Examination("a server that cannot be used", (error.obstacle,))
+    reason = f"no answer within {ANSWER_TIMEOUT_S:g} s"
+    with closing(connection), trio.move_on_after(ANSWER_TIMEOUT_S):
+        try:
+            return await _examine(connection, address, plugins)
+        except BROKEN as error:
+            reason = describe(error)
+    raise ServiceUnavailable(f"Redis at {address} was lost during the examination: {reason}")
+
+
+async def _examine(connection: Connection, address: RedisAddress, plugins: Collection[str] | None) -> Examination:
+    kind, obstacles = "a single server", list[Obstacle]()
+    if connection.mode == "cluster":
+        kind, obstacles = await _examine_cluster(connection, address)
+    elif address.primary_name is not None:
+        count = len(address.each_host())
+        kind = f"the primary {address.primary_name!r} of {count} {'Sentinel' if count == 1 else 'Sentinels'}"
+    elif connection.is_replica:
+        # Not fatal: a failover may be about to promote it, or to point its name at another server.
+        remedy = "name the primary in [redis] url, or its Sentinels with redis+sentinel://"
+        kind, obstacles = "a replica", [Obstacle("the server is a replica, which takes no writes", remedy, False)]
+    policy, bytes_max = await _memory(connection)
+    obstacles += await rights_missing(connection, address.username, plugins)
+    version = f"version {connection.server_version}" if connection.server_version else "an unknown version"
+    return Examination(f"{version}, {kind}", tuple(obstacles), policy, bytes_max)
+
+
+async def _memory(connection: Connection) -> tuple[str | None, int]:
+    fields = fields_of((await connection.ask(("INFO", "memory")))[0])
+    if "maxmemory_policy" not in fields:
+        fields = fields_of((await connection.ask(("CONFIG", "GET", "maxmemory*")))[0])
+    bytes_max = fields.get("maxmemory", "")
+    return fields.get("maxmemory_policy", fields.get("maxmemory-policy")), int(
+        bytes_max
+    ) if bytes_max.isdecimal() else 0
+
+
+async def _examine_cluster(connection: Connection, address: RedisAddress) -> tuple[str, list[Obstacle]]:
+    (ranges,) = await connection.ask(("CLUSTER", "SLOTS"))
+    if not isinstance(ranges, list):
+        return "a cluster", []
+    # A node that was just added or reset knows less than the others.
+    for seed in address.each_host() if address.more_hosts else ():
+        if _assigned(ranges) < REDIS_CLUSTER_HASH_SLOTS:
+            ranges = max(ranges, await _ranges_of(seed), key=_assigned)
+    primaries = {_endpoint(primary) for _, _, primary, *_ in ranges}
+    kind = f"a cluster of {len(primaries)} {'primary' if len(primaries) == 1 else 'primaries'}"
+    if _assigned(ranges) < REDIS_CLUSTER_HASH_SLOTS:
+        return kind, [faults.cluster_without_slots(_assigned(ranges))]
+    nodes = {_endpoint(node) for _, _, *nodes in ranges for node in nodes}
+    unreached = await _unreached(nodes)
+    if not (lost := sorted(unreached & primaries)):
+        return kind, []
+    obstacle = faults.cluster_out_of_reach(", ".join(address.at(*node).hosts_text for node in lost))
+    if unreached == nodes:
+        return kind, [obstacle]
+    return kind, [replace(obstacle, remedy=f"start these nodes; if they run, {obstacle.remedy}", is_fatal=False)]
+
+
+async def _ranges_of(seed: RedisAddress) -> list[Any]:
+    with (
+        suppress(ServiceUnavailable, *BROKEN),
+        trio.move_on_after(CONNECT_TIMEOUT_S),
+        closing(await open_connection(seed, _CLIENT_NAME, CONNECT_TIMEOUT_S)) as connection,
+    ):
+        if isinstance(ranges := (await connection.ask(("CLUSTER", "SLOTS")))[0], list):
+            return ranges
+    return []
+
+
+def _assigned(ranges: list[Any]) -> int:
+    return sum(last - first + 1 for first, last, *_ in ranges)
+
+
+def _endpoint(node: list[Any]) -> tuple[str, int]:
+    """The host and the port of a node in CLUSTER SLOTS. An empty host means the host that was asked."""
+    return (node[0] or b"").decode(errors="replace"), node[1]
+
+
+async def _unreached(nodes: set[tuple[str, int]]) -> set[tuple[str, int]]:
+    """The nodes that take no TCP connection. A node that is only busy or frozen takes one."""
+    unreached = {node for node in nodes if node[0]}
+
+    async def try_node(node: tuple[str, int]) -> None:
+        with suppress(OSError, UnicodeError), trio.move_on_after(CONNECT_TIMEOUT_S):
+            (await trio.open_tcp_stream(*node)).socket.close()
+            unreached.remove(node)
+
+    async with trio.open_nursery() as nursery:
+        for node in tuple(unreached):
+            nursery.start_soon(try_node, node)
+    return unreached
