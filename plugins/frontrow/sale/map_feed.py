@@ -8,11 +8,13 @@ the map: when Redis is away the map is late, and no sale is.
 import heapq
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+import structlog
 import trio
 from redis.exceptions import RedisError
 
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core.seating import FREE, HELD, STATE_LETTERS
+from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.seats.holds import SeatHolds
 
 if TYPE_CHECKING:
@@ -47,6 +49,7 @@ class MapFeed:
         self._holds = holds
         self._pending: dict[int, dict[int, int]] = {}
         self._areas_of: set[int] = set()
+        self._rejections = OutageLog(structlog.get_logger("plugin.frontrow"), "Redis rejects changes of seat maps")
         self._lapses: list[tuple[float, int, tuple[tuple[int, int], ...]]] = []
 
     def publish(self, event_id: int, positions: tuple[int, ...], state: int) -> None:
@@ -71,15 +74,17 @@ class MapFeed:
         """Write the published changes until cancelled."""
         while True:
             await trio.sleep(INTERVAL_S)
-            try:
-                await self._look_at_lapsed()
-                pending, self._pending = self._pending, {}
-                areas_of, self._areas_of = self._areas_of, set()
-                for event_id in {**pending, **dict.fromkeys(areas_of)}:
+            await self._look_at_lapsed()
+            pending, self._pending = self._pending, {}
+            areas_of, self._areas_of = self._areas_of, set()
+            for event_id in {**pending, **dict.fromkeys(areas_of)}:
+                try:
                     await self._append(event_id, pending.get(event_id, {}), is_of_areas=event_id in areas_of)
-            except AWAY:
-                # The map is read anew every so often, and catches up then.
-                continue
+                except RedisError as error:
+                    self._rejections.failed(error)
+                except AWAY:
+                    # This map is read anew every so often, and catches up then. The next may be on another shard.
+                    continue
 
     async def since(self, event_id: int, cursor: str) -> list[Entry]:
         """The entries after `cursor`. Raises one of `AWAY`."""

@@ -199,6 +199,7 @@ class MapStreams:
         """Read updates until the map has no watchers left."""
         event_id = watched.live.event.event_id
         read_at = trio.current_time()
+        was_away = False
         while watched.watchers or not watched.idle.is_set():
             await trio.sleep(max(INTERVAL_S, watched.watchers * WATCHER_COST_S))
             changes: dict[int, int] = {}
@@ -211,10 +212,16 @@ class MapStreams:
                     changes |= entry.states
                 if any(entry.is_of_areas for entry in entries):
                     await self._live_seats.read_areas(watched.live)
+                if was_away:
+                    # Changes were lost meanwhile, and a failover may have cut the stream short.
+                    was_away, read_after_s = False, 0.0
             except AWAY:
-                read_after_s = READ_WITHOUT_REDIS_S
+                was_away, read_after_s = True, READ_WITHOUT_REDIS_S
             if trio.current_time() - read_at > read_after_s:
                 read_at = trio.current_time()
+                # The reload is newer than these changes, and has the last word.
+                self._apply(watched, changes)
+                changes = {}
                 await self._read_anew(watched)
             self._apply(watched, changes)
             await watched.wake()
@@ -224,12 +231,12 @@ class MapStreams:
         """Reload from the source of truth and send any changes that were never published."""
         event_id = watched.live.event.event_id
         with suppress(*AWAY):
-            await self._live_seats.read(watched.live)
-        with suppress(*AWAY):
             end = await self._feed.end(event_id)
             if (parse_version(end) or (0, 0)) < (parse_version(watched.cursor) or (0, 0)):
-                # The stream began anew: Redis was emptied, or its clock went back.
-                watched.cursor = "0-0"
+                # Redis was emptied, lost entries in a failover, or its clock went back. The reload covers the rest.
+                watched.cursor = end
+        with suppress(*AWAY):
+            await self._live_seats.read(watched.live)
 
     def _apply(self, watched: WatchedMap, changes: Mapping[int, int]) -> None:
         live = watched.live

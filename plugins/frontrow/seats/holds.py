@@ -6,8 +6,6 @@ fairness and never a seat: whenever it cannot be asked the answer is UNPROTECTED
 given back meanwhile is told to it as soon as it answers again.
 """
 
-import time
-from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
@@ -18,7 +16,9 @@ from redis.exceptions import RedisError
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core.breaker import Breaker
 from plugins.frontrow.core.tokens import MARK_BYTES, SEATS_MAX, Hold
+from plugins.frontrow.seats.breakers import Breakers
 from plugins.frontrow.seats.place_scripts import PLACE_SCRIPTS, Places
+from plugins.frontrow.seats.releases import Release, Releases
 from plugins.frontrow.settings import Settings
 
 if TYPE_CHECKING:
@@ -37,8 +37,8 @@ RETAKEN: Final = 5
 
 _SOLD: Final = "sold"
 _NOT_HELD: Final = frozenset({None, _SOLD, _SOLD.encode()})
-_GIVEN_BACK_MAX: Final = 100_000
-"""Maximum releases queued while Redis is unavailable. Further holds are left to expire."""
+_NO_EVENT: Final = 0
+"""Stands for an event in calls about keys that belong to none."""
 _TELL_INTERVAL_S: Final = 0.25
 _LOOK_AT: Final = 5000
 """Keys in one MGET: about a millisecond of the server's."""
@@ -132,25 +132,28 @@ class SeatHolds:
         self.ttl_ms = round(settings.hold_ttl * 1000)
         self._margin_ms = round(settings.checkout_margin * 1000)
         self._sold_ms = round(settings.sold_mark_ttl * 1000)
-        self.breaker = Breaker(
-            failures_max=settings.breaker_failures,
-            pause_ms=round(settings.breaker_pause * 1000),
-            pause_ms_max=round(settings.breaker_pause_max * 1000),
-        )
+        self._breakers = Breakers(settings)
         seats = {"hold_all": _HOLD_ALL, "keep": KEEP_SCRIPT, "release": RELEASE_SCRIPT, "look": _LOOK}
         texts = seats | PLACE_SCRIPTS | (scripts or {})
         self._scripts = {name: redis.register_script(text) for name, text in texts.items()}
         self.tally = HoldTally()
-        self._given_back: deque[tuple[str, list[str], tuple[Any, ...]]] = deque(maxlen=_GIVEN_BACK_MAX)
+        self._releases = Releases()
+
+    @property
+    def breaker(self) -> Breaker:
+        """The breaker that is in the worst state. Each event has its own."""
+        return self._breakers.worst()
 
     async def run(self) -> None:
-        """Send Redis the releases queued while it was unavailable, until cancelled."""
+        """Send Redis the releases that it missed or may have lost in a failover, until cancelled."""
+        losses = self._redis.statistics().connections_lost_total
         while True:
-            while self._given_back:
-                script, keys, arguments = self._given_back[0]
-                if await self._call(self._scripts[script], keys, arguments) is None:
-                    break
-                self._given_back.popleft()
+            earlier, losses = losses, self._redis.statistics().connections_lost_total
+            if losses != earlier:
+                self._releases.repeat()
+            self._releases.forget_old(trio.current_time())
+            self._breakers.forget_idle()
+            await self._releases.send(self._send_queued)
             await trio.sleep(_TELL_INTERVAL_S)
 
     def key(self, event_id: int, seat: int) -> str:
@@ -160,6 +163,7 @@ class SeatHolds:
     def request(self, hold: Hold) -> HoldRequest:
         """The command for a hold: SET NX PX for one seat, the script for several."""
         keys = self._keys(hold)
+        self._releases.forget(hold.nonce)
         if len(keys) == 1:
             return HoldRequest(hold, self._execute, ("SET", keys[0], hold.nonce, "NX", "PX", self.ttl_ms))
         return HoldRequest(hold, self._scripts["hold_all"], (keys, (hold.nonce, self.ttl_ms)))
@@ -169,22 +173,22 @@ class SeatHolds:
 
         The hot path: a thousand at once come through here in some milliseconds.
         """
-        breaker, tally = self.breaker, self.tally
+        breakers, tally = self._breakers, self.tally
         was_probe = False
-        if breaker.state != "closed":
-            if not breaker.admits(_now_ms()):
+        if breakers.failing:
+            is_admitted, was_probe = breakers.admit(request.hold.event_id)
+            if not is_admitted:
                 await trio.lowlevel.checkpoint()
                 tally.holds_missing += 1
                 return UNPROTECTED
-            was_probe = True
         try:
             reply = await request.command(*request.arguments)
-        except _AWAY:
-            breaker.failed(_now_ms(), was_probe=was_probe)
+        except _AWAY as error:
+            breakers.failed(request.hold.event_id, error, was_probe=was_probe)
             tally.holds_missing += 1
             return UNPROTECTED
-        if breaker.failures:
-            breaker.succeeded(was_probe=was_probe)
+        if breakers.failing:
+            breakers.succeeded(request.hold.event_id, was_probe=was_probe)
         if reply:
             tally.holds_granted += 1
             return GRANTED
@@ -201,6 +205,7 @@ class SeatHolds:
 
     async def extend(self, hold: Hold, ttl_ms: int) -> int:
         """Make the hold last at least `ttl_ms` from now on; see `keep`."""
+        self._releases.forget(hold.nonce)
         if hold.area:
             reply = await self._ask("keep_places", hold, hold.nonce, hold.quantity, ttl_ms)
         else:
@@ -214,15 +219,17 @@ class SeatHolds:
 
     def release_later(self, hold: Hold) -> None:
         """Give a hold back with all that is counted of it, without waiting for it."""
-        self._given_back.append(("drop_places" if hold.area else "release", self._keys(hold), (hold.nonce,)))
-        self._given_back.append(("drop_places", [self.buyer_key(hold)], (hold.nonce,)))
+        script = "drop_places" if hold.area else "release"
+        self._releases.add(Release(hold.event_id, script, tuple(self._keys(hold)), hold.nonce))
+        self._releases.add(Release(hold.event_id, "drop_places", (self.buyer_key(hold),), hold.nonce))
 
     async def take_places(self, key: str, nonce: str, quantity: int, room: int, ttl_ms: int) -> Places | None:
         """Hold `quantity` of the `room` places that `key` counts (an area's, or those that a buyer may have).
 
         Repeated under the same nonce it is the same hold. None when Redis is away.
         """
-        reply = await self._call(self._scripts["take_places"], [key], (nonce, quantity, ttl_ms, room))
+        self._releases.forget(nonce)
+        reply = await self._call(_event_of(key), self._scripts["take_places"], [key], (nonce, quantity, ttl_ms, room))
         return None if reply is None else Places(bool(reply[0]), int(reply[1]), int(reply[2]))
 
     async def drop_places(self, key: str, nonce: str) -> None:
@@ -231,7 +238,7 @@ class SeatHolds:
 
     async def extend_places(self, key: str, nonce: str, quantity: int, ttl_ms: int) -> None:
         """Make places that are counted under `key` last at least `ttl_ms` from now on."""
-        await self._call(self._scripts["keep_places"], [key], (nonce, quantity, ttl_ms))
+        await self._call(_event_of(key), self._scripts["keep_places"], [key], (nonce, quantity, ttl_ms))
 
     def area_key(self, event_id: int, area_id: int) -> str:
         """The key that counts the places held in an area."""
@@ -260,7 +267,7 @@ class SeatHolds:
         held: list[bool] = []
         for start in range(0, len(seats), _LOOK_AT):
             some = seats[start : start + _LOOK_AT]
-            reply = await self._call(self._execute, "MGET", *(self.key(event_id, seat) for seat in some))
+            reply = await self._call(event_id, self._execute, "MGET", *(self.key(event_id, seat) for seat in some))
             held += [False] * len(some) if reply is None else [value not in _NOT_HELD for value in reply]
         return held
 
@@ -278,26 +285,28 @@ class SeatHolds:
         unit = self._redis.pipeline(transaction=False)
         for seat in seats:
             unit.execute_command("SET", self.key(event_id, seat), _SOLD, "PX", self._sold_ms)
-        await self._call(unit.execute)
+        await self._call(event_id, unit.execute)
 
     async def set_once(self, name: str, value: str, ttl_ms: int) -> str | None:
         """Set `name` to `value` if unset. Returns the stored value, or None if Redis is unavailable."""
         key = f"frontrow:{self._namespace}:key:{name}"
-        if await self._call(self._execute, "SET", key, value, "NX", "PX", ttl_ms):
+        if await self._call(_NO_EVENT, self._execute, "SET", key, value, "NX", "PX", ttl_ms):
             return value
-        return _text(await self._call(self._execute, "GET", key))
+        return _text(await self._call(_NO_EVENT, self._execute, "GET", key))
 
     async def set_value(self, name: str, value: str, ttl_ms: int) -> None:
         """Keep `value` under `name`, whatever is there."""
-        await self._call(self._execute, "SET", f"frontrow:{self._namespace}:key:{name}", value, "PX", ttl_ms)
+        await self._call(_NO_EVENT, self._execute, "SET", f"frontrow:{self._namespace}:key:{name}", value, "PX", ttl_ms)
 
     async def get_value(self, name: str) -> str | None:
         """The value stored under `name`, or None if it is unset or Redis is unavailable."""
-        return _text(await self._call(self._execute, "GET", f"frontrow:{self._namespace}:key:{name}"))
+        return _text(await self._call(_NO_EVENT, self._execute, "GET", f"frontrow:{self._namespace}:key:{name}"))
 
     async def ping(self) -> None:
-        """Ask Redis for a sign of life, past the breaker. Raises whatever keeps it from answering."""
+        """Ask Redis for a sign of life, past the breaker. Raises whatever keeps it from protecting holds."""
         await self._execute("PING")
+        if problem := self._breakers.problem():
+            raise ServiceUnavailable(f"holds are unprotected: {problem}")
 
     def _keys(self, hold: Hold) -> list[str]:
         if hold.area:
@@ -306,33 +315,46 @@ class SeatHolds:
 
     async def _give_back(self, script: str, keys: list[str], owner: str) -> Any:
         """Release the holds of `owner`, now or as soon as Redis responds. Returns None if deferred."""
-        reply = await self._call(self._scripts[script], keys, (owner,))
+        release = Release(_event_of(keys[0]), script, tuple(keys), owner)
+        reply = await self._send(release)
         if reply is None:
-            self._given_back.append((script, keys, (owner,)))
+            self._releases.add(release)
+        return reply
+
+    async def _send_queued(self, release: Release) -> bool:
+        return await self._send(release) is not None
+
+    async def _send(self, release: Release) -> Any:
+        event_id, script, keys, owner = release
+        reply = await self._call(event_id, self._scripts[script], keys, (owner,), if_rejected=0)
+        # A sold mark that returns is harmless, because Postgres is asked about every marked seat.
+        if reply and owner != _SOLD:
+            self._releases.remember(release, trio.current_time())
         return reply
 
     async def _ask(self, script: str, hold: Hold, *arguments: Any) -> Any:
-        return await self._call(self._scripts[script], self._keys(hold), arguments)
+        return await self._call(hold.event_id, self._scripts[script], self._keys(hold), arguments)
 
-    async def _call(self, command: Any, *arguments: Any) -> Any:
-        """The reply, or None when the breaker is open or Redis gives no answer."""
-        breaker = self.breaker
-        was_probe = breaker.state != "closed"
-        if was_probe and not breaker.admits(_now_ms()):
+    async def _call(self, event_id: int, command: Any, *arguments: Any, if_rejected: Any = None) -> Any:
+        """The reply, `if_rejected` for an error reply, or None when the breaker is open or Redis gives no answer."""
+        is_admitted, was_probe = self._breakers.admit(event_id)
+        if not is_admitted:
             await trio.lowlevel.checkpoint()
             return None
         try:
             reply = await command(*arguments)
-        except _AWAY:
-            breaker.failed(_now_ms(), was_probe=was_probe)
-            return None
-        breaker.succeeded(was_probe=was_probe)
+        except _AWAY as error:
+            self._breakers.failed(event_id, error, was_probe=was_probe)
+            return if_rejected if isinstance(error, RedisError) else None
+        self._breakers.succeeded(event_id, was_probe=was_probe)
         return reply
+
+
+def _event_of(key: str) -> int:
+    """The event in a key's hash tag."""
+    tag = key.partition("{")[2].partition("}")[0]
+    return int(tag) if tag.isdecimal() else _NO_EVENT
 
 
 def _text(value: bytes | str | None) -> str | None:
     return value.decode() if isinstance(value, bytes) else value
-
-
-def _now_ms() -> int:
-    return time.monotonic_ns() // 1_000_000
