@@ -1,9 +1,15 @@
 """The relay: carries the outbox to a Redis stream (to Kafka, when it is configured), at least once and in order.
 
-An event is written in the transaction of what it tells of. One relay at a time, whichever host has the advisory lock,
-reads what is unsent by position, appends it to the stream, and marks it sent. Killed in between, it sends some of it
+An event is written in the transaction of what it tells of. One relay at a time, whichever host has the turn, reads what
+is unsent by position, appends it to the stream, and marks it sent. Killed in between, it sends some of it
 again under the same event id; nothing is lost, and nothing that was rolled back is ever told. Events of one booking
 have rising positions, for its row was locked whenever one was written, and so they arrive in order.
+
+A turn is a short lease, and every step is one statement. So a frozen relay holds no lock, and a slow sink holds no
+connection. Two relays that overlap only cause duplicates.
+
+Batches are numbered, and Redis keeps the number of its last one. If a failover sets that number back, the relay sends
+the later batches again.
 
 While Redis or Kafka takes no events they wait in the outbox. Webhooks need neither, and go on.
 """
@@ -16,6 +22,7 @@ from typing import TYPE_CHECKING, Any, Final, Protocol
 import structlog
 import trio
 from pydantic_core import to_json
+from redis.exceptions import RedisError
 
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.outage_log import OutageLog
@@ -28,18 +35,48 @@ STREAM_EVENTS_MAX: Final = 100_000
 """About how many events the stream keeps; the outbox keeps them all."""
 INTERVAL_S: Final = 0.2
 LOCK: Final = 0x46524F57
-"""The relay's advisory lock ("FROW")."""
+"""The advisory lock ("FROW") by which relays of earlier releases take turns. They may run beside this one."""
+TURN_S: Final = 3.0
+"""How long the other relays wait for one that was killed or frozen."""
+CHECK_INTERVAL_S: Final = 2.0
+"""How often an idle relay checks that the stream has the last batch."""
+RESENT_S: Final = 300.0
+"""A Redis that has lost everything gets the batches of the last five minutes of sending again."""
 
+_TAKE_TURN: Final = f"""
+UPDATE frontrow.relay_turn SET batch = batch + 1, ends_at = clock_timestamp() + make_interval(secs => %s)
+ WHERE ends_at <= clock_timestamp()
+   AND CASE WHEN %s OR EXISTS (SELECT FROM frontrow.outbox WHERE sent_at IS NULL)
+            THEN pg_try_advisory_xact_lock({LOCK}) END
+RETURNING batch
+"""
+_SET_TURN: Final = (
+    "UPDATE frontrow.relay_turn SET ends_at = clock_timestamp() + make_interval(secs => %s) WHERE batch = %s"
+)
+_LAST_BATCH: Final = "SELECT coalesce(max(batch), 0) FROM frontrow.outbox"
+_LAST_OLD_BATCH: Final = """
+SELECT coalesce(max(batch), 0) FROM frontrow.outbox
+ WHERE sent_at < (SELECT sent_at FROM frontrow.outbox WHERE batch IS NOT NULL ORDER BY batch DESC LIMIT 1)
+                 - make_interval(secs => %s)
+"""
+_BATCH_AFTER: Final = """
+SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8, batch
+  FROM frontrow.outbox WHERE batch = (SELECT min(batch) FROM frontrow.outbox WHERE batch > %s) ORDER BY position
+"""
 _UNSENT: Final = """
-SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8
+SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8, %s
   FROM frontrow.outbox WHERE sent_at IS NULL ORDER BY position LIMIT %s
 """
-_SENT: Final = "UPDATE frontrow.outbox SET sent_at = clock_timestamp() WHERE position = ANY(%s)"
+_SENT: Final = f"""
+UPDATE frontrow.outbox SET sent_at = clock_timestamp(), batch = %s
+ WHERE position = ANY(%s) AND sent_at IS NULL AND (SELECT true FROM pg_advisory_xact_lock({LOCK}))
+RETURNING position
+"""
 _OWED: Final = """
 INSERT INTO frontrow.deliveries (subscription_id, position, booking_id)
 SELECT subscription.id, told.position, told.booking_id
   FROM frontrow.outbox AS told, frontrow.subscriptions AS subscription
- WHERE told.position = ANY(%s) AND subscription.state = 'active'
+ WHERE told.position IN (SELECT position FROM sent) AND subscription.state = 'active'
    AND (subscription.kinds = '{}' OR told.kind = ANY(subscription.kinds))
     ON CONFLICT DO NOTHING
 """
@@ -79,7 +116,20 @@ WITH told AS MATERIALIZED (
 )
 SELECT max(position) FROM told
 """
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
+_MARK: Final = f"WITH sent AS ({_SENT}) {_OWED}"
+_MARK_WITH_MAILS: Final = f"WITH sent AS ({_SENT}), owed AS ({_OWED}) {_MAILS.format('IN (SELECT position FROM sent)')}"
+# KEYS: the stream, and the number of its last batch. ARGV: the batch that must be there, this batch, the stream's
+# length, and four values per event.
+_APPEND: Final = """
+if tonumber(redis.call('GET', KEYS[2]) or 0) < tonumber(ARGV[1]) then return 0 end
+for at = 4, #ARGV, 4 do
+  redis.call('XADD', KEYS[1], 'MAXLEN', '~', ARGV[3], '*',
+             'id', ARGV[at], 'kind', ARGV[at + 1], 'booking', ARGV[at + 2], 'body', ARGV[at + 3])
+end
+if ARGV[2] ~= '0' then redis.call('SET', KEYS[2], ARGV[2]) end
+return 1
+"""
+_AWAY: Final = (ServiceUnavailable, OutcomeUnknown, RedisError)
 _BACKLOG: Final = "SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL"
 
 
@@ -94,6 +144,8 @@ class OutboxEvent:
     kind: str
     payload: dict[str, Any]
     at: float
+    batch: int = 0
+    """The number of the batch in which it is sent."""
 
     def document(self) -> dict[str, Any]:
         """The payload for subscribers."""
@@ -116,19 +168,28 @@ class Sink(Protocol):
 
 
 class RedisStream:
-    """A stream of Redis."""
+    """A stream of Redis, for one task."""
 
     def __init__(self, redis: "Redis", key: str) -> None:
         self._redis = redis
         self.key = key
+        # The hash tag puts it into the stream's slot of a cluster.
+        self._batch_key = f"frontrow:{{{key}}}:batch"
+        self._append = redis.register_script(_APPEND)
+        self._seen_batch = 0
 
     async def append(self, events: Sequence[OutboxEvent]) -> None:
-        unit = self._redis.pipeline(transaction=False)
-        for told in events:
-            fields = {"id": told.id, "kind": told.kind, "booking": told.booking_id, "body": to_json(told.document())}
-            flat = [part for pair in fields.items() for part in pair]
-            unit.execute_command("XADD", self.key, "MAXLEN", "~", STREAM_EVENTS_MAX, "*", *flat)
-        await unit.execute()
+        """Append one batch. Raises `ServiceUnavailable` if the stream has lost the batch that was last seen in it."""
+        values = [part for told in events for part in (told.id, told.kind, told.booking_id, to_json(told.document()))]
+        batch = events[0].batch if events else 0
+        if not await self._append((self.key, self._batch_key), (self._seen_batch, batch, STREAM_EVENTS_MAX, *values)):
+            raise ServiceUnavailable("Redis has lost events; they are sent again first")
+        self._seen_batch = batch
+
+    async def last_batch(self) -> int:
+        """The number of the last batch in the stream, or 0."""
+        self._seen_batch = int(await self._redis.get(self._batch_key) or 0)
+        return self._seen_batch
 
 
 class Relay:
@@ -149,6 +210,7 @@ class Relay:
         """
         self._postgres = postgres
         self._sinks = sinks
+        self._log = log
         self._outage = OutageLog(log, "events wait in the outbox")
         self._has_mail = has_mail
         self._before_marking = before_marking
@@ -157,6 +219,7 @@ class Relay:
         self.backlog = 0
         self._owed_to = 0
         """The last position queued for subscribers while the sinks are failing."""
+        self._check_at = 0.0
 
     async def run(self) -> None:
         """Relay until cancelled. The next relay resends any messages that were in flight."""
@@ -188,21 +251,68 @@ class Relay:
         Raises:
             ServiceUnavailable, OutcomeUnknown: a service is away; some may have been sent, and will be again.
         """
-        async with self._postgres.transaction() as connection:
-            row = await (await connection.execute("SELECT pg_try_advisory_xact_lock(%s)", [LOCK])).fetchone()
-            if row is None or not row[0]:
-                return 0
-            rows = await (await connection.execute(_UNSENT, [BATCH_MAX])).fetchall()
-            if not rows:
-                return 0
-            events = [OutboxEvent(*row) for row in rows]
-            for sink in self._sinks:
+        batch = await self._postgres.fetch_value(_TAKE_TURN, [TURN_S, await self._finds_loss()])
+        if batch is None:
+            return 0
+        failure: Exception | None = None
+        try:
+            async with trio.open_nursery() as nursery:
+                turn = trio.CancelScope(deadline=trio.current_time() + TURN_S)
+                nursery.start_soon(self._keep_turn, batch, turn)
+                try:
+                    with turn:
+                        return await self._relay_batch(batch)
+                except Exception as error:
+                    # Raised past the nursery, which would wrap it in a group.
+                    failure = error
+                finally:
+                    nursery.cancel_scope.cancel("the batch is done")
+        finally:
+            with trio.move_on_after(TURN_S, shield=True), suppress(*_AWAY):
+                await self._postgres.execute(_SET_TURN, [0.0, batch])
+        raise failure or OutcomeUnknown("the relay's turn ended before its batch was done")
+
+    async def _keep_turn(self, batch: int, turn: trio.CancelScope) -> None:
+        """Renew the lease. A relay that was frozen for longer finds `turn` cancelled, and sends nothing more."""
+        while True:
+            await trio.sleep(TURN_S / 3)
+            asked_at = trio.current_time()
+            with suppress(*_AWAY):
+                if await self._postgres.execute(_SET_TURN, [TURN_S, batch]):
+                    turn.deadline = asked_at + TURN_S
+
+    async def _relay_batch(self, batch: int) -> int:
+        events = [OutboxEvent(*row) for row in await self._postgres.fetch_all(_UNSENT, [batch, BATCH_MAX])]
+        for sink in self._sinks:
+            if isinstance(sink, RedisStream):
+                await self._resend_lost(sink)
+            if events:
                 await sink.append(events)
+        if events:
             await self._before_marking()
             positions = [told.position for told in events]
-            await connection.execute(_OWED, [positions])
-            if self._has_mail:
-                await connection.execute(_MAILS.format("= ANY(%s)"), [positions])
-            await connection.execute(_SENT, [positions])
-        self.sent_total += len(events)
+            await self._postgres.execute(_MARK_WITH_MAILS if self._has_mail else _MARK, [batch, positions])
+            self.sent_total += len(events)
         return len(events)
+
+    async def _finds_loss(self) -> bool:
+        """Whether a stream lacks a batch. Looks only every `CHECK_INTERVAL_S`."""
+        streams = [sink for sink in self._sinks if isinstance(sink, RedisStream)]
+        if not streams or trio.current_time() < self._check_at:
+            return False
+        self._check_at = trio.current_time() + CHECK_INTERVAL_S
+        last = await self._postgres.fetch_value(_LAST_BATCH)
+        with suppress(*_AWAY):
+            return bool(last) and min([await stream.last_batch() for stream in streams]) < last
+        return False
+
+    async def _resend_lost(self, stream: RedisStream) -> None:
+        """Send the batches that the stream has lost."""
+        last = await stream.last_batch() or await self._postgres.fetch_value(_LAST_OLD_BATCH, [RESENT_S])
+        resent = 0
+        while events := [OutboxEvent(*row) for row in await self._postgres.fetch_all(_BATCH_AFTER, [last])]:
+            await stream.append(events)
+            last = events[0].batch
+            resent += len(events)
+        if resent:
+            self._log.warning("Redis had lost events, which were sent again", events=resent)
