@@ -354,12 +354,11 @@ async def _lock_order(bench: Bench, is_out: bool) -> int:
         await blocker.execute(f"SELECT id FROM {schema}.seats WHERE id = %s FOR UPDATE", [low])
         pid: int = await nursery.start(_claim_as_rows_lie, bench, sql, event, [low, high])
         with trio.fail_after(BLOCKED_WITHIN_S):
-            while not await postgres.fetch_value(  # noqa: ASYNC110
-                "SELECT wait_event_type = 'Lock' FROM pg_stat_activity WHERE pid = %s", [pid]
-            ):
+            # The blocker asks, so that two connections are enough: a pooler may have no more.
+            while not await (await blocker.execute("SELECT unnest(pg_blocking_pids(%s))", [pid])).fetchall():  # noqa: ASYNC110
                 await trio.sleep(0.01)
         probe = f"SELECT id FROM {schema}.seats WHERE id = %s FOR UPDATE SKIP LOCKED"
-        is_free = await postgres.fetch_value(probe, [high]) is not None
+        is_free = await (await blocker.execute(probe, [high])).fetchone() is not None
     return int(not is_free)
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
+from redis.exceptions import RedisError
 
 from host.api import HttpProblem
 from plugins.frontrow.seats.wall_clock import WallClock
@@ -98,7 +99,13 @@ async def redis_process(targets: Targets) -> int:
     Raises:
         HttpProblem: 409, this host did not start it.
     """
-    pid = int((await targets.redis.info("server"))["process_id"])
+    # The process id of a server on another machine may happen to be that of a child of ours.
+    if targets.redis.address.path is None:
+        raise _not_ours("Redis")
+    try:
+        pid = int((await targets.redis.info("server"))["process_id"])
+    except RedisError:
+        raise _not_ours("Redis") from None
     if not await trio.to_thread.run_sync(is_ours, pid):
         raise _not_ours("Redis")
     return pid
@@ -106,11 +113,31 @@ async def redis_process(targets: Targets) -> int:
 
 async def postmaster(targets: Targets) -> int:
     """The first process of Postgres; raises as `redis_process` does."""
-    backend: int = await targets.postgres.fetch_value("SELECT pg_backend_pid()")
+    backend, is_local = await _backend(targets)
+    if backend is None or not is_local:
+        raise _not_ours("Postgres")
     pid = await trio.to_thread.run_sync(_parent_of, backend)
     if not await trio.to_thread.run_sync(is_ours, pid):
         raise _not_ours("Postgres")
     return pid
+
+
+async def _own_backend(targets: Targets) -> int:
+    """The process of one of our sessions. Raises `HttpProblem` 409 behind a pooler."""
+    backend, _ = await _backend(targets)
+    if backend is None:
+        text = "Postgres is behind a pooler, where a session may serve another client by the time that it is ended"
+        raise HttpProblem(409, text, type="not-ours", title="Not ours to break")
+    return backend
+
+
+async def _backend(targets: Targets) -> tuple[int | None, bool]:
+    """The process of a session, or None behind a pooler, and whether the connection is to a unix socket."""
+    async with targets.postgres.transaction() as connection:
+        row = await (await connection.execute("SELECT pg_backend_pid()")).fetchone()
+        # A pooler makes up the process id that it gives its client.
+        info = connection.info
+        return info.backend_pid if row == (info.backend_pid,) else None, info.host.startswith("/")
 
 
 async def _kill(targets: Targets, live: LiveRun, pid: int, record: Record) -> None:
@@ -179,7 +206,13 @@ FAULTS: Final = {
             redis_process,
         ),
         Fault("postgres-kill", "Kill Postgres", "SIGKILL to Postgres; it recovers by its log.", _kill, postmaster),
-        Fault("claims-end", "End claims", "Sessions are ended between UPDATE and the commit's answer.", _end_claims),
+        Fault(
+            "claims-end",
+            "End claims",
+            "Sessions are ended between UPDATE and the commit's answer.",
+            _end_claims,
+            _own_backend,
+        ),
         Fault(
             "clients-leave",
             "Drop clients",
