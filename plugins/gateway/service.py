@@ -92,7 +92,8 @@ class Gateway:
         )
         self.redis = redis = SharedRedis(ctx.redis) if settings.use_redis else None
         self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
-        self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._book(postgres))
+        self._open_book = self._book(postgres)
+        self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._open_book)
         self._configure_budgets(settings)
         self.telemetry.bill = self.keys.bill
         most = settings.upstream_connections_max
@@ -189,6 +190,8 @@ class Gateway:
                 nursery.start_soon(self.store.run)
             if isinstance(self.limits, SharedLimits):
                 nursery.start_soon(self.limits.run)
+            if isinstance(self._open_book, RedisBook):
+                nursery.start_soon(self._open_book.run)
             if any(each.known_as and not each.is_simulated for each in self.current.targets.providers.values()):
                 await trio.to_thread.run_sync(load_prices, limiter=self.ctx.threads)
             await nursery.start(self.keys.run)

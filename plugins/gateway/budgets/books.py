@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
+from host.api import OutcomeUnknown
 from plugins.gateway.budgets.ledger import DayLine
 
 ALIVE_S: Final = 15.0
@@ -71,6 +72,14 @@ class Grant(NamedTuple):
     held_requests: int
 
 
+class PartlySettled(OutcomeUnknown):
+    """A book has answered for some accounts only. `grants` has None for the claims of the others."""
+
+    def __init__(self, reason: str, grants: Sequence[Grant | None]) -> None:
+        super().__init__(reason)
+        self.grants = grants
+
+
 class Book(Protocol):
     """Where spend and holds are recorded."""
 
@@ -78,7 +87,7 @@ class Book(Protocol):
         """Write the batch and answer each claim, in one step. If the batch was written before, the answer may be empty.
 
         Raises:
-            ServiceUnavailable, OutcomeUnknown: send the same batch again.
+            ServiceUnavailable, OutcomeUnknown, PartlySettled: send the same batch again.
         """
 
     async def forget(self, tenant: str) -> None:

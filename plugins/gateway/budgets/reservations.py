@@ -13,7 +13,7 @@ import structlog
 import trio
 
 from host.api import OutcomeUnknown, ServiceUnavailable
-from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, Spend, grant_alone
+from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, PartlySettled, Spend, grant_alone
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import KINDS, period_of
 from plugins.gateway.budgets.refusals import limits_unavailable, refusal
@@ -94,6 +94,8 @@ class Budgets:
         self._settling = trio.Lock()
         self._woken = trio.Event()
         self._is_book_away = False
+        self._answered: set[Share] = set()
+        """The shares that got a grant although the last batch was settled only in part."""
 
     async def reserve(
         self,
@@ -210,14 +212,17 @@ class Budgets:
             if not self._is_book_away:
                 log.warning("spend could not be written; it is kept in memory", reason=str(error))
             self._is_book_away = True
-            self.unavailable_count += len(asked)
+            answered = self._answered
+            unanswered = [each for each in asked if any(part[0] not in answered for part in each.reservation.parts)]
+            self.unavailable_count += len(unanswered)
             if self.may_go_alone:
                 self._go_alone()
             else:
-                for waiter in asked:
+                for waiter in unanswered:
                     self._end_wait(waiter, limits_unavailable())
-                await trio.sleep(TICK_S)
-                return
+                if not answered:
+                    await trio.sleep(TICK_S)
+                    return
         else:
             self._is_book_away = False
         self._admit()
@@ -230,15 +235,29 @@ class Budgets:
         shares, claims = self._claims()
         grants: Sequence[Grant] | None = None
         accounts = [share.account for share in shares]
-        with trio.move_on_after(BOOK_TIMEOUT_S):
-            grants = await self._book.settle(self._batch, claims)
+        self._answered = set()
+        try:
+            with trio.move_on_after(BOOK_TIMEOUT_S):
+                grants = await self._book.settle(self._batch, claims)
+        except PartlySettled as error:
+            # Until the whole batch is written, newer bills stay in the holds, where other processes count them too.
+            self._answered = {share for share, grant in zip(shares, error.grants, strict=True) if grant is not None}
+            self._accept(shares, accounts, claims, error.grants)
+            raise
         if grants is None:
             raise OutcomeUnknown(f"no answer within {BOOK_TIMEOUT_S:g} s")
         self._batch = None
         if len(grants) != len(claims):
             await self._settle()
             return
+        self._accept(shares, accounts, claims, grants)
+
+    def _accept(
+        self, shares: list[Share], accounts: list[Account], claims: list[Claim], grants: Sequence[Grant | None]
+    ) -> None:
         for share, account, claim, grant in zip(shares, accounts, claims, grants, strict=True):
+            if grant is None:
+                continue
             share.accept(grant)
             if share.account is account:
                 account.spending.set(claim.period, grant.spent + self._charges[claim.tenant], grant.unsettled)
@@ -278,7 +297,8 @@ class Budgets:
 
     def _go_alone(self) -> None:
         for share, claim in zip(*self._claims(), strict=True):
-            share.accept(grant_alone(claim, share.account.spending.spent(claim.period) - share.unwritten))
+            if share not in self._answered:
+                share.accept(grant_alone(claim, share.account.spending.spent(claim.period) - share.unwritten))
 
     def _admit(self) -> None:
         """Let the waiters go that fit, oldest first."""

@@ -1,21 +1,29 @@
 -- One account in the book of hosts that share a Redis and no Postgres. books.py describes charges, claims and grants.
--- KEYS: 1 a hash from holder to its last batch and its hold, 2 to 4 the spend of the day, the month and all time.
--- ARGV: 1 holder, 2 batch, 3 seconds that the holder stays alive, 4 nano-dollars to charge. With a claim also:
+-- KEYS: 1 a hash from holder to its hold and its total of a day, 2 to 4 the spend of the day, the month and all time.
+-- ARGV: 1 holder, 2 a day, 3 its total of that day in nano-dollars, 4 seconds that it stays alive. With a claim also:
 --       5 the index of its period in KEYS, 6 since, 7 budget, 8 kept, 9 wanted, 10 last, 11 requests_max,
 --       12 kept_requests, 13 wanted_requests, 14 waited_s.
 local KEPT_S = {[2] = 2 * 86400, [3] = 40 * 86400}
 local time = redis.call('TIME')
-local me, batch, now, now_ms = ARGV[1], tonumber(ARGV[2]), tonumber(time[1]), time[1] * 1000 + math.floor(time[2] / 1000)
+local me, now, now_ms = ARGV[1], tonumber(time[1]), time[1] * 1000 + math.floor(time[2] / 1000)
 
+-- Hosts of earlier releases read the first five numbers of a hold, and write only these.
 local function read(text)
-  local written, alive_until, money, requests, wait = string.match(text or '0 0 0 0 0', '(%d+) (%d+) (%d+) (%d+) (%d+)')
-  return tonumber(written), tonumber(alive_until), tonumber(money), tonumber(requests), tonumber(wait)
+  local day, alive_until, money, requests, wait = string.match(text or '0 0 0 0 0', '(%d+) (%d+) (%d+) (%d+) (%d+)')
+  return tonumber(day), tonumber(alive_until), tonumber(money), tonumber(requests), tonumber(wait)
 end
 
-local written, _, held, held_requests = read(redis.call('HGET', KEYS[1], me) or nil)
-if batch > written and ARGV[4] ~= '0' then
+local mine = redis.call('HGET', KEYS[1], me) or '0 0 0 0 0 0'
+local day, _, held, held_requests = read(mine)
+local total = tonumber(string.match(mine, '%d+$'))
+if tonumber(ARGV[2]) > day then
+  day, total = tonumber(ARGV[2]), 0
+end
+local due = tonumber(ARGV[2]) == day and ARGV[3] - total or 0
+if due > 0 then
+  total = total + due
   for index = 2, 4 do
-    redis.call('INCRBY', KEYS[index], ARGV[4])
+    redis.call('INCRBY', KEYS[index], string.format('%d', due))
     if KEPT_S[index] then
       redis.call('EXPIRE', KEYS[index], KEPT_S[index])
     end
@@ -37,7 +45,7 @@ if ARGV[5] then
       redis.call('HDEL', KEYS[1], holds[index])
     elseif holds[index] ~= me and alive_until >= tonumber(since) then
       others = others + money
-      if wait > 0 and alive_until >= now + ARGV[3] - 1 and (my_wait == 0 or wait < my_wait) then
+      if wait > 0 and alive_until >= now + ARGV[4] - 1 and (my_wait == 0 or wait < my_wait) then
         must_yield = true
       end
       if alive_until < now then
@@ -53,6 +61,6 @@ if ARGV[5] then
   held_requests = math.max(kept_requests, math.min(wanted_requests, request_room))
   grant = {spent, math.min(unsettled, budget), room, held, request_room, held_requests}
 end
-local hold = string.format('%d %d %d %d %d', math.max(batch, written), now + ARGV[3], held, held_requests, my_wait)
+local hold = string.format('%d %d %d %d %d %d', day, now + ARGV[4], held, held_requests, my_wait, total)
 redis.call('HSET', KEYS[1], me, hold)
 return grant

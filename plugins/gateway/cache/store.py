@@ -10,13 +10,14 @@ from typing import Any, Final
 
 import structlog
 import trio
+from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown
 from plugins.gateway.cache.entries import Entry
 from plugins.gateway.cache.flights import Flight
 from plugins.gateway.config.settings import CacheSettings
 from plugins.gateway.core.lru import LruCache
-from plugins.gateway.shared_redis import SharedRedis
+from plugins.gateway.shared_redis import FAILURES, SharedRedis
 from plugins.gateway.upstream.calls import Outcome
 
 REDIS_TIMEOUT_S: Final = 0.1
@@ -57,8 +58,8 @@ class Store:
         try:
             with trio.move_on_after(REDIS_TIMEOUT_S):
                 value = await self._redis.client.get(_PREFIX + key)
-        except (ServiceUnavailable, OutcomeUnknown):
-            self._redis.is_unavailable = True
+        except FAILURES as error:
+            self._redis.failed(error)
         if value is None:
             return None
         stored_unix_ms, _, packed = value.partition(b"\n")
@@ -84,9 +85,12 @@ class Store:
         """Delete all cached answers in Redis. Raises `ServiceUnavailable` or `OutcomeUnknown` when that fails."""
         cursor = 0
         while self._redis is not None:
-            cursor, keys = await self._redis.client.scan(cursor, match=_PREFIX + b"*", count=SCAN_COUNT)
-            if keys:
-                await self._redis.client.unlink(*keys)
+            try:
+                cursor, keys = await self._redis.client.scan(cursor, match=_PREFIX + b"*", count=SCAN_COUNT)
+                if keys:
+                    await self._redis.client.unlink(*keys)
+            except RedisError as error:
+                raise OutcomeUnknown(f"Redis may still have cached answers: {error}") from error
             if not cursor:
                 return
 
@@ -96,8 +100,8 @@ class Store:
             assert self._redis is not None
             try:
                 await self._redis.client.set(_PREFIX + key, value, px=self._ttl_ms)
-            except (ServiceUnavailable, OutcomeUnknown):
-                self._redis.is_unavailable = True
+            except FAILURES as error:
+                self._redis.failed(error)
 
     def headers_of(self, entry: Entry) -> tuple[tuple[bytes, bytes], ...]:
         """The gateway's headers for a cache hit."""

@@ -12,7 +12,6 @@ from typing import Any, Final
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.gateway.budgets.redis_book import PREFIX
 from plugins.gateway.budgets.refusals import limits_unavailable
 from plugins.gateway.budgets.refusals import refusal as refusal
@@ -20,7 +19,7 @@ from plugins.gateway.budgets.reservations import Budgets, Reservation
 from plugins.gateway.config.settings import LimitsSettings
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
-from plugins.gateway.shared_redis import SharedRedis
+from plugins.gateway.shared_redis import FAILURES, SharedRedis
 
 SCRIPT: Final = (Path(__file__).parent / "limits.lua").read_text()
 RETRY_S: Final = 1.0
@@ -140,8 +139,8 @@ class SharedLimits(LocalLimits):
             with trio.move_on_after(self._settings.redis_timeout):
                 what, wait_ms = await self._call(verb, account)
                 return what.decode() if isinstance(what, bytes) else what, wait_ms
-        except (ServiceUnavailable, OutcomeUnknown):
-            self._redis.is_unavailable = True
+        except FAILURES as error:
+            self._redis.failed(error)
         return None
 
     def bill(self, key: Key, usage: Usage, cost_nano_usd: int, now_ms: int) -> None:
@@ -159,7 +158,8 @@ class SharedLimits(LocalLimits):
                 await self._has_bills.wait()
                 self._has_bills = trio.Event()
                 while self._bills:
-                    if not await self._write_one():
+                    # One account's failure must not delay the accounts on other shards.
+                    if not all([await self._write_one() for _ in range(len(self._bills))]):
                         await trio.sleep(RETRY_S)
         finally:
             with trio.move_on_after(LAST_WRITE_S, shield=True):
@@ -170,7 +170,8 @@ class SharedLimits(LocalLimits):
         bill = self._bills.pop(next(iter(self._bills)))
         try:
             await self._call("bill", bill.key, bill.tokens)
-        except (ServiceUnavailable, OutcomeUnknown):
+        except FAILURES as error:
+            self._redis.failed(error)
             # A minute's tokens are of no interest once Redis is back.
             return False
         return True
