@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any, Final
 
 import trio
+from redis.exceptions import RedisError
 
 from host.api import ClientLimiter, OutcomeUnknown, RateLimit, Redis, Scope, ServiceUnavailable
 from plugins.liveboard.access import ROOM_NAME
@@ -36,6 +37,8 @@ NEW_ROOMS: Final = RateLimit(per_s=1 / 60, burst=300)
 """Per-client room creation limit: enough for a school on one address, but too low to use up all rooms within
 minutes."""
 DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
+_NO_HINTS: Final = (*DOWN, RedisError)
+"""Redis is down, or our user has no right to the channel."""
 _ENDINGS: Final = {
     "deleted": "The owner deleted this board.",
     "expired": "This board has expired, because nobody opened it for a long time.",
@@ -142,6 +145,15 @@ class Rooms:
         except trio.WouldBlock:
             self.hints_dropped += 1
 
+    async def check_hints(self) -> None:
+        """Try a channel that belongs to no room. Raises `ServiceUnavailable` with what is limited, and why."""
+        try:
+            await self._redis.publish(CHANNEL, b"")
+            await self._pubsub.subscribe(CHANNEL)
+        except _NO_HINTS as error:
+            limited = f"drawings from other hosts and workers take up to {self.settings.poll_interval:g} s"
+            raise ServiceUnavailable(f"{limited}, and their cursors are not shown: {error}") from error
+
     def start_soon(self, function: Callable[[], Awaitable[Any]]) -> None:
         """Have a task that ends with the plugin."""
         assert self._nursery is not None, "clients come in while rooms are run"
@@ -198,7 +210,7 @@ class Rooms:
     async def _subscribe(self, name: str) -> None:
         try:
             await self._pubsub.subscribe(CHANNEL + name)
-        except DOWN as error:
+        except _NO_HINTS as error:
             self._logger.warning("a room is not told yet what other hosts save", room=name, error=str(error))
 
     async def _run_room(self, room: Room) -> None:
@@ -235,7 +247,7 @@ class Rooms:
         async for room, data in self._hints_out:
             try:
                 await self._redis.publish(CHANNEL + room, data)
-            except DOWN:
+            except _NO_HINTS:
                 # The next poll of the others finds what matters.
                 await trio.sleep(0.05)
 

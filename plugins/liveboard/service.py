@@ -89,8 +89,9 @@ class Liveboard:
         await self.store.ping()
 
     async def check_redis(self) -> None:
-        """Redis answers. Without it other hosts' operations come within `poll_interval`, and their presence not at
-        all."""
+        """Redis carries hints. Without them other hosts' operations come within `poll_interval`, and their presence
+        not at all."""
+        await self.rooms.check_hints()
         await self.ctx.redis.ping()
 
     async def _on_worker_message(self, message: dict[str, Any]) -> None:

@@ -253,29 +253,30 @@ class Store:
         """Raise the floor, move whole operations to the archive, and put the pruned ones in their place.
 
         Another host may have pruned the same operations, or raised the floor further. Its work stays as it is.
+        It is one statement, so a host that freezes cannot keep the room's row locked against the others.
         """
-        async with self._postgres.transaction() as connection:
-            await connection.execute(
-                "UPDATE liveboard.rooms SET floor = greatest(floor, %s), version = version + 1 WHERE id = %s",
-                (floor, room),
-            )
-            await connection.execute(
-                """WITH whole AS (
-                       SELECT o.room, o.rev, o.data, p.data AS pruned FROM liveboard.operations AS o
-                       JOIN unnest(%s::bytea[], %s::bigint[], %s::bytea[]) AS p (site, seq, data) USING (site, seq)
-                       WHERE o.room = %s AND o.data <> p.data
-                   ), archived AS (
-                       INSERT INTO liveboard.archive SELECT room, rev, data FROM whole ON CONFLICT DO NOTHING
-                   )
-                   UPDATE liveboard.operations AS o SET data = whole.pruned
-                   FROM whole WHERE o.room = whole.room AND o.rev = whole.rev""",
-                (
-                    [entry.operation.site for entry in entries],
-                    [entry.operation.seq for entry in entries],
-                    [entry.data for entry in entries],
-                    room,
-                ),
-            )
+        await self._postgres.execute(
+            """WITH room AS (
+                   UPDATE liveboard.rooms SET floor = greatest(floor, %s), version = version + 1
+                   WHERE id = %s RETURNING id
+               ), whole AS (
+                   SELECT o.room, o.rev, o.data, p.data AS pruned FROM liveboard.operations AS o
+                   JOIN unnest(%s::bytea[], %s::bigint[], %s::bytea[]) AS p (site, seq, data) USING (site, seq)
+                   WHERE o.room = (SELECT id FROM room) AND o.data <> p.data
+               ), replaced AS (
+                   UPDATE liveboard.operations AS o SET data = whole.pruned FROM whole
+                   WHERE o.room = whole.room AND o.rev = whole.rev AND o.data = whole.data
+                   RETURNING whole.room, whole.rev, whole.data
+               )
+               INSERT INTO liveboard.archive SELECT room, rev, data FROM replaced ON CONFLICT DO NOTHING""",
+            (
+                floor,
+                room,
+                [entry.operation.site for entry in entries],
+                [entry.operation.seq for entry in entries],
+                [entry.data for entry in entries],
+            ),
+        )
 
     async def trim_archive(self, room: str, bytes_max: int) -> None:
         """Drop the oldest operations of a room's archive until the rest fits `bytes_max`."""
