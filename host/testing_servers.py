@@ -2,7 +2,8 @@
 
 The servers start once per session, when first asked for, as `python -m host.services.embedded`: the test's process
 runs no Trio for them, and they end with it, however it ends. Set TEST_POSTGRES_URL or TEST_REDIS_URL to use servers
-that run already; the role there needs CREATEDB, and the Redis is emptied by FLUSHDB.
+that run already; the role there needs CREATEDB, and the Redis is emptied by FLUSHDB. The URL of one node of a
+Redis Cluster works too.
 """
 
 import itertools
@@ -11,7 +12,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
@@ -137,9 +138,12 @@ def redis_server_url() -> Iterator[str]:
 @pytest.fixture
 def redis_url(redis_server_url: str) -> str:
     """The session's Redis, emptied before the test, scripts included."""
-    from redis import Redis
+    from redis import Redis, RedisCluster, ResponseError
 
-    with Redis.from_url(redis_server_url) as client:
+    is_cluster = False
+    with Redis.from_url(redis_server_url) as node, suppress(ResponseError):
+        is_cluster = bool(node.execute_command("CLUSTER", "MYID"))
+    with (RedisCluster if is_cluster else Redis).from_url(redis_server_url) as client:
         client.flushdb()
         client.script_flush()
     return redis_server_url

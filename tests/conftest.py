@@ -1,4 +1,8 @@
-"""Settings and clean-up for every test."""
+"""Settings and clean-up for every test.
+
+`QUARTET_TEST_SERVERS=cluster,pgbouncer pytest tests/plugins` runs the tests on a Redis Cluster of three primaries and
+behind PgBouncer in transaction mode. Either word works alone.
+"""
 
 import functools
 import os
@@ -14,6 +18,37 @@ from host.process import spare_the_collector
 # A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
 settings.register_profile("quartet", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("quartet")
+
+SERVERS = set(filter(None, os.environ.get("QUARTET_TEST_SERVERS", "").split(",")))
+if SERVERS - {"cluster", "pgbouncer"}:
+    raise pytest.UsageError("QUARTET_TEST_SERVERS takes the words cluster and pgbouncer, separated by a comma")
+
+if "cluster" in SERVERS:
+
+    @pytest.fixture(scope="session")
+    def redis_server_url():
+        from tests.servers.redis_cluster import redis_cluster
+
+        with redis_cluster(node_timeout_ms=60_000) as cluster:
+            yield cluster.nodes[0].url
+
+
+if "pgbouncer" in SERVERS:
+
+    @pytest.fixture
+    def postgres_url(postgres_url):
+        yield from _behind_pgbouncer(postgres_url)
+
+    @pytest.fixture(scope="module")
+    def module_postgres_url(module_postgres_url):
+        yield from _behind_pgbouncer(module_postgres_url)
+
+
+def _behind_pgbouncer(url):
+    from tests.servers.pgbouncer import pgbouncer
+
+    with pgbouncer(url) as bouncer:
+        yield bouncer.url
 
 
 @pytest.hookimpl(wrapper=True, optionalhook=True)
