@@ -2,6 +2,7 @@
 
 from host.services.redis.client import Redis as Redis
 from host.services.redis.client import RedisStatistics as RedisStatistics
+from host.services.redis.cluster.plans import CrossSlot as CrossSlot
 from host.services.redis.commands import Script as Script
 from host.services.redis.dedicated import Dedicated as Dedicated
 from host.services.redis.pipeline import Pipeline as Pipeline

@@ -8,35 +8,46 @@
 - no call waits longer than `timeout_s` once the connection is up, than `reconnect_wait_s` while it is being
   replaced, and none waits at all while the server is known to be down.
 
+The server may be a node of a Redis Cluster. Then there is one such connection per primary, and each command goes to the
+primary of its keys (`cluster`).
+
 Blocking commands and WATCH get a connection of their own (`dedicated`), subscriptions too (`pubsub`). MULTI and
 EXEC travel as one unit (`pipeline`).
 """
 
-from collections.abc import AsyncGenerator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import asynccontextmanager, suppress
 from dataclasses import asdict, dataclass
 from time import monotonic
-from typing import Any, Literal
+from typing import Any, Final
 
 import structlog
 import trio
+from redis.exceptions import NoPermissionError
 from trio.lowlevel import checkpoint_if_cancelled, current_task, wait_task_rescheduled
 
 from host.errors import ServiceUnavailable
 from host.services.redis.calls import Call
+from host.services.redis.cluster.dedicated import ClusterDedicated
+from host.services.redis.cluster.nodes import Nodes
+from host.services.redis.cluster.router import Router
 from host.services.redis.commands import Commands
-from host.services.redis.connection import Connection, open_connection, reconnect_delay_s
+from host.services.redis.connection import BACKOFF_FIRST_S, Connection, open_connection
 from host.services.redis.counters import Counters
 from host.services.redis.dedicated import Dedicated
-from host.services.redis.multiplexed_connection import MultiplexedConnection
+from host.services.redis.link import STABLE_S as STABLE_S
+from host.services.redis.link import Link, LinkSettings
+from host.services.redis.link import RedisState as RedisState
 from host.services.redis.pipeline import Pipeline
 from host.services.redis.pubsub import PubSub
 from host.services.redis.url import parse_redis_url
-from host.services.redis.verbs import pack, refuse_on_shared, shape, verb_of
+from host.services.redis.verbs import Packed, pack, refuse_on_shared, shape, verb_of
 
-RedisState = Literal["idle", "connecting", "ready", "down", "closed"]
-# A connection that lived this long was a good one: the next loss starts again with the shortest delay.
-STABLE_S = 5.0
+CHECK_KEY: Final = "quartet:check"
+
+
+class _FoundCluster(Exception):
+    """The URL leads to a node of a cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +57,9 @@ class RedisStatistics:
     `window_full_total` counts the writes that had to leave calls queued because `in_flight_max` were awaiting their
     replies. `replies_discarded_total` came for callers that had been cancelled. `refusals_total` are answers "not now".
     `connections_lent` are those of `dedicated` and `pubsub`.
+
+    On a cluster, `state` is "ready" only while every slot has a live primary. `primaries` counts the nodes that serve
+    slots, and `redirections_total` the replies MOVED and ASK. `in_flight_max` is per node.
     """
 
     state: RedisState
@@ -69,6 +83,8 @@ class RedisStatistics:
     window_full_total: int
     bytes_sent_total: int
     bytes_received_total: int
+    redirections_total: int = 0
+    primaries: int = 1
 
 
 class Redis(Commands):
@@ -95,24 +111,25 @@ class Redis(Commands):
         self.address = parse_redis_url(url)
         self.name = name
         self._timeout_s = timeout_s
-        self._in_flight_max = in_flight_max
-        self._connect_timeout_s = connect_timeout_s
-        self._reconnect_wait_s = reconnect_wait_s
+        self._counters = Counters()
+        log = structlog.get_logger("quartet.redis").bind(service=name)
+        self._settings = LinkSettings(
+            name, timeout_s, in_flight_max, connect_timeout_s, reconnect_wait_s, self._counters, log
+        )
         self._lent = trio.CapacityLimiter(connections_max)
-        self._multiplexed: MultiplexedConnection | None = None
-        self._state: RedisState = "idle"
-        self._reason = "its connection task is not running"
+        self._link = Link(
+            self._open_unless_cluster, str(self.address), self._settings, self._note_change, self._leave_replica
+        )
+        # Set while the URL leads to a cluster. `_link` rests then.
+        self._router: Router | None = None
         self._changed = trio.Event()
         self._nursery: trio.Nursery | None = None
         self._subscribers: set[PubSub] = set()
         # Once a server has refused a write as a replica: the next connection must lead to the primary.
         self._primary_only = False
-        self._counters = Counters()
-        self._server_version = ""
-        self._log = structlog.get_logger("quartet.redis").bind(service=name)
 
     def __repr__(self) -> str:
-        return f"<Redis {self.name} at {self.address}, {self._state}>"
+        return f"<Redis {self.name} at {self.address}, {self._state()[0]}>"
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Keep the connection until cancelled. Ready once the first attempt has succeeded or failed.
@@ -120,15 +137,18 @@ class Redis(Commands):
         To be run once, in the nursery of those who use it. Cancelled, it closes every connection and leaves no caller
         waiting.
         """
-        assert self._state == "idle", "a Redis is run once"
+        assert self._link.state == "idle", "a Redis is run once"
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
-                await self._keep_connected(task_status)
+                self._link.set_state("connecting", f"connecting to {self.address}")
+                nursery.start_soon(self._keep_connected)
+                while self._state()[0] == "connecting":
+                    await self._changed.wait()
+                task_status.started()
         finally:
-            self._nursery = None
-            self._multiplexed = None
-            self._set_state("closed", "it was closed")
+            self._nursery = self._router = None
+            self._link.set_state("closed", "it was closed")
 
     async def execute_command(self, *args: Any, **options: Any) -> Any:
         """Run a command, as in `execute_command("SET", key, value, "NX")`; returns redis-py's shape of its reply.
@@ -142,14 +162,18 @@ class Redis(Commands):
             redis.exceptions.ResponseError: every other error reply.
             redis.exceptions.DataError: arguments that cannot be sent.
             HostError: a command that would hold up or change the connection for everybody.
+            CrossSlot: on a cluster, a command that cannot be split has keys in several slots; nothing was sent.
         """
         verb = verb_of(args[0])
         if verb.is_risky:
             refuse_on_shared(verb, args)
         data = pack(verb, args)
-        multiplexed = self._multiplexed
+        multiplexed = self._link.multiplexed
         if multiplexed is None:
-            multiplexed = await self._wait_for_connection()
+            if (router := await self._wait_for_server()) is not None:
+                return shape(verb, await router.execute((verb, args, data)), options)
+            multiplexed = self._link.multiplexed
+            assert multiplexed is not None
         if not multiplexed.calls.awaiting:
             # It will be written at once: too late then to take it back from a caller that is already cancelled.
             await checkpoint_if_cancelled()
@@ -159,7 +183,8 @@ class Redis(Commands):
 
     def pipeline(self, transaction: bool = True) -> Pipeline:
         """Commands to be staged and then sent as one unit, by default within MULTI and EXEC."""
-        return Pipeline(self._execute_packed, transaction=transaction)  # type: ignore[abstract]
+        execute_batch = self._execute_on_cluster if self._link.multiplexed is None else None
+        return Pipeline(self._execute_packed, transaction=transaction, execute_batch=execute_batch)  # type: ignore[abstract]
 
     @asynccontextmanager
     async def dedicated(self) -> AsyncGenerator[Dedicated]:
@@ -170,7 +195,7 @@ class Redis(Commands):
                 `timeout_s`.
         """
         async with self._lend():
-            dedicated = Dedicated(await self._open(), self._timeout_s)  # type: ignore[abstract]
+            dedicated = await self._open_dedicated()
             try:
                 yield dedicated
             finally:
@@ -186,8 +211,10 @@ class Redis(Commands):
         """
         async with self._lend():
             if self._nursery is None:
-                raise ServiceUnavailable(f"Redis {self.name}: {self._reason}")
-            pubsub = PubSub(self._open, timeout_s=self._timeout_s, queue_items=queue_items, queue_bytes=queue_bytes)
+                raise ServiceUnavailable(f"Redis {self.name}: {self._link.reason}")
+            pubsub = PubSub(
+                self._open_subscriber, timeout_s=self._timeout_s, queue_items=queue_items, queue_bytes=queue_bytes
+            )
             self._nursery.start_soon(pubsub.run)
             self._subscribers.add(pubsub)
             try:
@@ -196,94 +223,123 @@ class Redis(Commands):
                 self._subscribers.discard(pubsub)
                 pubsub.close()
 
+    async def check_health(self) -> None:
+        """Raise unless the server takes writes; on a cluster, unless every slot has a primary that takes writes.
+
+        It changes no data.
+
+        Raises:
+            ServiceUnavailable, OutcomeUnknown: the message says what is wrong.
+        """
+        keys = [CHECK_KEY]
+        if (router := await self._wait_for_server()) is not None:
+            state, reason = router.nodes.state()
+            if state == "down":
+                raise ServiceUnavailable(f"Redis {self.name}: {reason}")
+            keys = router.nodes.key_per_primary(CHECK_KEY)
+        try:
+            for key in keys:
+                # Nothing is written for an empty value, and yet the server refuses this like any other write.
+                await self.execute_command("SETRANGE", key, 0, "")
+        except NoPermissionError:
+            # A user who may not PING has had an answer all the same.
+            with suppress(NoPermissionError):
+                await self.execute_command("PING")
+
     def statistics(self) -> RedisStatistics:
         """A snapshot; costs nothing worth mentioning."""
-        calls = self._multiplexed.calls if self._multiplexed is not None else None
+        nodes = self._router.nodes if self._router is not None else None
+        links = [node.link for node in nodes.all] if nodes is not None else [self._link]
+        queues = [link.multiplexed.calls for link in links if link.multiplexed is not None]
+        state, reason = self._state()
         return RedisStatistics(
-            state=self._state,
-            reason=self._reason,
-            server_version=self._server_version,
+            state=state,
+            reason=reason,
+            server_version=next((link.server_version for link in links if link.server_version), ""),
             connections_lent=self._lent.borrowed_tokens,
             connections_lent_max=int(self._lent.total_tokens),
-            in_flight=len(calls.awaiting) if calls else 0,
-            in_flight_max=self._in_flight_max,
-            queued=len(calls.queued) if calls else 0,
+            in_flight=sum(len(calls.awaiting) for calls in queues),
+            in_flight_max=self._settings.in_flight_max,
+            queued=sum(len(calls.queued) for calls in queues),
+            primaries=len(nodes.primaries or links) if nodes is not None else 1,
             **asdict(self._counters),
         )
 
+    def _state(self) -> tuple[RedisState, str]:
+        return self._router.nodes.state() if self._router is not None else (self._link.state, self._link.reason)
+
     async def _execute_packed(self, data: bytes, due: int) -> list[Any]:
-        multiplexed = self._multiplexed or await self._wait_for_connection()
+        if self._link.multiplexed is None and await self._wait_for_server() is not None:
+            raise ServiceUnavailable(f"Redis {self.name} has become a cluster since the pipeline was begun")
         await checkpoint_if_cancelled()
-        call = Call(current_task(), data, monotonic() + self._timeout_s, due, [])
-        multiplexed.start(call)
-        replies: list[Any] = await wait_task_rescheduled(call.abort)
-        return replies
+        return await self._link.exchange(data, due)
 
-    async def _wait_for_connection(self) -> MultiplexedConnection:
-        """Wait for a connection that is being replaced, but not when the last attempt to replace it has failed."""
+    async def _execute_on_cluster(self, batch: Sequence[Packed], is_transaction: bool) -> list[Any] | None:
+        router = await self._wait_for_server()
+        return None if router is None else await router.execute_batch(batch, is_transaction)
+
+    async def _wait_for_server(self) -> Router | None:
+        """Return the router of a cluster, or None when the single server is connected.
+
+        It waits for a connection that is being replaced, but not when the last attempt to replace it has failed.
+        """
+        if self._router is not None and self._router.nodes.topology is not None:
+            return self._router
         await checkpoint_if_cancelled()
-        with trio.move_on_after(self._reconnect_wait_s):
-            while self._state == "connecting":
+        with trio.move_on_after(self._settings.reconnect_wait_s):
+            while self._state()[0] == "connecting":
                 await self._changed.wait()
-        if self._multiplexed is not None:
-            return self._multiplexed
+        if self._link.multiplexed is not None or (self._router is not None and self._router.nodes.topology is not None):
+            return self._router
         self._counters.calls_unavailable_total += 1
-        raise ServiceUnavailable(f"Redis {self.name} is not there: {self._reason}")
+        raise ServiceUnavailable(f"Redis {self.name} is not there: {self._state()[1]}")
 
-    async def _keep_connected(self, task_status: trio.TaskStatus[None]) -> None:
-        failures = 0
-        is_started = False
+    async def _keep_connected(self) -> None:
         while True:
-            if self._state != "down":
-                self._set_state("connecting", f"connecting to {self.address}" if not failures else self._reason)
-            connection: Connection | None = None
-            try:
-                connection = await self._open()
-            except ServiceUnavailable as error:
-                failures += 1
-                self._counters.connect_failures_total += 1
-                if self._state != "down":
-                    self._log.warning("Redis is down", reason=str(error))
-                self._set_state("down", str(error))
-            if not is_started:
-                is_started = True
-                task_status.started()
-            if connection is not None:
-                began_s = monotonic()
-                await self._serve(connection)
-                failures = 1 if monotonic() - began_s >= STABLE_S else failures + 1
-            await trio.sleep(reconnect_delay_s(failures))
-
-    async def _serve(self, connection: Connection) -> None:
-        multiplexed = MultiplexedConnection(
-            connection, self._counters, timeout_s=self._timeout_s, in_flight_max=self._in_flight_max
-        )
-        self._counters.connections_opened_total += 1
-        self._server_version = connection.server_version
-        self._multiplexed = multiplexed
-        if self._state == "down" or self._counters.connections_lost_total:
-            self._log.info("Redis is back", version=connection.server_version)
-        self._set_state("ready", "")
-        try:
-            reason = await multiplexed.run()
-        finally:
-            self._multiplexed = None
-            self._counters.connections_lost_total += 1
-        self._log.warning(
-            "the connection to Redis was lost", reason=reason, unknown=multiplexed.unknown, unsent=multiplexed.unsent
-        )
-        if not multiplexed.calls.errors.is_replica:
-            self._set_state("connecting", f"the connection was lost: {reason}")
-            return
-        self._primary_only = True
-        self._set_state("down", reason)
-        for subscriber in self._subscribers:
-            subscriber.reconnect(reason)
+            with suppress(_FoundCluster):
+                await self._link.run()
+            nodes = Nodes(
+                self.address,
+                self._settings,
+                on_change=self._note_change,
+                on_new_home=self._move_subscribers,
+                on_loss=self._report_gap,
+            )
+            self._router, self._primary_only = Router(nodes), False
+            await nodes.run()
+            self._router = None
+            self._link.set_state("connecting", f"connecting to {self.address}")
+            # An address that leads to a cluster and to a single server in turn must not make this loop spin.
+            await trio.sleep(BACKOFF_FIRST_S)
 
     async def _open(self) -> Connection:
+        settings = self._settings
         return await open_connection(
-            self.address, f"quartet:{self.name}", self._connect_timeout_s, primary_only=self._primary_only
+            self.address, settings.client_name, settings.connect_timeout_s, primary_only=self._primary_only
         )
+
+    async def _open_unless_cluster(self) -> Connection:
+        connection = await self._open()
+        if connection.mode == "cluster":
+            connection.close()
+            raise _FoundCluster
+        return connection
+
+    async def _open_dedicated(self) -> Dedicated:
+        if self._router is None:
+            with suppress(_FoundCluster):
+                return Dedicated(await self._open_unless_cluster(), self._timeout_s)  # type: ignore[abstract]
+        if (router := await self._wait_for_server()) is None:
+            raise ServiceUnavailable(f"Redis {self.name} is changing between a cluster and a single server")
+        return ClusterDedicated(router.nodes)  # type: ignore[abstract]
+
+    async def _open_subscriber(self) -> Connection:
+        if self._router is not None:
+            return await self._router.nodes.connect_home()
+        try:
+            return await self._open_unless_cluster()
+        except _FoundCluster:
+            raise ServiceUnavailable("the nodes of the cluster are not known yet") from None
 
     @asynccontextmanager
     async def _lend(self) -> AsyncGenerator[None]:
@@ -299,7 +355,18 @@ class Redis(Commands):
         finally:
             self._lent.release_on_behalf_of(borrower)
 
-    def _set_state(self, state: RedisState, reason: str) -> None:
-        self._state, self._reason = state, reason
+    def _leave_replica(self, reason: str) -> None:
+        self._primary_only = True
+        self._move_subscribers(reason)
+
+    def _move_subscribers(self, reason: str) -> None:
+        for subscriber in self._subscribers:
+            subscriber.reconnect(reason)
+
+    def _report_gap(self) -> None:
+        for subscriber in self._subscribers:
+            subscriber.report_gap()
+
+    def _note_change(self) -> None:
         self._changed.set()
         self._changed = trio.Event()

@@ -20,3 +20,4 @@ class Counters:
     window_full_total: int = 0
     bytes_sent_total: int = 0
     bytes_received_total: int = 0
+    redirections_total: int = 0

@@ -23,7 +23,7 @@ class Dedicated(Commands):
     def __init__(self, connection: Connection, timeout_s: float) -> None:
         self._connection = connection
         self._timeout_s = timeout_s
-        self._closed_because = ""
+        self.closed_because = ""
         self._is_busy = False
 
     def pipeline(self, transaction: bool = True) -> Pipeline:
@@ -44,18 +44,24 @@ class Dedicated(Commands):
         if verb.is_risky:
             refuse_out_of_step(verb, args)
         timeout_s = self._timeout_s + (block_s(verb, args) or 0.0)
-        reply = (await self._exchange(pack(verb, args), 1, timeout_s))[0]
+        reply = (await self.exchange(pack(verb, args), 1, timeout_s))[0]
         return shape(verb, reply, options)
 
     async def _execute_packed(self, data: bytes, due: int) -> list[Any]:
-        return await self._exchange(data, due, self._timeout_s)
+        return await self.exchange(data, due, self._timeout_s)
 
-    async def _exchange(self, data: bytes, due: int, timeout_s: float) -> list[Any]:
+    async def _require_usable(self) -> None:
         if self._is_busy:
             raise trio.BusyResourceError("another task is using this dedicated Redis connection: open one per task")
         await trio.lowlevel.checkpoint_if_cancelled()
-        if self._closed_because:
-            raise ServiceUnavailable(f"this dedicated Redis connection is closed: {self._closed_because}")
+        if self.closed_because:
+            raise ServiceUnavailable(f"this dedicated Redis connection is closed: {self.closed_because}")
+
+    async def exchange(self, data: bytes, due: int, timeout_s: float) -> list[Any]:
+        """Send `data` and return the `due` replies to it. It raises as `execute_command`, but returns error replies."""
+        if self._connection.ended_because:
+            self.close(self._connection.ended_because)
+        await self._require_usable()
         self._is_busy = True
         try:
             with trio.move_on_after(timeout_s):
@@ -71,11 +77,9 @@ class Dedicated(Commands):
             raise
         finally:
             self._is_busy = False
-        raise OutcomeUnknown(
-            f"the dedicated connection to Redis was lost before the reply came: {self._closed_because}"
-        )
+        raise OutcomeUnknown(f"the dedicated connection to Redis was lost before the reply came: {self.closed_because}")
 
     def close(self, reason: str) -> None:
         """Close at once; later commands are refused with `reason`."""
-        self._closed_because = self._closed_because or reason
+        self.closed_because = self.closed_because or reason
         self._connection.close()

@@ -1,6 +1,6 @@
 """Commands written as one batch, never interleaved with others; also atomic within MULTI and EXEC."""
 
-from collections.abc import Awaitable, Callable, Generator
+from collections.abc import Awaitable, Callable, Generator, Sequence
 from types import TracebackType
 from typing import Any, ClassVar, Final, NoReturn, Self
 
@@ -8,12 +8,14 @@ from redis.exceptions import DataError, ExecAbortError, ResponseError, WatchErro
 
 from host.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.commands import Commands
-from host.services.redis.verbs import Verb, pack, refuse_on_shared, shape, verb_of
+from host.services.redis.verbs import Packed, Verb, pack, refuse_on_shared, shape, verb_of
 
 # All of it is held in memory here and, with MULTI, at the server, which runs it in one go while everybody else waits.
 COMMANDS_MAX: Final = 10_000
 
 ExecutePacked = Callable[[bytes, int], Awaitable[list[Any]]]
+# Runs commands on a cluster, as a transaction or not. Returns None, and sends nothing, if the server is a single one.
+ExecuteBatch = Callable[[Sequence[Packed], bool], Awaitable[list[Any] | None]]
 _MULTI: Final = pack(verb_of("MULTI"), ("MULTI",))
 _EXEC: Final = pack(verb_of("EXEC"), ("EXEC",))
 
@@ -23,11 +25,17 @@ class Pipeline(Commands):
 
     For one task. A `transaction` is all or nothing at the server, but not a rollback: a command that fails when it is
     run leaves the effects of the others (Redis documentation, "Transactions").
+
+    On a cluster, the keys of a transaction need one hash tag. Other pipelines are split by node, and keep their order
+    per key.
     """
 
     is_staging: ClassVar[bool] = True
 
-    def __init__(self, execute_packed: ExecutePacked, *, transaction: bool) -> None:
+    def __init__(
+        self, execute_packed: ExecutePacked, *, transaction: bool, execute_batch: ExecuteBatch | None = None
+    ) -> None:
+        self._execute_batch = execute_batch
         self._execute_packed = execute_packed
         self._transaction = transaction
         self._staged: list[tuple[Verb, tuple[Any, ...], dict[str, Any]]] = []
@@ -76,6 +84,7 @@ class Pipeline(Commands):
         Raises:
             redis.exceptions.ResponseError: of the first command that failed; with `raise_on_error=False` it stands
                 among the replies instead. A transaction that the server refused to queue is raised either way.
+            CrossSlot: on a cluster, keys that must share a slot do not; nothing was sent.
             redis.exceptions.WatchError: a watched key has changed; nothing was done.
             ServiceUnavailable: nothing was done. With `raise_on_error=False` it stands among the replies instead, for a
                 command that the server cannot do now.
@@ -86,11 +95,15 @@ class Pipeline(Commands):
         if not staged:
             return []
         packed = [pack(verb, args) for verb, args, _ in staged]
-        if self._transaction:
-            data = b"".join([_MULTI, *packed, _EXEC])
-            replies = self._executed(staged, await self._execute_packed(data, len(packed) + 2))
-        else:
+        replies = None
+        if self._execute_batch is not None:
+            batch = [(verb, args, data) for (verb, args, _), data in zip(staged, packed, strict=True)]
+            replies = await self._execute_batch(batch, self._transaction)
+        if replies is None:
+            packed = [_MULTI, *packed, _EXEC] if self._transaction else packed
             replies = await self._execute_packed(b"".join(packed), len(packed))
+        if self._transaction:
+            replies = self._executed(staged, replies)
         results = [_shape(command, reply) for command, reply in zip(staged, replies, strict=True)]
         for place, result in enumerate(results):
             if isinstance(result, Exception):
@@ -125,7 +138,9 @@ def _shape(command: tuple[Verb, tuple[Any, ...], dict[str, Any]], reply: Any) ->
 
 def _raise_for_unit(error: Exception, results: list[Any]) -> NoReturn:
     """Raise the first error among the results. `ServiceUnavailable` says that nothing was done, and must be true."""
-    if isinstance(error, ServiceUnavailable) and not all(isinstance(result, Exception) for result in results):
+    if isinstance(error, ServiceUnavailable) and any(
+        isinstance(result, OutcomeUnknown) or not isinstance(result, Exception) for result in results
+    ):
         raise OutcomeUnknown(f"the pipeline was carried out in part: {error}") from error
     raise error
 

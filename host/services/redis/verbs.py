@@ -45,6 +45,9 @@ class Verb:
     is_risky: bool
 
 
+# A command's verb, its arguments with the name first, and its bytes.
+Packed = tuple[Verb, tuple[Any, ...], bytes]
+
 # A client that is never connected: only it hands out the functions that shape replies.
 _CALLBACKS: Final[dict[str, Callable[..., Any]]] = dict(redis.Redis(protocol=2).response_callbacks)
 _VERBS: Final[dict[Any, Verb]] = {}

@@ -118,7 +118,7 @@ async def test_storm_finds_the_bug_it_looks_for(server, monkeypatch):
     async with running(server.url) as redis:
 
         def abort(call, _):
-            awaiting = redis._multiplexed.calls.awaiting
+            awaiting = redis._link.multiplexed.calls.awaiting
             if call in awaiting:
                 awaiting.remove(call)
             call.task = None
