@@ -164,16 +164,15 @@ def test_server_with_another_protocol_is_a_failure_at_every_address(problems: Do
     assert "check [redis] url" in found["failure Redis"]
 
 
-def test_server_that_stalls_after_the_login_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
-    ended = threading.Event()
+def test_silent_server_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(servers, "ANSWER_TIMEOUT_S", 0.01)
-    monkeypatch.setattr(servers, "check_redis", lambda url: Finding("Redis", "ok", "answers"))
-    monkeypatch.setattr(servers, "check_redis_memory", lambda url: ended.wait())
-    try:
-        last = servers.redis_findings(ServiceUrl(f"redis://{CLOSED}"))[-1]
-        assert (last.state, last.found) == ("failure", "the server did not answer within 0.01 s")
-    finally:
-        ended.set()
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        for found in (
+            servers.check_redis(ServiceUrl(f"redis://{address}")),
+            servers.check_postgres(ServiceUrl(f"postgresql://{address}/d")),
+        ):
+            assert (found.state, found.found) == ("failure", "the server did not answer within 0.01 s")
 
 
 def test_malformed_and_unknown_addresses_are_failures(problems: Doctor, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -188,7 +187,7 @@ def test_malformed_and_unknown_addresses_are_failures(problems: Doctor, monkeypa
     assert all("unknown name" in found[f"failure {subject}"] for subject in ("listener", "Postgres", "Redis"))
     found = problems(*NO_PLUGINS, *(item.format("a..b") for item in sets[1:]), "--url=http://a..b")
     assert all("malformed" in found[f"failure {subject}"] for subject in ("front door", "Postgres", "Redis"))
-    assert "malformed" in servers.check_redis(ServiceUrl(f"redis://{CLOSED}?colour=red")).found
+    assert "'colour'" in servers.check_redis(ServiceUrl(f"redis://{CLOSED}?colour=red")).found
 
 
 def test_mistake_under_server_keeps_the_default_address_from_being_asked(

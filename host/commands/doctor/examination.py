@@ -73,7 +73,7 @@ class Examination:
             if settings.postgres.url.is_embedded:
                 yield Check("Postgres data", partial(servers.check_embedded_data, folder))
         yield Check("Postgres", partial(servers.postgres_findings, settings, self._inventory))
-        yield Check("Redis", partial(servers.redis_findings, settings.redis.url))
+        yield Check("Redis", partial(servers.redis_findings, settings, self._inventory))
 
     def _read_settings(self) -> list[Finding]:
         try:

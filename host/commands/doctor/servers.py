@@ -4,55 +4,61 @@ Each check imports its client library itself, so that a damaged library fails on
 """
 
 import os
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import trio
 
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
 from host.errors import HostError
+from host.external_servers import examine_postgres, examine_redis, users_of
 from host.inventory import Inventory
 from host.secret import ServiceUrl
 from host.services.embedded import cluster
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
+from host.services.obstacles import Obstacle
+
+if TYPE_CHECKING:
+    from host.services.postgres.examination import Examination as PostgresExamination
+    from host.services.redis.examination import Examination as RedisExamination
+
+T = TypeVar("T")
 
 CONNECT_TIMEOUT_S: Final = 3.0
-# For all checks of one server. The libraries' own timeouts miss a server that lets us in and then stalls.
+# For all checks of one server.
 ANSWER_TIMEOUT_S: Final = 20.0
 # Hosts whose clocks differ by more show each other's deadlines and "last heard" wrongly.
 CLOCK_SKEW_MAX_S: Final = 1.0
 
-# What the superuser's reserve and the connections that are open leave, this look's own not counted.
-_POSTGRES_ROOM: Final = """
-    SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-        - (SELECT count(*)::int FROM pg_stat_activity WHERE backend_type = 'client backend') + 1"""
-
 
 def postgres_findings(settings: Settings, inventory: Inventory) -> list[Finding]:
-    """Check the configured Postgres; if it answers at a URL, also its room and its clock."""
-    url = settings.postgres.url
+    """Check the configured Postgres; if it answers at a URL, also its set-up, its room and its clock."""
+    if settings.postgres.url.is_embedded:
+        return [check_postgres(settings.postgres.url)]
+    found = _examined("Postgres", partial(examine_postgres, settings, users_of("postgres", inventory)))
+    if isinstance(found, Finding):
+        return [found]
+    findings = _judge_set_up("Postgres", found.description, found.obstacles)
+    if findings[0].state == "ok":
+        findings += _judge_postgres_server(found, pool_connections(inventory, settings))
+    return findings
 
-    def look() -> Iterator[Finding]:
-        yield (first := check_postgres(url))
-        if first.state == "ok" and not url.is_embedded:
-            yield from check_postgres_server(url, pool_connections(inventory, settings))
 
-    return list(look()) if url.is_embedded else _in_time("Postgres", look())
-
-
-def redis_findings(url: ServiceUrl) -> list[Finding]:
-    """Check the configured Redis; if it answers at a URL, also its memory."""
-
-    def look() -> Iterator[Finding]:
-        yield (first := check_redis(url))
-        if first.state == "ok" and not url.is_embedded:
-            yield check_redis_memory(url)
-
-    return list(look()) if url.is_embedded else _in_time("Redis", look())
+def redis_findings(settings: Settings, inventory: Inventory) -> list[Finding]:
+    """Check the configured Redis; if it answers at a URL, also its set-up and its memory."""
+    if settings.redis.url.is_embedded:
+        return [check_redis(settings.redis.url)]
+    found = _examined("Redis", partial(examine_redis, settings, users_of("redis", inventory)))
+    if isinstance(found, Finding):
+        return [found]
+    findings = _judge_set_up("Redis", found.description, found.obstacles)
+    if findings[0].state == "ok":
+        findings.append(_judge_eviction(found))
+    return findings
 
 
 def check_embedded_data(data_dir: Path) -> Iterator[Finding]:
@@ -83,17 +89,8 @@ def check_postgres(url: ServiceUrl) -> Finding:
     """Whether the embedded Postgres has its programs, or the one at `url` answers and lets us in."""
     if url.is_embedded:
         return _check_embedded("Postgres", lambda: f"version {find_postgres(server_user(), None).version}")
-    import psycopg
-
-    try:
-        with psycopg.connect(url.reveal(), connect_timeout=int(CONNECT_TIMEOUT_S)) as connection:
-            found = f"version {connection.info.server_version // 10_000} answers"
-    except (psycopg.Error, UnicodeError) as error:
-        # libpq names host, port, user and database in its errors, and no password; but a malformed URL is quoted.
-        malformed = isinstance(error, (psycopg.ProgrammingError, UnicodeError))
-        reason = "the URL is malformed" if malformed else str(error).strip().splitlines()[0]
-        return Finding("Postgres", "failure", reason, 'check [postgres] url, or set it to "embedded"')
-    return Finding("Postgres", "ok", found)
+    found = _examined_postgres(url)
+    return found if isinstance(found, Finding) else _judge_set_up("Postgres", found.description, found.obstacles)[0]
 
 
 def pool_connections(inventory: Inventory, settings: Settings) -> int:
@@ -108,22 +105,8 @@ def pool_connections(inventory: Inventory, settings: Settings) -> int:
 
 def check_postgres_server(url: ServiceUrl, needed: int) -> Iterator[Finding]:
     """Whether a Postgres that answers has room for one host's connections, and the same time as this machine."""
-    import psycopg
-
-    try:
-        with psycopg.connect(url.reveal(), connect_timeout=int(CONNECT_TIMEOUT_S)) as connection:
-            row = connection.execute(_POSTGRES_ROOM).fetchone()
-            before_s = time.time()
-            clock = connection.execute("SELECT extract(epoch FROM clock_timestamp())::float8").fetchone()
-            after_s = time.time()
-    except psycopg.Error:
-        yield Finding("Postgres", "failure", "it was lost while it was looked at", "try again")
-        return
-    assert row is not None
-    assert clock is not None
-    yield judge_room(needed, row[0])
-    # The server read its clock somewhere between the two moments.
-    yield judge_clock(max(before_s - clock[0], clock[0] - after_s, 0.0))
+    found = _examined_postgres(url)
+    yield from [found] if isinstance(found, Finding) else _judge_postgres_server(found, needed)
 
 
 def judge_room(needed: int, room: int) -> Finding:
@@ -145,15 +128,8 @@ def judge_clock(skew_s: float) -> Finding:
 
 def check_redis_memory(url: ServiceUrl) -> Finding:
     """Check that a reachable Redis does not evict keys, because it stores locks and seats."""
-    import redis
-
-    timeouts = {"socket_timeout": CONNECT_TIMEOUT_S, "socket_connect_timeout": CONNECT_TIMEOUT_S}
-    try:
-        with redis.Redis.from_url(url.reveal(), **timeouts) as client:
-            memory = client.info("memory")
-    except redis.RedisError:
-        return Finding("Redis memory", "failure", "it was lost while it was looked at", "try again")
-    return judge_redis_memory(memory.get("maxmemory_policy", "noeviction"), memory.get("maxmemory", 0))
+    found = _examined_redis(url)
+    return found if isinstance(found, Finding) else _judge_eviction(found)
 
 
 def judge_redis_memory(policy: str, bytes_max: int) -> Finding:
@@ -170,27 +146,8 @@ def check_redis(url: ServiceUrl) -> Finding:
     """Whether the embedded Redis has its program, or the one at `url` answers and lets us in."""
     if url.is_embedded:
         return _check_embedded("Redis", lambda: f"version {find_redis(server_user()).version}")
-    import redis
-
-    mend = 'check [redis] url, or set it to "embedded"'
-    timeouts = {"socket_timeout": CONNECT_TIMEOUT_S, "socket_connect_timeout": CONNECT_TIMEOUT_S}
-    try:
-        client = redis.Redis.from_url(url.reveal(), **timeouts)
-        # redis-py passes an unknown parameter on to the connection, which refuses it.
-        client.connection_pool.make_connection()
-    except (ValueError, TypeError):
-        return Finding("Redis", "failure", "the URL is malformed", mend)
-    try:
-        with client:
-            found = f"version {client.info('server')['redis_version']} answers"
-    except UnicodeError:
-        return Finding("Redis", "failure", "the URL is malformed", mend)
-    except (redis.InvalidResponse, ValueError, TypeError, LookupError, AttributeError):
-        # redis-py takes the shape of a reply for granted.
-        return Finding("Redis", "failure", "the server there does not speak the Redis protocol", mend)
-    except (redis.RedisError, OSError) as error:
-        return Finding("Redis", "failure", str(error), mend)
-    return Finding("Redis", "ok", found)
+    found = _examined_redis(url)
+    return found if isinstance(found, Finding) else _judge_set_up("Redis", found.description, found.obstacles)[0]
 
 
 def _check_embedded(subject: str, look: Callable[[], str]) -> Finding:
@@ -200,17 +157,54 @@ def _check_embedded(subject: str, look: Callable[[], str]) -> Finding:
         return Finding(subject, "failure", str(error))
 
 
-def _in_time(subject: str, findings: Iterator[Finding]) -> list[Finding]:
-    """The findings that come within ANSWER_TIMEOUT_S, and then a failure. A thread that hangs is left behind."""
-    found: list[Finding] = []
+def _examined_postgres(url: ServiceUrl) -> "PostgresExamination | Finding":
+    from host.services.postgres.examination import examine
 
-    async def collect() -> None:
+    return _examined("Postgres", partial(examine, url.reveal()))
+
+
+def _examined_redis(url: ServiceUrl) -> "RedisExamination | Finding":
+    from host.services.redis.examination import examine
+
+    return _examined("Redis", partial(examine, url.reveal()))
+
+
+def _examined(subject: str, examine: Callable[[], Awaitable[T]]) -> T | Finding:
+    """The result of the examination, or the failure that says why there is none."""
+
+    async def in_time() -> T:
         with trio.fail_after(ANSWER_TIMEOUT_S):
-            await trio.to_thread.run_sync(found.extend, findings, abandon_on_cancel=True)
+            return await examine()
 
     try:
-        trio.run(collect)
+        return trio.run(in_time)
     except trio.TooSlowError:
-        late = f"the server did not answer within {ANSWER_TIMEOUT_S:g} s"
-        return [*found, Finding(subject, "failure", late, f"check the server and [{subject.lower()}] url")]
-    return found
+        reason = f"the server did not answer within {ANSWER_TIMEOUT_S:g} s"
+    except HostError as error:
+        reason = str(error)
+    return Finding(subject, "failure", reason, f'check [{subject.lower()}] url, or set it to "embedded"')
+
+
+def _judge_set_up(subject: str, description: str, obstacles: Iterable[Obstacle]) -> list[Finding]:
+    """First the failures, or the description if there are none; then the warnings."""
+    failures, warnings = list[Finding](), list[Finding]()
+    for obstacle in obstacles:
+        if obstacle.is_fatal:
+            failures.append(Finding(subject, "failure", obstacle.cause, obstacle.remedy))
+        else:
+            warnings.append(Finding(subject, "warning", obstacle.cause, obstacle.remedy))
+    return [*(failures or [Finding(subject, "ok", f"it answers: {description}")]), *warnings]
+
+
+def _judge_postgres_server(found: "PostgresExamination", needed: int) -> Iterator[Finding]:
+    if found.room is not None:
+        yield judge_room(needed, found.room)
+    else:
+        yield Finding("connections", "ok", f"this host may open {needed}; the limit cannot be read from here")
+    yield judge_clock(found.clock_skew_s)
+
+
+def _judge_eviction(found: "RedisExamination") -> Finding:
+    if found.eviction_policy is None:
+        return Finding("Redis memory", "ok", "this user may not read maxmemory-policy, which should be noeviction")
+    return judge_redis_memory(found.eviction_policy, found.memory_bytes_max)
