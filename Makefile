@@ -7,7 +7,7 @@ EVERY_CORE := --numprocesses logical --dist loadfile
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life
+.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life soak-cluster
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -72,6 +72,11 @@ soak: soak-life
 ## soak-life: the judge alone: random lives of performances on two workers, with kill -9 (needs libfaketime)
 soak-life: setup
 	@$(BIN)/python -m tests.plugins.frontrow.life --minutes $(MINUTES) --seed $(SEED) --workers 2 --kills
+
+## soak-cluster: five minutes of load on the deployment of deploy/cluster while each part fails once, which writes docs/soak-cluster.md (needs nginx and PgBouncer)
+soak-cluster: MINUTES = 5
+soak-cluster: setup
+	@$(BIN)/python -m tests.soak.cluster --minutes $(MINUTES) --seed $(SEED) --report docs/soak-cluster.md
 
 ## autobahn: Autobahn's WebSocket test suite against the native engine, summary in docs/autobahn.md (needs CPython 2.7)
 autobahn: setup

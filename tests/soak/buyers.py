@@ -7,7 +7,7 @@ from typing import Any
 import httpx
 import trio
 
-from tests.soak.house import House
+from tests.soak.site import Site
 from tests.soak.visitors import AWAY, Tally, Visitor
 
 API = "/api/frontrow"
@@ -27,8 +27,13 @@ class Sold:
     refunds: set[str] = field(default_factory=set)
     runs: dict[str, str] = field(default_factory=dict)
 
+    def confirm(self, tally: Tally, order: dict[str, Any]) -> None:
+        """Note an order that a buyer saw confirmed."""
+        tally.note("orders confirmed")
+        self.confirmed[order["id"]] = (order["event_id"], tuple(order["seats"]))
 
-async def open_sale(house: House) -> Sold:
+
+async def open_sale(house: Site) -> Sold:
     """Put an arena on sale."""
     answer = await house.http.post(f"{API}/events", json={"name": "Soak", "sample": "arena", "state": "open"})
     assert answer.status_code == 201, answer.text
@@ -40,7 +45,7 @@ async def open_sale(house: House) -> Sold:
 class Buyer(Visitor):
     """One purchase a visit."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random, sold: Sold, number: int) -> None:
+    def __init__(self, house: Site, tally: Tally, lot: Random, sold: Sold, number: int) -> None:
         super().__init__(house, tally, lot)
         self._sold = sold
         self._number = number
@@ -90,8 +95,7 @@ class Buyer(Visitor):
         paid = answer.json()
         if paid["state"] != "confirmed":
             return False
-        self.tally.note("orders confirmed")
-        self._sold.confirmed[paid["id"]] = (paid["event_id"], tuple(paid["seats"]))
+        self._sold.confirm(self.tally, paid)
         return True
 
     async def _maybe_refund(self, order: dict[str, Any]) -> None:
@@ -122,7 +126,7 @@ class Buyer(Visitor):
 class Crowd(Visitor):
     """A stampede a visit."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random, sold: Sold) -> None:
+    def __init__(self, house: Site, tally: Tally, lot: Random, sold: Sold) -> None:
         super().__init__(house, tally, lot)
         self._sold = sold
 
@@ -139,12 +143,12 @@ class Crowd(Visitor):
         await self.pause(4)
 
 
-async def settle(house: House, tally: Tally, sold: Sold) -> dict[str, Any]:
+async def settle(house: Site, tally: Tally, sold: Sold) -> dict[str, Any]:
     """Compare what buyers were told with what is so now, and have the house counted."""
     owners: dict[tuple[int, int], str] = {}
     for order_id, (event_id, seats) in sold.confirmed.items():
-        state = (await house.http.get(f"{API}/orders/{order_id}")).json()["state"]
-        if order_id in sold.refunds:
+        state = (await house.http.get(f"{API}/orders/{order_id}")).json().get("state", "gone")
+        if order_id in sold.refunds and state != "gone":
             continue
         if state != "confirmed":
             tally.breach(f"buyers: order {order_id} was told to be confirmed and is {state}")
@@ -167,7 +171,7 @@ async def settle(house: House, tally: Tally, sold: Sold) -> dict[str, Any]:
     }
 
 
-async def _verdict(house: House, run_id: str, told: str) -> str:
+async def _verdict(house: Site, run_id: str, told: str) -> str:
     """A run's verdict as it is now: one whose database was away is judged once that is back.
 
     Of one that is no longer kept, what was told as it ended.

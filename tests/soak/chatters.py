@@ -6,7 +6,7 @@ from random import Random
 import httpx
 import trio
 
-from tests.soak.house import House
+from tests.soak.site import Site
 from tests.soak.visitors import AWAY, Tally, Visitor
 
 WORDS = ("amber", "birch", "cedar", "delta", "ember", "fjord", "grove", "heath", "islet", "jetty", "knoll", "lagoon")
@@ -18,7 +18,7 @@ LOUD = {429, 500, 502, 504}
 class Chatter(Visitor):
     """One question a visit. The simulated model answers with the question, so a wrong answer shows."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random, number: int) -> None:
+    def __init__(self, house: Site, tally: Tally, lot: Random, number: int) -> None:
         super().__init__(house, tally, lot)
         self._number = number
         self._asked = 0

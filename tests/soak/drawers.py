@@ -1,14 +1,16 @@
 """People who draw on Liveboard together, lose their connections, come back, and must all see one picture."""
 
 import math
+from collections.abc import Callable
 from random import Random
 
 import trio
 
+from plugins.liveboard.core.operations import OpId
 from plugins.liveboard.core.opset import OperationSet
 from tests.plugins.liveboard.conftest import Client, stroke
 from tests.plugins.liveboard.storm import UNREACHABLE
-from tests.soak.house import PATIENCE_S, House
+from tests.soak.site import PATIENCE_S, Site
 from tests.soak.visitors import Tally
 
 ROOM_LASTS_S = 30.0
@@ -17,9 +19,13 @@ STAY_S = 6.0
 
 
 class Board:
-    """One room after the other: drawn on by some, then compared."""
+    """One room after the other: drawn on by some, then compared. `acknowledged` has the strokes of each room."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random, people: int) -> None:
+    def __init__(
+        self, house: Site, tally: Tally, lot: Random, people: int, new_client: Callable[[str], Client] = Client
+    ) -> None:
+        self.acknowledged: dict[str, set[OpId]] = {}
+        self._new_client = new_client
         self._house = house
         self._tally = tally
         self._lot = lot
@@ -36,7 +42,7 @@ class Board:
 
     async def _draw_together(self, room: str) -> None:
         stop = trio.Event()
-        clients = [Client(f"person {number}") for number in range(self._people)]
+        clients = [self._new_client(f"person {number}") for number in range(self._people)]
         async with trio.open_nursery() as nursery:
             for client in clients:
                 nursery.start_soon(self._keep_drawing, client, room, stop)
@@ -67,7 +73,7 @@ class Board:
         is_done = False
         with trio.fail_after(PATIENCE_S) as patience:
             while not is_done:
-                newcomer = Client("newcomer")
+                newcomer = self._new_client("newcomer")
                 try:
                     async with newcomer.connected(self._house.url, room):
                         for client in clients:
@@ -85,6 +91,7 @@ class Board:
         self._judge(room, clients, newcomer.board)
 
     def _judge(self, room: str, clients: list[Client], truth: OperationSet) -> None:
+        self.acknowledged[room] = {id for client in clients for id in client.acknowledged}
         for client in clients:
             lost = [id for id in client.acknowledged if id not in truth]
             if lost:

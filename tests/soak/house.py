@@ -2,8 +2,7 @@
 
 import os
 import signal
-from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -11,15 +10,12 @@ from typing import Any
 import httpx
 import trio
 
-from host.api import PoolLimits, TrioTransport
+from host.api import TrioTransport
 from host.config.toml_text import toml_value
 from host.testing import HostProcess, started_host
+from tests.soak.site import CLIENT_LIMITS, CLIENT_TIMEOUT_S, PATIENCE_S, Site
 
-PATIENCE_S = 120.0
-"""How long anything may take that is to happen at all."""
-CLIENT_TIMEOUT_S = 30.0
 PLUGINS = 4
-_LIMITS = PoolLimits(connections_max=400, connections_per_origin_max=400)
 
 # What a soak needs otherwise than a site: the lab takes more than a visitor's hands would give it, and things that
 # are kept for a while are let go within the time that the soak waits for silence.
@@ -35,37 +31,20 @@ SECTIONS: dict[str, dict[str, Any]] = {
 
 
 @dataclass
-class House:
-    """One host on one folder. `life` counts its processes from 1; `is_open` is set while visitors may come in."""
+class House(Site):
+    """One host on one folder. Each of its processes is a `life`."""
 
     folder: Path
     sections: dict[str, dict[str, Any]] = field(default_factory=lambda: SECTIONS)
     workers: int = 1
-    life: int = 0
-    lab_life: int = 0
-    """Counts the Raft labs: each process that runs the plugin begins with an empty store."""
     pid: int = 0
     """The process that runs all plugins: the host itself, or the leader of its workers."""
-    url: str = ""
-    is_open: trio.Event = field(default_factory=trio.Event)
-    is_closing: trio.Event = field(default_factory=trio.Event)
-    is_running: trio.Event = field(default_factory=trio.Event)
-    """Set from the end of a start to the next kill. A host that cannot start its servers gives up, and rightly."""
-    inside: int = 0
-    """Visits under way."""
     kills: int = 0
     lines: list[str] = field(default_factory=list)
     """All that ended processes have logged."""
     _worker_pids: list[int] = field(default_factory=list)
     _stack: ExitStack = field(default_factory=ExitStack)
     _process: HostProcess | None = None
-    _http: httpx.AsyncClient | None = None
-
-    @property
-    def http(self) -> httpx.AsyncClient:
-        """A client of this life's process."""
-        assert self._http is not None
-        return self._http
 
     async def start(self) -> None:
         """Start the process, and wait until every plugin is ready."""
@@ -109,29 +88,6 @@ class House:
         self.lab_life += leader
         while pid in self._worker_pids:
             await self.until_ready()
-
-    def let_in(self) -> None:
-        """Open the doors."""
-        self.is_closing = trio.Event()
-        self.is_open.set()
-
-    async def close(self) -> None:
-        """Close the doors, wait until everybody has left, and close every connection of theirs."""
-        self.is_open = trio.Event()
-        self.is_closing.set()
-        with trio.fail_after(PATIENCE_S):
-            while self.inside:  # noqa: ASYNC110  Visits have no event.
-                await trio.sleep(0.05)
-        await self._open_client()
-
-    @contextmanager
-    def visit(self) -> Iterator[None]:
-        """Count a visit."""
-        self.inside += 1
-        try:
-            yield
-        finally:
-            self.inside -= 1
 
     async def kill(self) -> None:
         """SIGKILL, and a new process on the same folder."""
@@ -185,14 +141,9 @@ class House:
         running = self._process.output if self._process is not None and self._process.process.poll() is None else []
         return [*self.lines, *running]
 
-    async def _open_client(self) -> None:
-        """A client for what comes now; who still uses the one before loses its connections."""
-        before, self._http = self._http, self._new_client()
-        if before is not None:
-            await before.aclose()
-
     def _new_client(self) -> httpx.AsyncClient:
-        return httpx.AsyncClient(base_url=self.url, transport=TrioTransport(limits=_LIMITS), timeout=CLIENT_TIMEOUT_S)
+        transport = TrioTransport(limits=CLIENT_LIMITS)
+        return httpx.AsyncClient(base_url=self.url, transport=transport, timeout=CLIENT_TIMEOUT_S)
 
     def _write_config(self, changed: dict[str, dict[str, Any]] | None = None) -> None:
         sections = {"data": {"dir": str(self.folder / "data")}, **self.sections, **(changed or {})}

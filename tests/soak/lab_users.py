@@ -11,7 +11,7 @@ import trio
 from plugins.raft.sim.history import OPEN_US, Seen
 from plugins.raft.sim.linearizability import judge
 from quartet_raft.core.kv import MISSING, OK, Operation
-from tests.soak.house import House
+from tests.soak.site import Site
 from tests.soak.visitors import AWAY, Tally, Visitor
 
 STORE = "/api/raft/kv"
@@ -25,7 +25,7 @@ OPENED_MAX = 100
 class LabUser(Visitor):
     """One command a visit."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random, history: list[Seen], number: int) -> None:
+    def __init__(self, house: Site, tally: Tally, lot: Random, history: list[Seen], number: int) -> None:
         super().__init__(house, tally, lot)
         self._history = history
         self._number = number
@@ -94,7 +94,7 @@ def _seen(client: int, operation: Operation, called_us: int, returned_us: int, a
     return Seen(client, operation, called_us, returned_us, output, 2 * document["index"] + is_read)
 
 
-async def settle(house: House, tally: Tally, history: list[Seen]) -> dict[str, object]:
+async def settle(house: Site, tally: Tally, history: list[Seen]) -> dict[str, object]:
     """Judge what was seen, and read the lab's own checks."""
     verdicts = await trio.to_thread.run_sync(judge, history)
     for key, verdict in verdicts.items():

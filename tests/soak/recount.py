@@ -5,9 +5,12 @@ that the sale works with against them. Run it when nobody buys any more and ever
 still wait at the desk to be handed back.
 """
 
+from collections.abc import Callable
+
 import psycopg
 import trio
 
+SIMULATED_PAYMENTS = "TABLE frontrow.simulated_payments"
 # Each names what is wrong by rows, and finds none where all is well.
 STATEMENTS = {
     "a seat is in two paid orders": """
@@ -41,7 +44,7 @@ STATEMENTS = {
                 WHERE (paid.event_id, paid.buyer, paid.state) = (known.event_id, known.buyer, 'confirmed'))""",
     "the provider has other money than the order's price": """
         SELECT paid.id::text, paid.state, paid.price, payment.captured, payment.refunded
-          FROM frontrow.orders AS paid LEFT JOIN frontrow.simulated_payments AS payment ON payment.order_id = paid.id
+          FROM frontrow.orders AS paid LEFT JOIN payments AS payment ON payment.order_id = paid.id
          WHERE coalesce(payment.captured - payment.refunded,
                         CASE WHEN paid.method IN ('cash', 'terminal', 'free') THEN paid.captured - paid.refunded END, 0)
                - (SELECT coalesce(sum(amount), 0) FROM frontrow.refunds
@@ -55,7 +58,7 @@ STATEMENTS = {
          WHERE state IN ('requested', 'pending', 'failed')""",
     "a card has money reserved for an order that has ended": """
         SELECT paid.id::text, paid.state FROM frontrow.orders AS paid
-          JOIN frontrow.simulated_payments AS payment ON payment.order_id = paid.id
+          JOIN payments AS payment ON payment.order_id = paid.id
          WHERE payment.state = 'authorised'""",
     "a voucher has paid for too many orders": """
         SELECT code, count(*) FROM frontrow.vouchers AS voucher JOIN frontrow.voucher_uses ON voucher_id = voucher.id
@@ -72,14 +75,20 @@ STATEMENTS = {
 def recount(conninfo: str) -> list[str]:
     """What is wrong, a line each."""
     with psycopg.connect(conninfo, autocommit=True) as connection:
-        found = {text: connection.execute(sql).fetchall() for text, sql in STATEMENTS.items()}
+        return findings(connection)
+
+
+def findings(connection: psycopg.Connection, payments: str = SIMULATED_PAYMENTS) -> list[str]:
+    """The same on a connection. `payments` selects the provider's `order_id`, `state`, `captured` and `refunded`."""
+    prefix = f"WITH payments AS ({payments}) "
+    found = {text: connection.execute(prefix + sql).fetchall() for text, sql in STATEMENTS.items()}
     return [f"{text}: {len(rows)}, such as {rows[0]}" for text, rows in found.items() if rows]
 
 
-async def recount_once_ended(conninfo: str, within_s: float) -> list[str]:
+async def recount_once_ended(conninfo: str, within_s: float, count: Callable[[str], list[str]] = recount) -> list[str]:
     """The same when every order has ended, or that time is over."""
     wrong: list[str] = []
     with trio.move_on_after(within_s):
-        while wrong := await trio.to_thread.run_sync(recount, conninfo):  # noqa: ASYNC110  The tables have no event.
+        while wrong := await trio.to_thread.run_sync(count, conninfo):  # noqa: ASYNC110  The tables have no event.
             await trio.sleep(0.5)
     return wrong

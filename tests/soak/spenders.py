@@ -6,7 +6,7 @@ from random import Random
 import trio
 
 from tests.plugins.gateway.budgets.meter import TOKENS_PER_USD, Meter, question
-from tests.soak.house import House
+from tests.soak.site import Site
 from tests.soak.visitors import Tally, Visitor
 
 KEY_BUDGET_USD = 2.0
@@ -16,16 +16,17 @@ BURST = 12
 
 @dataclass
 class Accounts:
-    """The meter, and the names of the keys of each team that was made."""
+    """The meter, and the names of the keys of each team that was made. `issued` names the keys that a client got."""
 
     meter: Meter
     teams: dict[str, list[str]] = field(default_factory=dict)
+    issued: set[str] = field(default_factory=set)
 
 
 class Spender(Visitor):
     """Asks with the two keys of a team until their budgets are used up, then makes the next team."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random, accounts: Accounts) -> None:
+    def __init__(self, house: Site, tally: Tally, lot: Random, accounts: Accounts) -> None:
         super().__init__(house, tally, lot)
         self._accounts = accounts
         self._keys: dict[str, str] = {}
@@ -51,6 +52,7 @@ class Spender(Visitor):
             # A worker that was away from Postgres may not know the team yet.
             if self.tally.check("budgets", made, 201, 422, 504) and made.status_code == 201:
                 self._keys[name] = made.json()["key"]
+                self._accounts.issued.add(name)
 
     async def _ask(self, name: str, key: str) -> None:
         most = self.lot.choice((1000, 4000, 9000))

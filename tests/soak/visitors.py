@@ -8,7 +8,7 @@ from random import Random
 import httpx
 import trio
 
-from tests.soak.house import House
+from tests.soak.site import Site
 
 AWAY = (httpx.TransportError, OSError, trio.BrokenResourceError, trio.ClosedResourceError)
 """What a client meets whose server was killed, or whose plugin is restarting."""
@@ -48,7 +48,7 @@ class Tally:
 class Visitor(ABC):
     """Comes again and again while the doors are open."""
 
-    def __init__(self, house: House, tally: Tally, lot: Random) -> None:
+    def __init__(self, house: Site, tally: Tally, lot: Random) -> None:
         self.house = house
         self.tally = tally
         self.lot = lot
