@@ -6,7 +6,7 @@ from another.
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal
 
 import trio
@@ -29,6 +29,7 @@ class Lender:
     acquire_timeout_s: float
     response_timeout_s: float
     redis_timeout_s: float
+    postgres_session_url: str | None = field(default=None, repr=False)
 
     @asynccontextmanager
     async def lend(self, plugin: LoadedPlugin, settings: RunSettings) -> AsyncIterator[Lent]:
@@ -53,6 +54,7 @@ class Lender:
                     connections_max=settings.postgres_connections_max,
                     acquire_timeout_s=self.acquire_timeout_s,
                     response_timeout_s=self.response_timeout_s,
+                    session_conninfo=self.postgres_session_url,
                 )
             if "redis" in services:
                 from host.services.redis import Redis

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from typing import Final
 
 import trio
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
@@ -12,20 +13,30 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from host.commands.options import settings_from
 from host.config.settings import Settings
 from host.crashes import leaves
-from host.errors import ConfigError, HostError
+from host.errors import ConfigError, HostError, ServiceUnavailable
 from host.services.embedded import TakenByAnotherHost, run_embedded_postgres
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.directories import has_run
 from host.services.embedded.owner import server_user
 from host.services.logs import configure_logging
+from host.services.postgres.examination import examine
+from host.services.postgres.pooler import Pooler
+from host.services.postgres.session_needs import SESSION_URL_REMEDY
+
+EXAMINATION_TIMEOUT_S: Final = 30.0
+"""How long a command waits to learn whether the database is behind a pooler."""
 
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """A database that answers, and the folder of the programs that speak to it."""
+    """A database that answers, and the folder of the programs that speak to it.
+
+    `is_shared` says that `url` leads through a transaction pooler.
+    """
 
     url: str
     programs: Path
+    is_shared: bool = False
 
     def command(self, program: str, *arguments: str | Path) -> tuple[list[str], dict[str, str]]:
         """The command line of one of the programs, and its environment: the password, which `ps` would show."""
@@ -36,16 +47,22 @@ class Database:
 
 
 def use_database(
-    arguments: Namespace, use: Callable[[Database], int], *, make: bool = False, beside_host: bool = True
+    arguments: Namespace,
+    use: Callable[[Database], int],
+    *,
+    make: bool = False,
+    beside_host: bool = True,
+    needs_session: bool = True,
 ) -> int:
     """Call `use` with the database and return its result.
 
     The embedded database is that of the host which runs, else a server runs for the length of the call. `make`: it need
-    not exist yet. Without `beside_host`, a host that runs on it is an error.
+    not exist yet. Without `beside_host`, a host that runs on it is an error. With `needs_session`, a transaction
+    pooler is an error: PostgreSQL's tools change settings, which would stay behind for the pooler's other clients.
 
     Raises:
         ConfigError: the host's part of the configuration cannot be used.
-        HostError: there is no such database, or its server does not start.
+        HostError: there is no such database, its server does not start, or it has no session to give.
     """
     settings, problems = settings_from(arguments)
     if problems:
@@ -53,7 +70,11 @@ def use_database(
     configure_logging(settings.log.format, "warning")
     programs = find_postgres(server_user(), None).folder
     if not settings.postgres.url.is_embedded:
-        return use(Database(settings.postgres.url.reveal(), programs))
+        url = settings.postgres.reveal_session_url() or settings.postgres.url.reveal()
+        pooler = trio.run(_find_pooler, url)
+        if needs_session and pooler.is_shared:
+            raise HostError(f"this command needs a session, and Postgres is {pooler.value}: {SESSION_URL_REMEDY}")
+        return use(Database(url, programs, pooler.is_shared))
     if not make and not has_run(settings.data.dir, "postgres"):
         raise HostError(f"there is no embedded database in {settings.data.dir.absolute()}: see [data] dir, or --config")
     try:
@@ -63,6 +84,19 @@ def use_database(
         if len(errors) == 1:
             raise errors[0] from None
         raise
+
+
+async def _find_pooler(url: str) -> Pooler:
+    try:
+        with trio.fail_after(EXAMINATION_TIMEOUT_S):
+            return (await examine(url)).pooler
+    except trio.TooSlowError:
+        raise HostError(f"the database does not answer within {EXAMINATION_TIMEOUT_S:g} s") from None
+    except ServiceUnavailable as error:
+        # The tools can ask for a password, and we cannot.
+        if "no password supplied" in str(error):
+            return Pooler.NONE
+        raise HostError(f"the database does not answer: {error}") from error
 
 
 async def _use_embedded(settings: Settings, use: Callable[[str], int], beside_host: bool) -> int:

@@ -103,6 +103,7 @@ async def _run_command(
             acquire_timeout_s=settings.postgres.acquire_timeout,
             response_timeout_s=settings.postgres.response_timeout,
             redis_timeout_s=settings.redis.timeout,
+            postgres_session_url=settings.postgres.reveal_session_url(),
         )
         lent = await stack.enter_async_context(lender.lend(plugin, RunSettings(services=services)))
         if lent.postgres is not None and plugin.info.migrations is not None:

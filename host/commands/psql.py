@@ -1,16 +1,22 @@
 """`quartet psql`: PostgreSQL's own terminal on the database of the configuration."""
 
 import os
+import re
 import signal
 import subprocess
 from argparse import ArgumentParser, Namespace
+from typing import Final
 
 from host.commands import Exit
 from host.commands.database import Database, use_database
 from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
+from host.services.postgres.queries import Statement
+from host.services.postgres.session_needs import session_need
 
 EXAMPLE = 'quartet psql\nquartet psql -c "SELECT count(*) FROM frontrow.orders"\nquartet psql -- --csv -f report.sql'
+
+_FORMAT_OPTION: Final = re.compile(r"-[AHXqtxz0]+|--(csv|html|expanded|no-align|no-psqlrc|quiet|tuples-only)")
 
 
 def add_arguments(parser: ArgumentParser) -> None:
@@ -22,9 +28,19 @@ def add_arguments(parser: ArgumentParser) -> None:
 def run(arguments: Namespace, terminal: Terminal) -> int:
     def talk(database: Database) -> int:
         words, environment = database.command("psql", *(["--command", arguments.sql] if arguments.sql else []))
+        if database.is_shared:
+            # The user's start-up file may change settings.
+            words.append("--no-psqlrc")
         done = subprocess.run([*words, *arguments.options], env=os.environ | environment, check=False)
         return Exit.FAILURE if done.returncode else Exit.OK
 
     # Ctrl-C is for psql, which cancels a statement by it; a handler, unlike SIG_IGN, is not passed on to psql.
     signal.signal(signal.SIGINT, lambda *_: None)
-    return use_database(arguments, talk)
+    return use_database(arguments, talk, needs_session=_needs_session(arguments.sql, arguments.options))
+
+
+def _needs_session(sql: str | None, options: list[str]) -> bool:
+    """Whether psql may run more than the SQL of `--command`, or that SQL depends on a session."""
+    if not sql or sql.lstrip().startswith("\\") or not all(map(_FORMAT_OPTION.fullmatch, options)):
+        return True
+    return session_need(Statement(os.fsencode(sql))) is not None

@@ -73,7 +73,10 @@ def _deletable(database: Database, *, replace: bool) -> list[str]:
             f"keep them with quartet dump, then say --replace to delete them"
         )
     if sessions is not None and sessions[0]:
-        raise HostError(f"{sessions[0]} other sessions use the database: stop the hosts that run on it first")
+        raise HostError(
+            f"{sessions[0]} other sessions use the database: stop the hosts that run on it first. "
+            "A pooler keeps its sessions open: end them with RECONNECT on its console, or with pg_terminate_backend"
+        )
     return schemas
 
 

@@ -197,13 +197,24 @@ def _scheme(*schemes: str) -> AfterValidator:
     return AfterValidator(check)
 
 
+def _postgres_url(url: Secret) -> Secret:
+    if not url.reveal().startswith(("postgresql://", "postgres://")):
+        raise unusable("a URL that begins with postgresql:// or postgres://", "another text, not shown")
+    return url
+
+
 class PostgresSettings(Section):
     """`[postgres]`: the database provided to plugins, and the per-plugin limits."""
 
     url: Annotated[ServiceUrl, _scheme("postgresql", "postgres")] = ServiceUrl("embedded")
+    session_url: Annotated[Secret, AfterValidator(_postgres_url)] | None = None
     connections_max: Count = 10
     acquire_timeout: Duration = 5.0
     response_timeout: Duration = 30.0
+
+    def reveal_session_url(self) -> str | None:
+        """The address for sessions, None if `url` serves them. An embedded database has no second address."""
+        return None if self.session_url is None or self.url.is_embedded else str(self.session_url.reveal())
 
 
 class RedisSettings(Section):

@@ -23,6 +23,8 @@ from psycopg import pq, sql
 
 from host.errors import HostError
 from host.services.postgres import Postgres, TrioConnection
+from host.services.postgres.queries import Statement
+from host.services.postgres.session_needs import session_need
 from host.services.postgres.unavailable import means_unavailable
 
 MIGRATION_TIMEOUT_S = 600.0
@@ -33,7 +35,6 @@ _LOCK_SPACE = 0x51525454
 _FILE_NAME = re.compile(r"(?P<number>\d{4})_(?P<name>[a-z0-9][a-z0-9_]*)\.sql")
 _PLUGIN_NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _OWN_TABLE = """
-    CREATE SCHEMA IF NOT EXISTS quartet;
     CREATE TABLE IF NOT EXISTS quartet.migrations (
         plugin text NOT NULL,
         number integer NOT NULL,
@@ -79,6 +80,7 @@ async def migrate(postgres: Postgres, plugin: str, folder: Path) -> list[str]:
     files = await trio.to_thread.run_sync(read_migrations, folder)
     async with postgres.transaction() as connection:
         await _lock(connection, 0)
+        await _create_schema(connection, "quartet")
         await connection.execute(_OWN_TABLE, prepare=False)
     done: list[str] = []
     while (name := await _apply_next(postgres, plugin, files)) is not None:
@@ -149,7 +151,7 @@ async def _apply_next(postgres: Postgres, plugin: str, files: Sequence[Migration
         if file is None:
             return None
         # Under the plugin's lock: IF NOT EXISTS alone does not survive two at once.
-        await connection.execute(sql.SQL("CREATE SCHEMA IF NOT EXISTS {}").format(sql.Identifier(plugin)))
+        await _create_schema(connection, plugin)
         await _run_file(connection, plugin, file)
         await connection.execute(
             "INSERT INTO quartet.migrations (plugin, number, name, sha256) VALUES (%s, %s, %s, %s)",
@@ -158,10 +160,19 @@ async def _apply_next(postgres: Postgres, plugin: str, files: Sequence[Migration
     return file.name
 
 
+async def _create_schema(connection: TrioConnection[Any], name: str) -> None:
+    """Create a schema that is missing. IF NOT EXISTS alone needs the right to create schemas even if it exists."""
+    cursor = await connection.execute("SELECT FROM pg_namespace WHERE nspname = %s", (name,))
+    if not cursor.rowcount:
+        await connection.execute(sql.SQL("CREATE SCHEMA IF NOT EXISTS {}").format(sql.Identifier(name)))
+
+
 async def _run_file(connection: TrioConnection[Any], plugin: str, file: MigrationFile) -> None:
     what = f"migration {file.name} of plugin {plugin!r}"
+    # An applied file cannot be changed, so a pooler is no reason to refuse one. What it leaves ends with the session.
+    connection.has_changed_session = connection.is_shared and session_need(Statement(file.sql)) is not None
     try:
-        await connection.execute(file.sql, prepare=False)
+        await connection.command(file.sql)
         # Deferred constraints speak up here, where the file can be named, and not at COMMIT.
         if connection.pgconn.transaction_status == pq.TransactionStatus.INTRANS:
             await connection.execute("SET CONSTRAINTS ALL IMMEDIATE")

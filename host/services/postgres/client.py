@@ -4,8 +4,11 @@ What it raises says what became of the statement: `ServiceUnavailable` when it c
 when that cannot be known, psycopg's own errors when the server refused it.
 """
 
+import re
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
+from dataclasses import asdict, replace
+from functools import partial
 from typing import Any, Self, TypeVar
 
 import psycopg
@@ -54,6 +57,7 @@ class Postgres:
         lifetime_max_s: float = LIFETIME_MAX_S,
         idle_check_s: float = IDLE_CHECK_S,
         prepare_threshold: int | None = 5,
+        session_conninfo: str | None = None,
     ) -> None:
         """Initialize without opening any connection.
 
@@ -67,14 +71,12 @@ class Postgres:
             lifetime_max_s: the age at which a connection is replaced.
             idle_check_s: after how long unused a connection is checked before it is lent.
             prepare_threshold: after how many runs a statement is prepared on a connection; None is never.
+            session_conninfo: where `connection()` leads instead, with a second pool of the same limits. It is for a
+                `conninfo` that leads through a transaction pooler.
 
         Raises:
             HostError: `conninfo` cannot be parsed.
         """
-        try:
-            parameters = conninfo_to_dict(conninfo)
-        except psycopg.Error as error:
-            raise HostError(f"the Postgres URL of {name!r} cannot be used: {one_line(error)}") from None
         defaults = {
             "fallback_application_name": f"quartet {name}",
             # Both for TCP alone: the kernel gives up a dead link, also while nobody waits for an answer.
@@ -82,8 +84,8 @@ class Postgres:
             "keepalives_idle": round(idle_check_s) or 1,
         }
         self.name = name
-        self._pool = ConnectionPool(
-            defaults | parameters,
+        make_pool = partial(
+            ConnectionPool,
             name=name,
             connections_max=connections_max,
             acquire_timeout_s=acquire_timeout_s,
@@ -93,6 +95,9 @@ class Postgres:
             idle_check_s=idle_check_s,
             prepare_threshold=prepare_threshold,
         )
+        self._pool = self._session_pool = make_pool(defaults | parse_url(conninfo, name))
+        if session_conninfo is not None:
+            self._session_pool = make_pool(defaults | parse_url(session_conninfo, name))
 
     async def __aenter__(self) -> Self:
         return self
@@ -143,9 +148,11 @@ class Postgres:
         connection = self._pool.acquire_nowait() or await self._pool.acquire()
         try:
             try:
+                connection.is_lent_for_transaction = True
                 async with connection.transaction():
                     yield connection
             finally:
+                connection.is_lent_for_transaction = connection.has_changed_session = False
                 self._pool.restore(connection)
         except BaseException as error:
             await release_failed(self._pool, connection, error, in_transaction=True)
@@ -157,32 +164,45 @@ class Postgres:
         """Lend a connection in autocommit mode; each statement is READ COMMITTED and a transaction of its own.
 
         Settings of the session, subscriptions, cursors and advisory locks end with the block, which costs a round trip.
+        Behind a transaction pooler they need `session_conninfo`.
 
         Raises:
+            SessionNeeded: a statement needs a session, and there is only a transaction pooler.
             ServiceUnavailable: there is no connection, or the server cannot do it now; the last statement had no
                 effect.
             OutcomeUnknown: the connection was lost after the last statement was sent.
             psycopg.Error: the server refused a statement.
         """
-        connection = self._pool.acquire_nowait() or await self._pool.acquire()
+        pool = self._session_pool
+        connection = pool.acquire_nowait() or await pool.acquire()
         try:
             try:
                 yield connection
             finally:
-                await self._pool.reset_session(connection)
+                await pool.reset_session(connection)
         except BaseException as error:
-            await release_failed(self._pool, connection, error)
+            await release_failed(pool, connection, error)
             raise
-        self._pool.release(connection)
+        pool.release(connection)
+
+    async def require_reachable(self) -> None:
+        """Return if the server answers, also when all connections are busy. Raises `ServiceUnavailable` otherwise."""
+        await self._pool.require_reachable()
 
     async def aclose(self) -> None:
         """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._pool.close()
+        self._session_pool.close()
         await trio.lowlevel.cancel_shielded_checkpoint()
 
     def statistics(self) -> PostgresStatistics:
-        """The pool's current statistics."""
-        return self._pool.statistics()
+        """The pool's current statistics, or the sums of both pools."""
+        first = self._pool.statistics()
+        if self._session_pool is self._pool:
+            return first
+        second = asdict(self._session_pool.statistics())
+        sums: dict[str, Any] = {key: getattr(first, key) + count for key, count in second.items() if type(count) is int}
+        return replace(first, **sums)
 
     async def _run(self, query: Query, params: Params | None, read: Callable[[PooledConnection, PGresult], T]) -> T:
         """Run a statement in autocommit mode, and read its first result."""
@@ -194,6 +214,20 @@ class Postgres:
             raise
         self._pool.release(connection)
         return found
+
+
+def parse_url(conninfo: str, name: str) -> dict[str, Any]:
+    """The parameters of a libpq URL or key/value string, for the user `name`.
+
+    Raises:
+        HostError: it is malformed.
+    """
+    try:
+        return conninfo_to_dict(conninfo)
+    except (psycopg.Error, UnicodeError) as error:
+        # libpq quotes the part that it cannot read, which may be the password.
+        reason = re.sub(r'".*"', '"…"', one_line(error))
+        raise HostError(f"the Postgres URL of {name!r} cannot be used: it is malformed ({reason})") from None
 
 
 def _count_rows(connection: PooledConnection, result: PGresult) -> int:

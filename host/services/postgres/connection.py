@@ -28,6 +28,7 @@ from host.services.postgres.cursor import Cursor, RowFactory
 from host.services.postgres.pipeline import Pipeline
 from host.services.postgres.server_cursor import ServerCursor
 from host.services.postgres.session import Session
+from host.services.postgres.session_needs import LISTEN
 from host.services.postgres.sockets import ConnectionLock
 from host.services.postgres.transaction_mode import TransactionMode
 from host.services.postgres.transactions import Transaction
@@ -251,6 +252,7 @@ class TrioConnection(Session, Generic[Row]):
         self, *, timeout: float | None = None, stop_after: int | None = None
     ) -> AsyncGenerator[Notify, None]:
         """Yield notifications for `timeout` seconds (0: only pending ones) or until `stop_after` arrive."""
+        self.admit(LISTEN)
         deadline = inf if timeout is None else trio.current_time() + timeout
         received = 0
         async with self.lock:
@@ -294,6 +296,7 @@ class TrioConnection(Session, Generic[Row]):
             pass
 
     def _hand_out_notice(self, result: pq.abc.PGresult) -> None:
+        self.replication.note(result)
         diagnostic = error_from_result(result).diag
         for callback in self._notice_handlers:
             callback(diagnostic)

@@ -13,7 +13,8 @@ from psycopg.copy import AsyncLibpqWriter, AsyncWriter
 
 from host.services.postgres.copy_format import BinaryFormat, TextFormat
 from host.services.postgres.exchange import PGresult, ResponseTimeout, check
-from host.services.postgres.queries import with_literals
+from host.services.postgres.queries import Statement, with_literals
+from host.services.postgres.session_needs import session_need
 
 if TYPE_CHECKING:
     from host.services.postgres.cursor import Cursor
@@ -141,6 +142,8 @@ class Copy:
         if connection.pipeline_block is not None:
             raise psycopg.NotSupportedError("COPY has no place in a pipeline")
         text = with_literals(self._statement, self._params, connection.adaptation)
+        if connection.is_shared:
+            connection.admit(session_need(Statement(text)))
         await connection.prepare_to_send()
         connection.pgconn.send_query(text)
         results = await connection.receive(connection.next_results)

@@ -15,6 +15,7 @@ from host.services.postgres.adaptation import Adaptation
 from host.services.postgres.copying import Copy
 from host.services.postgres.exchange import PGresult, check, row_count
 from host.services.postgres.queries import Statement, to_statement
+from host.services.postgres.session_needs import session_need
 
 if TYPE_CHECKING:
     from host.services.postgres.connection import TrioConnection
@@ -295,7 +296,10 @@ class Cursor(Generic[Row]):
         if self.closed:
             raise psycopg.InterfaceError("the cursor is closed")
         self.take([])
-        return to_statement(query, params, self._adaptation)
+        statement = to_statement(query, params, self._adaptation)
+        if self.connection.is_shared:
+            self.connection.admit(session_need(statement))
+        return statement
 
     def _select(self, index: int) -> None:
         self._index = index

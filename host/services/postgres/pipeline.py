@@ -102,7 +102,7 @@ class Pipeline:
         name = prepared.find(key) if prepare else None
         if prepare and name is None and prepared.is_due(key):
             name = prepared.add(key)
-            pgconn.send_prepare(name, statement.text, param_types=statement.types)
+            pgconn.send_prepare(name, prepared.text_of(key), param_types=statement.types)
             self._due.append(None)
         result_format = pq.Format.BINARY if binary else pq.Format.TEXT
         if name is not None:
@@ -157,7 +157,8 @@ class Pipeline:
         connection = self.connection
         try:
             check(results)
-        except psycopg.Error:
+        except psycopg.Error as error:
+            connection.prepared.note_refusal(error.sqlstate)
             # What was to be prepared after it is not.
             connection.prepared.clear()
             raise

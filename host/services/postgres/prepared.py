@@ -1,14 +1,16 @@
 """Which statements are prepared on a connection: those that recur, up to a number, until the schema changes."""
 
+import secrets
 from collections import OrderedDict
-from typing import Final
+from typing import ClassVar, Final
 
 from psycopg import pq
 
 PREPARED_MAX: Final = 100
 """Prepared statements on one connection; beyond it, the one that was not used for longest goes."""
 
-STALE: Final = frozenset({"0A000", "26000"})
+GONE: Final = "26000"
+STALE: Final = frozenset({"0A000", GONE})
 """The server says with these that a prepared statement is of no use any more: its result would have another type
 (0A000, "cached plan must not change result type"), or it is gone (26000), after DEALLOCATE or behind a pooler."""
 
@@ -19,13 +21,24 @@ _SCHEMA_CHANGES: Final = frozenset({b"CREA", b"ALTE", b"DROP"})
 _ALL_GONE: Final = frozenset({b"DEALLOCATE ALL", b"DISCARD ALL"})
 
 
+def _new_mark() -> bytes:
+    return b"\n/* quartet %s */" % secrets.token_hex(4).encode()
+
+
 class PreparedStatements:
     """The books on one connection's prepared statements, by text and types of parameters.
 
     Attributes:
         threshold: after how many runs a statement is prepared; None is never.
         unwanted: names to be deallocated on the server; None stands for all.
+        is_possible: whether the server or a pooler keeps statements for this connection.
+        is_behind_pooler: whether a pooler stands before the server, in any mode.
+        is_shared: whether other clients use the same server connections.
     """
+
+    # A pooler shares one prepared statement among all clients that send the same text, and keeps it when they close it.
+    # After a change of the schema only another text gets a new one, so the texts of this process end with a comment.
+    _mark: ClassVar[bytes] = _new_mark()
 
     def __init__(self) -> None:
         self.threshold: int | None = 5
@@ -33,6 +46,11 @@ class PreparedStatements:
         self.unwanted: list[bytes | None] = []
         self._names: OrderedDict[Key, bytes] = OrderedDict()
         self._runs: OrderedDict[Key, int] = OrderedDict()
+        self.is_possible = True
+        self.is_behind_pooler = False
+        self.is_shared = False
+        # No other connection has these names, so none can run our statements, even behind a pooler that we missed.
+        self._prefix = b"quartet_" + secrets.token_hex(8).encode()
         self._named_total = 0
         self._schema_changed = False
 
@@ -45,7 +63,7 @@ class PreparedStatements:
 
     def is_due(self, key: Key) -> bool:
         """Count a run of a statement that is not prepared; whether it should be."""
-        if self.threshold is None:
+        if self.threshold is None or not self.is_possible:
             return False
         runs = self._runs[key] = self._runs.get(key, 0) + 1
         self._runs.move_to_end(key)
@@ -56,23 +74,40 @@ class PreparedStatements:
     def add(self, key: Key) -> bytes:
         """Name a statement that is being prepared."""
         self._runs.pop(key, None)
-        name = self._names[key] = b"quartet_%d" % self._named_total
+        name = self._names[key] = b"%s_%d" % (self._prefix, self._named_total)
         self._named_total += 1
         if len(self._names) > self.count_max:
             self.unwanted.append(self._names.popitem(last=False)[1])
         return name
 
+    def text_of(self, key: Key) -> bytes:
+        """The text to prepare for a statement."""
+        return key[0] + self._mark if self.is_shared else key[0]
+
     def forget(self, key: Key) -> None:
         """Note that a statement is not prepared, or no longer."""
-        self._names.pop(key, None)
+        name = self._names.pop(key, None)
         self._runs.pop(key, None)
+        if name is not None and self.is_shared:
+            self.unwanted.append(name)
+
+    def note_refusal(self, sqlstate: str | None) -> None:
+        """Learn from the error of a statement that may have been prepared."""
+        if sqlstate == GONE and self.is_behind_pooler:
+            # The pooler's configuration has changed, or we misjudged it.
+            self.is_possible = False
+            self._names.clear()
+            self.unwanted = []
+        elif sqlstate in STALE:
+            self._renew_mark()
 
     def clear(self) -> None:
         """Force all statements to be prepared again."""
         self._runs.clear()
         if self._names:
+            # DEALLOCATE ALL would take the statements of other clients too.
+            self.unwanted = [*self.unwanted, *self._names.values()] if self.is_shared else [None]
             self._names.clear()
-            self.unwanted = [None]
 
     def take_unwanted(self) -> list[bytes | None]:
         """The statements to deallocate now. None means all of them, leaving no statement prepared."""
@@ -94,8 +129,13 @@ class PreparedStatements:
             self._schema_changed = True
         if kind == b"ALTE" or kind == b"DROP" or (kind == b"ROLL" and self._schema_changed):
             self.clear()
+            self._renew_mark()
         elif tag in _ALL_GONE:
             self.clear()
             self.unwanted = []
         if not in_transaction:
             self._schema_changed = False
+
+    def _renew_mark(self) -> None:
+        if self.is_shared:
+            PreparedStatements._mark = _new_mark()

@@ -10,6 +10,7 @@ from psycopg.rows import Row
 from host.services.postgres.cursor import Cursor, RowFactory
 from host.services.postgres.exchange import PGresult
 from host.services.postgres.queries import Statement
+from host.services.postgres.session_needs import HELD_CURSOR
 
 if TYPE_CHECKING:
     from host.services.postgres.connection import TrioConnection
@@ -61,6 +62,7 @@ class ServerCursor(Cursor[Row]):
         connection = self.connection
         async with connection.lock:
             statement = self._begin(query, params)
+            connection.admit(HELD_CURSOR if self.withhold else None)
             if self._is_declared:
                 await connection.command(b"CLOSE " + self._identifier())
             scroll = {None: b"", True: b" SCROLL", False: b" NO SCROLL"}[self.scrollable]

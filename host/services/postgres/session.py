@@ -11,6 +11,7 @@ from host.services.postgres.adaptation import Adaptation
 from host.services.postgres.exchange import Exchange, PGresult, check
 from host.services.postgres.prepared import STALE, Key, PreparedStatements
 from host.services.postgres.queries import Statement, to_statement
+from host.services.postgres.session_needs import Need, SessionNeeded, Span, session_need
 from host.services.postgres.transaction_mode import TransactionMode
 
 if TYPE_CHECKING:
@@ -32,7 +33,14 @@ class Session(Exchange):
         adaptation: how values are converted.
         prepared: the books on prepared statements.
         pipeline_block: the pipeline that the connection is in.
+        is_shared: a pooler gives the server connection to other clients between two transactions.
+        is_lent_for_transaction: the borrower gives the connection back when its transaction ends.
+        has_changed_session: the transaction has changed a shared session, which no other client may get afterwards.
     """
+
+    is_shared: bool = False
+    is_lent_for_transaction: bool = False
+    has_changed_session: bool = False
 
     def __init__(self, pgconn: pq.abc.PGconn) -> None:
         super().__init__(pgconn)
@@ -59,8 +67,33 @@ class Session(Exchange):
             await self.command(self.mode.begin())
 
     def to_statement(self, query: Query, params: Params | None) -> Statement:
-        """Convert a query and its parameters, see `queries.to_statement`."""
-        return to_statement(query, params, self.adaptation)
+        """Convert a query and its parameters, see `queries.to_statement` and `admit`."""
+        statement = to_statement(query, params, self.adaptation)
+        if self.is_shared:
+            self.admit(session_need(statement))
+        return statement
+
+    def admit(self, need: Need | None) -> None:
+        """Let a statement with this need pass, if it works on this connection and harms no other client.
+
+        Raises:
+            SessionNeeded: it needs a session, which the pooler does not give.
+        """
+        if need is None or not self.is_shared:
+            return
+        is_in_transaction = self.pgconn.transaction_status != _IDLE or not self.mode.autocommit
+        if need.span == Span.LOAN and is_in_transaction and self.is_lent_for_transaction:
+            self.has_changed_session = True
+        elif need.span != Span.TRANSACTION or not is_in_transaction:
+            raise SessionNeeded.of(need)
+
+    def ending(self, command: bytes) -> bytes:
+        """COMMIT or ROLLBACK as it is sent.
+
+        After a change to a shared session it begins another transaction, so the pooler gives the server connection to
+        nobody else. Our pool closes a connection that comes back in a transaction, and the pooler then closes its own.
+        """
+        return command + b" AND CHAIN" if self.has_changed_session else command
 
     async def perform(
         self, statement: Statement, *, prepare: bool | None = None, binary: bool = False
@@ -81,7 +114,7 @@ class Session(Exchange):
             if prepared.unwanted and pgconn.transaction_status != _INERROR:
                 await self._deallocate()
             name = prepared.find(key)
-            if name is None and (prepared.is_due(key) or prepare):
+            if name is None and (prepared.is_due(key) or (prepare and prepared.is_possible)):
                 name = await self._prepare(key)
         if name is not None:
             pgconn.send_query_prepared(
@@ -106,6 +139,7 @@ class Session(Exchange):
             if name is None or error.sqlstate not in STALE:
                 raise
             prepared.forget(key)
+            prepared.note_refusal(error.sqlstate)
             if pgconn.transaction_status != _IDLE:
                 raise
             # It was refused, and had no effect.
@@ -155,7 +189,7 @@ class Session(Exchange):
         """
         self.is_committing = True
         try:
-            await self.command(b"COMMIT")
+            await self.command(self.ending(b"COMMIT"))
         finally:
             if not self.closed:
                 self.is_committing = False
@@ -186,10 +220,9 @@ class Session(Exchange):
                 self.prepared.note(result, in_transaction=self.pgconn.transaction_status != _IDLE)
 
     async def _prepare(self, key: Key) -> bytes:
-        text, types = key
         name = self.prepared.add(key)
         try:
-            self.pgconn.send_prepare(name, text, param_types=types)
+            self.pgconn.send_prepare(name, self.prepared.text_of(key), param_types=key[1])
             check(await self.receive(self.next_results))
         except BaseException:
             self.prepared.forget(key)

@@ -1,12 +1,25 @@
-"""What a pool asks of the server on a new connection, and after a borrower who may have changed the session."""
+"""What a pool asks of the server on a new connection, and after a borrower who may have changed the session.
+
+Behind a transaction pooler the session belongs to all clients, so nothing is set or reset there.
+"""
 
 from typing import Any, Final
 
-from host.errors import HostError
+from host.errors import HostError, ServiceUnavailable
+from host.services.obstacles import Obstacle
 from host.services.postgres.connection import TrioConnection
+from host.services.postgres.pooler import Pooler, find_mode
+
+STATEMENT_MODE: Final = Obstacle(
+    "the pooler is in statement mode, which allows no transactions", "set its pool_mode to transaction or session"
+)
 
 _ISOLATION: Final = "SET default_transaction_isolation TO 'read committed'"
-_SET_UP: Final = f"{_ISOLATION}; SHOW default_transaction_isolation"
+# It changes the setting only if the server process is the one that we logged in to.
+_SET_UP: Final = """
+    SELECT pg_backend_pid() = %(process)d, CASE WHEN pg_backend_pid() = %(process)d
+        THEN set_config('default_transaction_isolation', 'read committed', false)
+        ELSE current_setting('default_transaction_isolation') END"""
 # What a session can carry from one borrower to the next; prepared statements stay.
 _RESET: Final = f"CLOSE ALL; UNLISTEN *; SELECT pg_advisory_unlock_all(); RESET ALL; {_ISOLATION}"
 
@@ -15,14 +28,42 @@ async def set_up(connection: TrioConnection[Any], name: str) -> None:
     """Make a new connection of the pool `name` ready for its first borrower.
 
     Raises:
+        ServiceUnavailable: the pooler cannot work for us until the operator changes something.
         HostError: the server cannot give us READ COMMITTED.
         psycopg.Error: the connection failed.
     """
-    cursor = await connection.execute(_SET_UP, prepare=False)
-    cursor.nextset()
-    isolation = await cursor.fetchone()
-    if isolation != ("read committed",):
-        raise HostError(f"postgres {name!r}: the server keeps the isolation level {isolation}")
+    pooler, obstacle = await adapt_to_server(connection)
+    if obstacle is not None:
+        error = ServiceUnavailable if pooler.is_shared else HostError
+        raise error(f"postgres {name!r}: {obstacle.cause}: {obstacle.remedy}")
+
+
+async def adapt_to_server(connection: TrioConnection[Any]) -> tuple[Pooler, Obstacle | None]:
+    """Find out what a new connection leads through, and set it up for that. With an obstacle it must not be lent.
+
+    Raises:
+        psycopg.Error: the connection failed.
+    """
+    cursor = await connection.execute(_SET_UP % {"process": connection.pgconn.backend_pid}, prepare=False)
+    is_direct, isolation = await cursor.fetchone() or (False, None)
+    pooler = Pooler.NONE if is_direct else await find_mode(connection)
+    if pooler is Pooler.STATEMENT:
+        return pooler, STATEMENT_MODE
+    if pooler is Pooler.SESSION:
+        await connection.execute(_ISOLATION, prepare=False)
+        isolation = "read committed"
+    prepared = connection.prepared
+    connection.is_shared = prepared.is_shared = pooler.is_shared
+    prepared.is_behind_pooler = pooler is not Pooler.NONE
+    prepared.is_possible = pooler is not Pooler.TRANSACTION
+    # Postgres treats the two alike.
+    if isolation in ("read committed", "read uncommitted"):
+        return pooler, None
+    return pooler, Obstacle(
+        f"single statements would run as {isolation}, and Postgres {pooler.value or 'here'} lets us set no other level",
+        "run ALTER ROLE CURRENT_USER SET default_transaction_isolation TO 'read committed' as the host's role, "
+        "then let the pooler reconnect",
+    )
 
 
 async def reset(connection: TrioConnection[Any]) -> None:
@@ -31,4 +72,5 @@ async def reset(connection: TrioConnection[Any]) -> None:
     Raises:
         psycopg.Error: the connection failed.
     """
-    await connection.execute(_RESET, prepare=False)
+    if not connection.is_shared:
+        await connection.execute(_RESET, prepare=False)

@@ -93,7 +93,7 @@ class Transaction:
         self._leave(self.Status.ROLLED_BACK_EXPLICITLY if is_wanted else self.Status.ROLLED_BACK_WITH_ERROR)
         connection = self.connection
         if self._is_outer:
-            commands = [b"ROLLBACK"]
+            commands = [connection.ending(b"ROLLBACK")]
         else:
             commands = [b"ROLLBACK TO " + self._savepoint(), b"RELEASE " + self._savepoint()]
         if connection.pipeline_block is not None:

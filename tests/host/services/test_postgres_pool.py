@@ -74,7 +74,7 @@ async def test_every_statement_is_read_committed_whatever_the_database_says(post
 async def test_a_server_that_keeps_another_isolation_level_is_refused(
     postgres_url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("host.services.postgres.session_state._SET_UP", "SELECT 1; SELECT 'serializable'")
+    monkeypatch.setattr("host.services.postgres.session_state._SET_UP", "SELECT true, 'serializable'")
     async with pool(postgres_url) as postgres:
         with pytest.raises(HostError, match="serializable"):
             await postgres.execute("SELECT 1")
