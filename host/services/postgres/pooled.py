@@ -25,7 +25,7 @@ ABANDONED_S: Final = 10
 HEARTBEAT_TIMEOUT_S: Final = 8.0
 """How long the answer to a heartbeat may take before the connection is closed."""
 
-_LIMIT: Final = b"SET LOCAL idle_in_transaction_session_timeout = %d" % (ABANDONED_S * 1000)
+_LIMIT: Final = b"SET LOCAL idle_in_transaction_session_timeout = '%ds'"
 _NO_LIMIT: Final = b"SET LOCAL idle_in_transaction_session_timeout TO DEFAULT"
 
 _IDLE, _INTRANS, _INERROR = pq.TransactionStatus.IDLE, pq.TransactionStatus.INTRANS, pq.TransactionStatus.INERROR
@@ -86,7 +86,7 @@ class PooledConnection(TrioConnection[TupleRow]):
     async def command(self, *texts: bytes) -> list[PGresult]:
         """Run commands without parameters. BEGIN takes the limit along, in the same round trip."""
         if self.mode.autocommit and texts[0].startswith(b"BEGIN"):
-            return await super().command(texts[0], _LIMIT, *texts[1:])
+            return await super().command(texts[0], _LIMIT % ABANDONED_S, *texts[1:])
         return await super().command(*texts)
 
     async def prepare_to_send(self) -> None:
