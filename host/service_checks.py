@@ -17,16 +17,30 @@ from host.errors import OutcomeUnknown, ServiceUnavailable
 
 if TYPE_CHECKING:
     from host.services.postgres import Postgres
-    from host.services.redis import Redis
 
 INTERVAL_S: Final = 5.0
 PATIENCE_S: Final = 2.0
 
+REACHABLE_INTERVAL_S: Final = 2.0
+"""How often the host asks whether Postgres answers. The question costs nothing while statements succeed."""
 
-def with_services(checks: Iterable[HealthCheck], lent: Lent) -> list[HealthCheck]:
+REACHABLE_TIMEOUT_S: Final = 10.0
+"""The check ends by itself before this time, with a better message."""
+
+STANDBY_PATIENCE_S: Final = 3.0
+"""A commit that has waited so long for a synchronous standby counts as stuck."""
+
+_STUCK_COMMITS: Final = """
+    SELECT count(*) FROM pg_stat_activity
+    WHERE wait_event = 'SyncRep' AND query_start < statement_timestamp() - %s * interval '1 s'
+"""
+
+
+def with_services(checks: Iterable[HealthCheck], lent: Lent, *, needs_postgres: bool = True) -> list[HealthCheck]:
     """A plugin's own checks, plus one for each service provided to it.
 
     Where both have the name of a service, the plugin's is asked first, for it can say what the trouble means.
+    A plugin that `needs_postgres` is not ready while no server answers. Any other trouble only degrades it.
     """
     own = {check.name: check for check in checks}
     for name, check in _service_checks(lent).items():
@@ -34,6 +48,16 @@ def with_services(checks: Iterable[HealthCheck], lent: Lent) -> list[HealthCheck
             own[name] = replace(own[name], check=partial(_both, own[name].check, check))
         else:
             own[name] = HealthCheck(name, check, interval_s=INTERVAL_S)
+    if lent.postgres is not None:
+        # This check waits for no connection of the pool, so an overloaded host stays ready.
+        reachable = HealthCheck(
+            "postgres_reachable",
+            lent.postgres.require_reachable,
+            interval_s=REACHABLE_INTERVAL_S,
+            timeout_s=REACHABLE_TIMEOUT_S,
+            required=needs_postgres,
+        )
+        own.setdefault(reachable.name, reachable)
     return list(own.values())
 
 
@@ -53,7 +77,7 @@ def _service_checks(lent: Lent) -> dict[str, Callable[[], Awaitable[None]]]:
     if lent.postgres is not None:
         checks["postgres"] = partial(_check_postgres, lent.postgres)
     if lent.redis is not None:
-        checks["redis"] = partial(_check_redis, lent.redis)
+        checks["redis"] = lent.redis.check_health
     return checks
 
 
@@ -72,13 +96,6 @@ async def _check_postgres(postgres: "Postgres") -> None:
         if isinstance(error.__cause__, ReadOnlySqlTransaction):
             raise ServiceUnavailable("Postgres is read-only") from error
         raise
-
-
-async def _check_redis(redis: "Redis") -> None:
-    from redis.exceptions import NoPermissionError
-
-    try:
-        # Nothing is written for an empty value, and yet the server refuses this like any other write.
-        await redis.execute_command("SETRANGE", "quartet:check", 0, "")
-    except NoPermissionError:
-        await redis.ping()
+    # The statement above has nothing to commit, so it succeeds also while no real write does.
+    if await postgres.fetch_value(_STUCK_COMMITS, [STANDBY_PATIENCE_S]):
+        raise ServiceUnavailable("Postgres holds commits back: its synchronous standby does not confirm them")
