@@ -92,7 +92,7 @@ class Liveboard:
         """Redis carries hints. Without them other hosts' operations come within `poll_interval`, and their presence
         not at all."""
         await self.rooms.check_hints()
-        await self.ctx.redis.ping()
+        await self.ctx.redis.check_health()
 
     async def _on_worker_message(self, message: dict[str, Any]) -> None:
         """Another worker has new totals, or was asked to kill the service."""

@@ -304,7 +304,7 @@ class SeatHolds:
 
     async def ping(self) -> None:
         """Ask Redis for a sign of life, past the breaker. Raises whatever keeps it from protecting holds."""
-        await self._execute("PING")
+        await self._redis.check_health()
         if problem := self._breakers.problem():
             raise ServiceUnavailable(f"holds are unprotected: {problem}")
 
