@@ -41,7 +41,7 @@ _PUBLISH_REFUSED: Final = re.compile(
     r"(?:access (?:a channel|one of the channels|the '.*' channel)|run the 'publish' command)(?!.* script: )"
 )
 _SCRIPT_INTERRUPTED: Final = re.compile(
-    r"ERR .*(?:[Ss]cript attempted to access a non local key|to execute multiple keys command during slot rehashing)"
+    r"ERR .*(?:[Aa]ttempted to access a non local key|multiple keys command during slot rehashing)"
 )
 
 _parse_error: Final[Callable[[str], Exception]] = DefaultParser.parse_error

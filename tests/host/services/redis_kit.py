@@ -90,10 +90,10 @@ def own_redis(*settings: str) -> Iterator[OwnRedis]:
 
 
 @asynccontextmanager
-async def running(url: str, **options: Any) -> AsyncIterator[Redis]:
-    """A client whose connection task runs for the block. The block has `PATIENCE_S`."""
+async def running(url: str, patience_s: float = PATIENCE_S, **options: Any) -> AsyncIterator[Redis]:
+    """A client whose connection task runs for the block. The block has `patience_s`."""
     redis = Redis(url, name="test", **options)
-    with trio.fail_after(PATIENCE_S):
+    with trio.fail_after(patience_s):
         async with trio.open_nursery() as nursery:
             await nursery.start(redis.run)
             yield redis

@@ -193,7 +193,7 @@ class ClusterDedicated(Dedicated):
         try:
             result = await work()
             if type(result) is OutcomeUnknown:
-                raise result
+                self.close(str(result))
             return result
         except OutcomeUnknown as error:
             self.close(str(error))

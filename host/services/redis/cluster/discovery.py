@@ -24,6 +24,10 @@ class NoCluster(Exception):
     """The cluster is gone, and the URL leads to a single server now. Never leaves the Redis service."""
 
 
+class _SingleServer(ServiceUnavailable):
+    """A node's address leads to a server that would take any key."""
+
+
 class Discovery:
     """The way into the cluster that `address` names. It teaches `keys` the commands of the first node that answers."""
 
@@ -39,17 +43,22 @@ class Discovery:
         the announced name or the name of a seed.
 
         Raises:
-            ServiceUnavailable: as `open_connection`.
+            ServiceUnavailable: as `open_connection`, or the server is not in cluster mode.
         """
         name, timeout_s = self._settings.client_name, self._settings.connect_timeout_s
         others = list(dict.fromkeys(seed.host for seed in self._seeds if seed.host != address.host))
         while True:
             try:
-                return await open_connection(address, name, timeout_s)
+                connection = await open_connection(address, name, timeout_s)
+                break
             except ServiceUnavailable as error:
                 if not others or not _is_certificate_refused(error):
                     raise
                 address = replace(address, tls_name=others.pop(0))
+        if connection.mode != "cluster":
+            connection.close()
+            raise _SingleServer(f"the server at {address.hosts_text} is not in cluster mode")
+        return connection
 
     async def find(self, known: Sequence[RedisAddress]) -> Topology:
         """Ask the seeds and the `known` nodes. A node that finds the cluster in order is preferred.
@@ -62,11 +71,12 @@ class Discovery:
         single_servers: list[RedisAddress] = []
 
         async def ask(address: RedisAddress) -> Topology:
-            with closing(await self.connect(address)) as connection:
-                if connection.mode != "cluster":
-                    single_servers.append(address)
-                    raise ServiceUnavailable("it is not in cluster mode")
-                topology = await self._ask(address, connection)
+            try:
+                with closing(await self.connect(address)) as connection:
+                    topology = await self._ask(address, connection)
+            except _SingleServer:
+                single_servers.append(address)
+                raise
             if topology.is_down or topology.ranges == ():
                 doubtful.append(topology)
                 raise ServiceUnavailable("it says that the cluster is down")

@@ -30,6 +30,7 @@ PAUSE_S: Final = 0.05
 REDIRECTION_S: Final = 2.0
 # It takes a few milliseconds to try that many keys. They reach every primary that has a thousandth of the slots.
 KEY_TRIALS_MAX: Final = 8192
+SAMPLE_KEYS: Final = 16
 
 
 class Nodes:
@@ -105,7 +106,9 @@ class Nodes:
         return next((("connecting", node.trouble) for node in nodes if not node.is_ready), ("ready", ""))
 
     def key_per_primary(self, prefix: str) -> list[str]:
-        """One key with this prefix for each primary, as far as their slots are known."""
+        """One key with this prefix for each primary. Without the topology, a sample of keys."""
+        if not self.primaries:
+            return [f"{prefix}:{number}" for number in range(SAMPLE_KEYS)]
         keys: dict[Node | None, str] = {}
         for number in range(KEY_TRIALS_MAX):
             key = f"{prefix}:{number}"
@@ -201,6 +204,7 @@ class Nodes:
         if topology.ranges is None:
             # The slots are learned from redirections alone. A failed node is forgotten, so that the others are asked.
             self.node_at(topology.source)
+            self.primaries = []
             needed = [node for node in self.all if node.failed_at_s == math.inf]
         else:
             self.owners = [None] * SLOTS

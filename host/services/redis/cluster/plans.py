@@ -183,12 +183,15 @@ def plan_transaction(commands: Sequence[Command]) -> Request:
     for command in commands:
         if command.needs_all_primaries:
             raise CrossSlot(f"{command.name} needs all nodes of the Redis Cluster, and a transaction has one: {remedy}")
-    keys = [key for command in commands for key in command.keys]
-    slots = {key_slot(key) for key in keys}
+    slots = {key_slot(key) for command in commands for key in command.keys}
     if len(slots) > 1:
         raise CrossSlot(f"a transaction has keys in several slots of the Redis Cluster: {HASH_TAG_REMEDY}, or {remedy}")
-    packed = b"".join([_MULTI, *(command.packed for command in commands), _EXEC])
-    return Request(packed, min(slots, default=None), keys, len(commands) + 2)
+    return within_multi([command.packed for command in commands], min(slots, default=None))
+
+
+def within_multi(packed: Sequence[bytes], slot: int | None) -> Request:
+    """One request for commands that share `slot`."""
+    return Request(b"".join([_MULTI, *packed, _EXEC]), slot, due=len(packed) + 2)
 
 
 def waves_of(requests: Iterable[Request]) -> list[list[Request]]:

@@ -24,6 +24,7 @@ from host.services.redis.cluster.plans import (
     plan_for_all,
     plan_transaction,
     waves_of,
+    within_multi,
 )
 from host.services.redis.cluster.topology import UNKNOWN_HOST, announced
 from host.services.redis.replies import ClusterDown, TryAgain
@@ -35,6 +36,8 @@ PAUSE_FIRST_S: Final = 0.005
 PAUSE_MAX_S: Final = 0.1
 # No attempt begins in this last part of the time limit: a late reply would make a certain failure an unknown outcome.
 RESERVE: Final = 0.1
+# Each wave of a pipeline costs a round trip. With more than these, `_try_slots_whole` saves most of them.
+WAVES_MAX: Final = 4
 
 _ASKING: Final = pack_words(("ASKING",))
 
@@ -69,7 +72,11 @@ class Router:
         if is_transaction:
             return await self._transact(plan_transaction(self.commands_of(batch)), deadline_s)
         plans = await self._plan(batch)
-        for wave in waves_of(request for plan in plans for request in plan.requests if request.is_open):
+        requests = [request for plan in plans for request in plan.requests if request.is_open]
+        waves = waves_of(requests)
+        if len(waves) > WAVES_MAX and not any(request.pinned for request in requests):
+            await self._try_slots_whole(requests, deadline_s)
+        for wave in waves:
             await self.deliver(wave, deadline_s)
             for request in wave:
                 if type(request.reply) is OutcomeUnknown:
@@ -86,7 +93,8 @@ class Router:
     async def deliver(self, requests: list[Request], deadline_s: float) -> None:
         """Settle the requests: each gets its `reply`. Requests with a common key keep their order."""
         last_attempt_s = deadline_s - self._settings.timeout_s * RESERVE
-        requests = [request for request in requests if request.is_open]
+        if not (requests := [request for request in requests if request.is_open]):
+            return
         await checkpoint_if_cancelled()
         for attempt in count(1):
             if monotonic() > last_attempt_s:
@@ -132,6 +140,28 @@ class Router:
             raise request.reply
         replies: list[Any] = request.reply
         return replies
+
+    async def _try_slots_whole(self, requests: list[Request], deadline_s: float) -> None:
+        """Send each slot's requests within MULTI, where none can overtake another. Those refused stay open."""
+        slots: dict[int, list[Request]] = {}
+        for request in requests:
+            if request.slot is not None:
+                slots.setdefault(request.slot, []).append(request)
+        wholes = [within_multi([request.packed for request in group], slot) for slot, group in slots.items()]
+        await self._attempt(wholes, deadline_s)
+        for whole, group in zip(wholes, slots.values(), strict=True):
+            if isinstance(whole.reply, OutcomeUnknown):
+                raise whole.reply
+            if not isinstance(whole.reply, list):
+                continue
+            multi, *queued, executed = whole.reply
+            # For a user who may not run MULTI, the commands have run one by one.
+            replies = queued if isinstance(multi, Exception) else executed
+            if isinstance(replies, list):
+                for request, reply in zip(group, replies, strict=True):
+                    request.reply = reply
+                    request.is_open = refusal_of(request) is not None
+                _give_up_overtaken(group)
 
     async def _attempt(self, requests: list[Request], deadline_s: float) -> None:
         groups: dict[Node | None, list[Request]] = {}
