@@ -1,9 +1,12 @@
 """Decides which exceptions count as a plugin's crash, and describes them.
 
-Everything that leaves a plugin's code is its crash, `SystemExit` and the `CancelledError` of asyncio among it. Only
-Trio's own cancellation and Ctrl-C go on through the host.
+Everything that leaves a plugin's code is its crash, `SystemExit` and the `CancelledError` of asyncio among it. Three
+things go on through the host: Trio's cancellation, Ctrl-C, and the closing of a coroutine. A plugin can raise their
+exceptions too, so the type alone does not decide.
 """
 
+import dis
+import math
 from typing import Final
 
 import trio
@@ -11,18 +14,44 @@ import trio
 from host.errors import HostError
 from host.redaction import redact_text
 
-PASSING: Final = (trio.Cancelled, KeyboardInterrupt, GeneratorExit)
+_RAISE: Final = dis.opmap["RAISE_VARARGS"]
 
 
 def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:
-    """Split an exception into the plugin's crash and the part that must propagate (see `PASSING`)."""
+    """Split an exception into the plugin's crash and the part that must propagate. Call it where it was caught."""
     if isinstance(error, BaseExceptionGroup):
         return error.split(_is_leaf_of_crash)
-    return (None, error) if isinstance(error, PASSING) else (error, None)
+    return (None, error) if _is_closing(error) or not _is_leaf_of_crash(error) else (error, None)
 
 
 def _is_leaf_of_crash(error: BaseException) -> bool:
-    return not isinstance(error, (BaseExceptionGroup, *PASSING))
+    if isinstance(error, trio.Cancelled):
+        # A plugin may keep one task's `Cancelled` and raise it in another, where no scope would catch it.
+        return not trio.lowlevel.in_trio_task() or trio.current_effective_deadline() != -math.inf
+    if isinstance(error, KeyboardInterrupt):
+        return not _is_ctrl_c(error)
+    return not isinstance(error, BaseExceptionGroup)
+
+
+def _is_ctrl_c(error: KeyboardInterrupt) -> bool:
+    """Whether a signal caused the exception: it began in Trio's handler, or anywhere but at a `raise` statement.
+
+    A running host receives SIGINT without an exception. Commands and tests do not, and a handler of our own that
+    marked the exception would switch off Trio's protection of its own code against Ctrl-C.
+    """
+    origin = error.__traceback__
+    if origin is None:
+        return False
+    while origin.tb_next is not None:
+        origin = origin.tb_next
+    frame = origin.tb_frame
+    is_from_trio = frame.f_globals.get("__name__", "").partition(".")[0] == trio.__name__
+    return is_from_trio or frame.f_code.co_code[origin.tb_lasti] != _RAISE
+
+
+def _is_closing(error: BaseException) -> bool:
+    """Whether Python closes the coroutine that caught the exception. It then begins in that very frame."""
+    return isinstance(error, GeneratorExit) and error.__traceback__ is not None and error.__traceback__.tb_next is None
 
 
 def leaves(error: BaseException) -> list[BaseException]:
@@ -32,10 +61,20 @@ def leaves(error: BaseException) -> list[BaseException]:
     return [error]
 
 
+def message_of(error: BaseException) -> str:
+    """`str(error)`, also of a plugin's exception whose `__str__` raises."""
+    try:
+        return str(error)
+    except BaseException as failure:
+        if crash_in(failure)[0] is None:
+            raise
+        return "(its message cannot be shown)"
+
+
 def first_line(error: BaseException) -> str:
     """The kind and first line of an error (of the first in a group), for people: everybody may read it."""
     leaf = leaves(error)[0]
-    text = redact_text(str(leaf))
+    text = redact_text(message_of(leaf))
     if isinstance(leaf, HostError):
         return text.splitlines()[0] if text else type(leaf).__name__
     return f"{type(leaf).__name__}: {text.splitlines()[0]}" if text else type(leaf).__name__

@@ -69,8 +69,12 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
         defaults = plugin.info.workers_config if settings.server.worker_count > 1 else None
         try:
             inventory.configured[name] = plugin_config(settings, name, plugin.info.config, defaults)
+            plugin.services(inventory.configured[name][1])
         except ConfigError as error:
             inventory.problems += error.problems
+        except PluginError as error:
+            inventory.errors[name] = error
+            continue
         inventory.loaded.append(plugin)
     inventory.ordered, unordered = start_order(inventory.loaded)
     inventory.errors |= {error.plugin: error for error in unordered}

@@ -18,7 +18,7 @@ import trio
 
 from host.asgi.whole_app import run_lifespan
 from host.context import Lent, PluginContext
-from host.crashes import crash_in, first_line
+from host.crashes import crash_in, first_line, leaves
 from host.data_dir import ensure_directory
 from host.descriptors import Card, HealthCheck, Mount, Page, Scope, Service, Task
 from host.errors import HostError, PluginError, ServiceUnavailable
@@ -229,7 +229,7 @@ class PluginRun:
                     await self._migrate(self.plugin.info.migrations)
                 for task in tasks:
                     await self._start(nursery, task)
-            for check in with_services(checks, self.lent):
+            for check in with_services(checks, self.lent, needs_postgres="postgres" in self.plugin.info.services):
                 self.checks[check.name] = CheckResult(check.required)
                 nursery.start_soon(self._watch, check)
             if not self._stop.is_set():
@@ -287,7 +287,13 @@ class PluginRun:
                 else:
                     await task.run(task_status=task_status)
         except BaseException as error:
-            if task.restart != "temporary" or crash_in(error)[0] is None:
+            crash = crash_in(error)[0]
+            if crash is None:
+                raise
+            if task.restart != "temporary":
+                if any(isinstance(leaf, trio.Cancelled) for leaf in leaves(crash)):
+                    # The nursery would take it for its own, and the run would end without a failure.
+                    raise RuntimeError(f"task {task.name!r} raised Cancelled, but nothing cancelled it") from error
                 raise
             self.failed_tasks[task.name] = first_line(error)
             self._log.exception("task ended", task=task.name)

@@ -27,7 +27,7 @@ from packaging.utils import canonicalize_name
 
 from host import hookspecs
 from host.api import API_VERSION
-from host.crashes import crash_in
+from host.crashes import crash_in, message_of
 from host.descriptors import Command, PluginInfo, Service
 from host.errors import PluginError
 
@@ -84,9 +84,18 @@ class LoadedPlugin:
         return sorted(hook for hook in _hook_names() if getattr(self.manager.hook, hook).get_hookimpls())
 
     def services(self, config: Any) -> frozenset[Service]:
-        """The services that it uses under this configuration (None: the plugin has none, or none that is valid)."""
+        """The services that it uses under this configuration (None: the plugin has none, or none that is valid).
+
+        Raises:
+            PluginError: its `services_of` raised.
+        """
         more = self.info.services_of
-        return self.info.services | (more(config) if more is not None and config is not None else frozenset())
+        try:
+            return self.info.services | (more(config) if more is not None and config is not None else frozenset())
+        except BaseException as error:
+            if crash_in(error)[0] is None:
+                raise
+            raise self.error("services_of", error) from error
 
     def call(self, hook: str, **arguments: Any) -> Any:
         """The result of a hook: the value of a first-result hook, else the implementation's items as a list.
@@ -233,7 +242,7 @@ def _hook_names() -> list[str]:
 
 def _plugin_error(candidate: Candidate, phase: str, error: BaseException, hint: str = "") -> PluginError:
     """One line: the kind of error, its message, and the innermost place inside the plugin, when there is one."""
-    reason = f"{type(error).__name__}: {error}".splitlines()[0]
+    reason = f"{type(error).__name__}: {message_of(error)}".splitlines()[0]
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if f"/{candidate.module.replace('.', '/')}" in frame.filename]
     if own:

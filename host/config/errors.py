@@ -16,6 +16,7 @@ from pydantic_core import ErrorDetails
 
 from host.config.sources import Keys, RawConfig
 from host.config.toml_text import dotted
+from host.crashes import crash_in
 from host.expected import EXPECTED, complaint, phrase
 from host.redaction import redact_document
 from host.text_files import invisible_character, made_visible
@@ -152,7 +153,9 @@ def _expectation_at(model: type[BaseModel], keys: Keys) -> str:
                 TypeAdapter(info.rebuild_annotation()).validate_python(object())
             except ValidationError as error:
                 return " or ".join(dict.fromkeys(phrase(details) for details in error.errors(include_url=False)))
-            except Exception:
+            except BaseException as error:
+                if crash_in(error)[0] is None:
+                    raise
                 # A plugin's own validator may stumble over a value of no type; the line is still worth having.
                 return "a value"
     return "a value"

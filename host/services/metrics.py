@@ -9,12 +9,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import accumulate
 from typing import Any
 
+import structlog
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 from prometheus_client.core import HistogramMetricFamily
 from prometheus_client.exposition import generate_latest
 from prometheus_client.registry import Collector
 
+from host.crashes import crash_in, first_line
 from host.descriptors import Metric
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.metrics")
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
@@ -90,5 +94,13 @@ class MetricsPage:
         self._plugins.pop(plugin, None)
 
     def render(self) -> bytes:
-        """All registries in the text exposition format 0.0.4."""
-        return b"".join(generate_latest(registry) for registry in (self.host, *self._plugins.values()))
+        """All registries in the text exposition format 0.0.4. That of a plugin whose gauge raises is left out."""
+        texts = [generate_latest(self.host)]
+        for plugin, registry in self._plugins.items():
+            try:
+                texts.append(generate_latest(registry))
+            except BaseException as error:
+                if crash_in(error)[0] is None:
+                    raise
+                log.warning("the metrics of a plugin cannot be read", plugin=plugin, reason=first_line(error))
+        return b"".join(texts)

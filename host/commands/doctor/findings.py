@@ -32,6 +32,8 @@ def findings_of(checks: Iterable[Check]) -> Iterator[Finding]:
         try:
             found = check.run()
             yield from [found] if isinstance(found, Finding) else found
+        except KeyboardInterrupt:
+            raise
         except BaseException as error:
             crash, passing = crash_in(error)
             if crash is None or passing is not None:

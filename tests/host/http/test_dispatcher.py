@@ -244,9 +244,8 @@ async def test_a_cancellation_is_never_swallowed() -> None:
     assert len(crashes) == 1
 
 
-async def test_a_keyboard_interrupt_is_the_hosts() -> None:
-    with pytest.raises(KeyboardInterrupt):
-        await ask(dispatcher(Mount("/api", raising(KeyboardInterrupt()))), "GET", "/api")
+async def test_a_keyboard_interrupt_that_a_handler_raises_is_its_crash() -> None:
+    assert (await ask(dispatcher(Mount("/api", raising(KeyboardInterrupt()))), "GET", "/api")).status == 500
 
 
 # Drain and counts
