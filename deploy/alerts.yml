@@ -69,6 +69,19 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} refuses connections: connections_max is reached"
+      # Renewal programs act with a third of the lifetime left. Lower the limits for certificates of less than 45 days.
+      - alert: QuartetCertificateExpiresSoon
+        expr: min by (instance, certfile) (quartet_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.certfile }} on {{ $labels.instance }} expires within 14 days: check its renewal, and the log"
+      - alert: QuartetCertificateExpires
+        expr: min by (instance, certfile) (quartet_certificate_expiry_timestamp_seconds) - time() < 2 * 86400
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.certfile }} on {{ $labels.instance }} expires within 2 days, or has expired: renew it"
       - alert: QuartetPromiseBroken
         expr: >-
           increase(frontrow_oversold_total[10m]) > 0 or increase(frontrow_audits_broken_total[10m]) > 0

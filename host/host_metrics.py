@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, is_dataclass
+from pathlib import Path
 from typing import Any
 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
@@ -30,6 +31,7 @@ class HostCollector(Collector):
         http: Callable[[], Mapping[str, Any]],
         rate_limiter: Callable[[], Any],
         loop_blocked: Mapping[str, int],
+        certificate_expiries: Mapping[Path, float] | None = None,
     ) -> None:
         self._site = site
         self._endpoints = endpoints
@@ -37,6 +39,7 @@ class HostCollector(Collector):
         self._http = http
         self._rate_limiter = rate_limiter
         self._loop_blocked = loop_blocked
+        self._certificate_expiries = certificate_expiries
 
     def collect(self) -> Iterable[Metric]:
         """All metrics as of now."""
@@ -54,6 +57,14 @@ class HostCollector(Collector):
         for plugin, times in self._loop_blocked.items():
             blocked.add_metric([plugin], times)
         yield blocked
+        expiry = GaugeMetricFamily(
+            "quartet_certificate_expiry_timestamp_seconds",
+            "The earliest expiry in a certificate chain that the host serves, in Unix time.",
+            labels=["certfile"],
+        )
+        for certfile, expires_at in (self._certificate_expiries or {}).items():
+            expiry.add_metric([str(certfile)], expires_at)
+        yield expiry
         yield from _families("quartet_engine", {(): self._engine()}, ())
         yield from _families("quartet_rate_limiter", {(): self._rate_limiter()}, ())
         owners: dict[tuple[str, ...], Any] = {(owner,): record for owner, record in self._http().items()}

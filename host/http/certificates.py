@@ -7,7 +7,7 @@ resume their sessions across it: the tickets belong to the context of the listen
 
 import ssl
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import structlog
@@ -28,12 +28,15 @@ class TLS:
     """The files of a server certificate in PEM: the chain with the server's own first, and its private key.
 
     `others` are for further names. A client that asks for none of their names gets this one.
+    `expiries` is kept up to date by the engine that serves them. It has, for each `certfile`, the earliest expiry in
+    the chain that clients get now, in Unix seconds.
     """
 
     certfile: Path
     keyfile: Path
     keyfile_password: str | None = None
     others: tuple["TLS", ...] = ()
+    expiries: dict[Path, float] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     def check(self) -> None:
         """Raise `HostError` when some of the files cannot be read or do not belong together."""
@@ -80,12 +83,15 @@ class Certificates:
 
     def _load_all(self) -> tuple[ssl.SSLContext, dict[str, ssl.SSLContext]]:
         by_name: dict[str, ssl.SSLContext] = {}
+        expiries: dict[Path, float] = {}
         for one in (self._tls, *self._tls.others):
             context = _load(one, self._protocols)
             for name in _names(one.certfile):
                 by_name.setdefault(name, context)
+            expiries[one.certfile] = _expiry(one.certfile)
             if one is self._tls:
                 default = context
+        self._tls.expiries.update(expiries)
         return default, by_name
 
     def _signature(self) -> list[tuple[int, ...]]:
@@ -122,6 +128,22 @@ def _names(certfile: Path) -> list[str]:
     except (OSError, ValueError) as error:
         raise HostError(f"the names of the certificate {certfile} cannot be read: {error}") from error
     return [name.lower() for name in names]
+
+
+def _expiry(certfile: Path) -> float:
+    """When the first certificate of the chain expires, in Unix seconds."""
+    from cryptography import x509
+
+    try:
+        text = certfile.read_bytes()
+        try:
+            chain = x509.load_pem_x509_certificates(text)
+        except ValueError:
+            # OpenSSL serves some intermediate certificates that this stricter parser refuses.
+            chain = [x509.load_pem_x509_certificate(text)]
+    except (OSError, ValueError) as error:
+        raise HostError(f"the dates of the certificate {certfile} cannot be read: {error}") from error
+    return min(certificate.not_valid_after_utc for certificate in chain).timestamp()
 
 
 def _stamp(path: Path) -> tuple[int, ...]:

@@ -54,6 +54,12 @@ def test_unit_gives_the_host_the_time_and_the_files_that_it_needs() -> None:
     assert "\nType=notify\n" in unit
 
 
+def test_unit_may_bind_port_443_and_has_no_other_privilege() -> None:
+    lines = (DEPLOY / "quartet.service").read_text().splitlines()
+    granted = {line for line in lines if "Capabilit" in line}
+    assert granted == {"CapabilityBoundingSet=CAP_NET_BIND_SERVICE", "AmbientCapabilities=CAP_NET_BIND_SERVICE"}
+
+
 def test_container_copies_all_that_the_wheel_is_made_of() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())
     wheel = project["tool"]["hatch"]["build"]["targets"]["wheel"]

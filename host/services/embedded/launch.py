@@ -19,6 +19,7 @@ import signal
 import sys
 
 PR_SET_PDEATHSIG = 1
+PR_CAP_AMBIENT, PR_CAP_AMBIENT_LOWER, CAP_NET_BIND_SERVICE = 47, 3, 10
 
 
 def main(arguments: list[str]) -> None:
@@ -38,6 +39,8 @@ def main(arguments: list[str]) -> None:
             sys.exit(f"cannot become user {uid}")
     os.umask(0o077)
     if libc is not None:
+        # The systemd unit lets the host bind port 443. Its servers listen on unix sockets.
+        libc.prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_LOWER, CAP_NET_BIND_SERVICE, 0, 0)
         # A sandbox may forbid it; what a dead host left is then found at the next start (see `leftovers`).
         libc.prctl(PR_SET_PDEATHSIG, death_signal, 0, 0, 0)
     if os.getppid() != host_pid:
