@@ -27,6 +27,7 @@ from host.crashes import leaves
 from host.descriptors import ASGIApp
 from host.embedded_servers import EmbeddedServers
 from host.errors import ConfigError, HostError
+from host.external_servers import refuse_unusable_servers
 from host.front_door import bind_configured, policy_of, trusts_machine, with_middleware
 from host.host_metrics import HostCollector
 from host.http.administrator import admin_guard
@@ -155,6 +156,7 @@ class Application:
                 for sock in sockets:
                     unserved.enter_context(sock)
                 if link is None:
+                    await refuse_unusable_servers(self.settings, inventory)
                     await self._servers.start(services, self.settings, inventory)
                 else:
                     self._servers.endpoints = link.endpoints
@@ -200,6 +202,7 @@ class Application:
             acquire_timeout_s=settings.postgres.acquire_timeout,
             response_timeout_s=settings.postgres.response_timeout,
             redis_timeout_s=settings.redis.timeout,
+            postgres_session_url=settings.postgres.reveal_session_url(),
         )
         self.dispatcher = Dispatcher(
             limits=server.limits.to_limits(),
@@ -230,7 +233,8 @@ class Application:
         self._plugins = RunningPlugins(self.site, self.supervisor, self.dispatcher, self._membership)
         routes = system_routes(whole, self._draining, WEB, authorize)
         self.dispatcher.mount("host", [*routes, event_sockets(self.dispatcher)])
-        engine = engine_named(server.engine, tls=server.tls)
+        tls = server.tls
+        engine = engine_named(server.engine, tls=tls)
         collector = HostCollector(
             self.site,
             self.endpoints,
@@ -238,6 +242,7 @@ class Application:
             http=self.dispatcher.statistics,
             rate_limiter=self.dispatcher.rate_limiter.statistics,
             loop_blocked=self.watchdog.blocked,
+            certificate_expiries=None if tls is None else tls.expiries,
         )
         metrics.host.register(collector)
         services.start_soon(self.dispatcher.run_clock)
@@ -355,7 +360,10 @@ class Application:
                     self._change_asked = trio.Event()
                     if self._reload_asked:
                         self._reload_asked = False
-                        await self._reload(services)
+                        if self._membership is None:
+                            await self._reload(services)
+                        else:
+                            await self._membership.reload(partial(self._reload, services))
                     await self._plugins.place_again()
 
             changing.start_soon(run_changes)
@@ -364,13 +372,13 @@ class Application:
             await self._stop.wait()
             changing.cancel_scope.cancel("the host stops")
 
-    async def _reload(self, services: trio.Nursery) -> None:
+    async def _reload(self, services: trio.Nursery) -> bool:
         """Read the configuration again and restart only the plugins whose part of it changed.
 
-        A configuration with anything wrong in it changes nothing.
+        A configuration with anything wrong in it changes nothing, and the result is False.
         """
         if self.options.reload is None:
-            return
+            return False
 
         async def prepare(new: Settings, inventory: Inventory) -> None:
             changed_by(self.settings, new)
@@ -379,9 +387,13 @@ class Application:
 
         found = await read_again(self.options.reload, prepare, safe_mode=self.options.safe_mode)
         if found is None:
-            return
+            return False
         new, inventory = found
         changed = changed_by(self.settings, new)
-        self.settings = new
-        await self._plugins.apply(inventory, new, changed)
+        old, self.settings = self.settings, new
+        if failures := await self._plugins.reload(inventory, new, changed):
+            self.settings = old
+            log.error("the new configuration is not used", problems=failures)
+            return False
         log.info("configuration read again", changed=sorted(changed))
+        return True

@@ -3,18 +3,25 @@
 At the start, after each reload and when a worker's part changes, the supervisor is brought in line with that.
 """
 
+from typing import Final
+
 import structlog
+import trio
 
 from host.config.settings import Settings
 from host.http.dispatcher import Dispatcher
 from host.inventory import Inventory
+from host.planned_restarts import PlannedRestarts
 from host.plugin_run import RunSettings
 from host.plugins import LoadedPlugin
 from host.site import Site
-from host.supervisor import SupervisedConfig, Supervisor
+from host.supervisor import UP, Supervised, SupervisedConfig, Supervisor
 from host.workers.membership import Membership
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
+
+PROBATION_S: Final = 1.0
+"""How long a worker watches restarted plugins before the next worker gets the new configuration."""
 
 
 class RunningPlugins:
@@ -29,6 +36,7 @@ class RunningPlugins:
         self._membership = membership
         self._inventory: Inventory | None = None
         self._settings = Settings()
+        self._restarts = PlannedRestarts(site, dispatcher)
 
     def admit(self, inventory: Inventory, settings: Settings) -> None:
         """Hand the first plugins over to the supervisor, in order, and note those that cannot run."""
@@ -36,6 +44,46 @@ class RunningPlugins:
         self._note_absent(inventory)
         for plugin in self._placed(inventory):
             self._supervisor.add(plugin, self._configured(plugin))
+
+    async def reload(self, inventory: Inventory, settings: Settings, changed: set[str]) -> list[str]:
+        """Apply a new configuration, while the requests of the plugins that restart wait.
+
+        One of several workers returns to the old configuration if the new one makes plugins fail. The result then
+        says what failed, and is empty otherwise.
+        """
+        assert self._inventory is not None
+        old_inventory, old_settings = self._inventory, self._settings
+        with self._restarts.changing():
+            if self._membership is None:
+                await self.apply(inventory, settings, changed)
+                return []
+            failures = await self._try(inventory, settings, changed)
+            if failures:
+                await self.apply(old_inventory, old_settings, changed)
+                await self._supervisor.wait_settled()
+            return failures
+
+    async def _try(self, inventory: Inventory, settings: Settings, changed: set[str]) -> list[str]:
+        """Apply a configuration, and say why the plugins that it started are worse off than before."""
+        units = self._supervisor.units
+        runs = {name: unit.run for name, unit in units.items()}
+        healthy = {name for name, unit in units.items() if _is_healthy(unit)}
+        await self.apply(inventory, settings, changed)
+        touched = [unit for name, unit in units.items() if name in changed or unit.run is not runs.get(name)]
+        crashes = {unit.name: unit.failures for unit in touched}
+
+        def failures() -> list[str]:
+            return [
+                f"plugin {unit.name!r}: {unit.reason or unit.last_failure}"
+                for unit in touched
+                if (unit.failures > crashes[unit.name] and (unit.name in healthy or unit.name not in runs))
+                or (unit.name in healthy and not _is_healthy(unit))
+            ]
+
+        await self._supervisor.wait_settled(crashes)
+        with trio.move_on_after(PROBATION_S if touched else 0):
+            await self._supervisor.wait_for(lambda: bool(failures()))
+        return failures()
 
     async def apply(self, inventory: Inventory, settings: Settings, changed: set[str]) -> None:
         """Run the plugins a new configuration enables. Those that stay are affected only if in `changed`."""
@@ -92,3 +140,7 @@ class RunningPlugins:
             restart_intensity=host_part.restart_intensity,
             restart_window_s=host_part.restart_window,
         )
+
+
+def _is_healthy(unit: Supervised) -> bool:
+    return unit.state in UP and not unit.fails_a_check

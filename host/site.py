@@ -41,6 +41,8 @@ class Site:
         """The `record` and `pages` of each plugin that another worker runs."""
         self.moving: set[str] = set()
         """The plugins that were up in a worker that has ended, and that start in another."""
+        self.restarting: set[str] = set()
+        """The plugins that were up when a reload began. They count as up until it has restarted them."""
         self.takes_connections = True
         """Whether visitors come here: not to a worker that still starts beside others."""
         self.proofs: dict[str, dict[str, Any]] = {}
@@ -69,8 +71,8 @@ class Site:
         up = {name for name, plugin in self.elsewhere.items() if plugin["record"]["state"] in UP}
         lines = ["[-] the host is draining" if self.draining else "[+] the host is not draining"]
         for unit in self.supervisor.units.values():
-            failing = unit.run is not None and any(r.required and r.error for r in unit.run.checks.values())
-            if unit.state in UP and not failing:
+            failing = unit.fails_a_check
+            if (unit.state in UP or unit.name in self.restarting) and not failing:
                 up.add(unit.name)
             mark = "[+]" if unit.state is PluginState.READY and not failing else "[-]"
             optional = "" if unit.name in self.required else ", not required"

@@ -90,6 +90,11 @@ class Supervised:
     def name(self) -> str:
         return self.plugin.name
 
+    @property
+    def fails_a_check(self) -> bool:
+        """Whether a health check that the plugin requires fails."""
+        return self.run is not None and any(result.required and result.error for result in self.run.checks.values())
+
 
 class Supervisor:
     """Runs plugins, each under its own task in `nursery`. All methods belong to the Trio thread.
@@ -181,10 +186,14 @@ class Supervisor:
         if self._taken_over(unit, configured):
             return
         unit.wanted = False
-        self._enter(unit, PluginState.STOPPING, "its configuration changed")
+        # It stays up meanwhile, because the last requests of its dependents borrow its service.
         await self._stop_dependents(unit)
+        self._enter(unit, PluginState.STOPPING, "its configuration changed")
         await self._stop_run(unit)
         self.add(plugin, configured)
+        for dependent in self._dependents(name):
+            if dependent.state is PluginState.BACKOFF and dependent.waits_for:
+                self._enter(dependent, PluginState.CONFIGURED, "")
 
     def _taken_over(self, unit: Supervised, configured: SupervisedConfig) -> bool:
         if unit.state not in UP or unit.run is None:
@@ -266,7 +275,7 @@ class Supervisor:
             blocked = [name for name in requires if state(name) in SETTLED - UP]
             if blocked:
                 self._wait(unit, ", ".join(blocked))
-            elif all(state(name) in UP for name in requires) and all(
+            elif all(map(self._stays_up, requires)) and all(
                 # One that is not there, or has been removed meanwhile, is not waited for.
                 state(name) in SETTLED
                 for name in after
@@ -275,6 +284,11 @@ class Supervisor:
                 return True
             await self._changed.wait()
         return False
+
+    def _stays_up(self, name: str) -> bool:
+        """Whether the plugin is up, and neither it nor a plugin that it requires is about to stop."""
+        unit = self.units[name]
+        return unit.state in UP and unit.wanted and all(map(self._stays_up, unit.plugin.info.requires))
 
     async def _run_once(self, unit: Supervised) -> BaseException | None:
         """Run the plugin once. None: it was stopped in order. Otherwise what failed it, already logged."""

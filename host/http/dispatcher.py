@@ -71,6 +71,8 @@ class Dispatcher:
         self.rate_limiter = RateLimiter(rate_limits or RateLimits())
         self._table = MountTable(self._limits, pages)
         self._has_clock = False
+        self._expected_back: frozenset[str] = frozenset()
+        self._returned = trio.Event()
         self._ids = itertools.count(1)
         self._id_prefix = secrets.token_hex(5)
 
@@ -81,10 +83,19 @@ class Dispatcher:
             HostError: a path is malformed, is there twice or belongs to another owner; a page's template is missing.
         """
         self._table.mount(owner, [self.place(route) if isinstance(route, Mount) else route for route in routes])
+        self._wake_waiting()
 
     def unmount(self, owner: str, retry_after_s: float = 1) -> None:
         """Start returning 503 with Retry-After on the owner's routes. Active requests continue; see `drain`."""
         self._table.owner(owner).close(retry_after_s)
+
+    def expect_back(self, owners: Collection[str]) -> None:
+        """Name the owners that restart as planned. While one is unmounted, its requests wait instead of getting 503.
+
+        They wait for up to twice `request_s`: once for the requests under way, and once for the start.
+        """
+        self._expected_back = frozenset(owners)
+        self._wake_waiting()
 
     def explain(self, owner: str, waits_for: str) -> None:
         """Set the dependency named in the 503 of an owner that is not running; "" for none."""
@@ -95,8 +106,10 @@ class Dispatcher:
 
         A cancelled request is answered 503, or ended unfinished when its answer has begun; a WebSocket closes with
         1012. Returns `CANCEL_S` later at the latest, whatever a handler does about its cancellation.
+        In a planned restart, a request whose answer has not begun gets `request_s` more, unless `timeout_s` is 0.
         """
-        await self._table.owner(owner).drain(timeout_s, CANCEL_S)
+        answer_s = self._limits.request_s if timeout_s and owner in self._expected_back else 0
+        await self._table.owner(owner).drain(timeout_s, CANCEL_S, answer_s)
 
     def remove(self, owner: str) -> None:
         """Forget the owner's routes: their paths are 404 from now on, or another mount's."""
@@ -131,12 +144,24 @@ class Dispatcher:
         """Serve one request or WebSocket."""
         if self.hold is not None and (entry := self._table.find(scope["path"])) is not None:
             await self.hold(entry.owner.name)
+        if self._expected_back and self._must_wait(scope["path"]):
+            with trio.move_on_after(2 * self._limits.request_s):
+                while self._must_wait(scope["path"]):
+                    await self._returned.wait()
         if scope["type"] == "http":
             await self._serve_http(scope, receive, send)
         elif scope["type"] == "websocket":
             await self._serve_websocket(scope, receive, send)
         else:
             raise NotImplementedError(f"the host serves no {scope['type']}")
+
+    def _must_wait(self, path: str) -> bool:
+        entry = self._table.find(path)
+        return entry is not None and not entry.owner.is_open and entry.owner.name in self._expected_back
+
+    def _wake_waiting(self) -> None:
+        self._returned.set()
+        self._returned = trio.Event()
 
     async def _serve_http(self, scope: Scope, receive: Receive, send: Send) -> None:
         headers: dict[bytes, bytes] = dict(scope["headers"])

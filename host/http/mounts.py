@@ -71,8 +71,9 @@ class Owner:
     def leave(self, scope: trio.CancelScope) -> None:
         """The request has ended."""
         del self._under_way[scope]
-        if self._waiting is not None and not self._under_way:
+        if self._waiting is not None:
             self._waiting.set()
+            self._waiting = None
 
     def expire(self, now_s: float) -> None:
         """Cancel the requests whose answers should have begun by now."""
@@ -94,14 +95,17 @@ class Owner:
         """The WebSocket has ended."""
         self.websockets -= 1
 
-    async def drain(self, timeout_s: float, cancel_s: float) -> None:
-        """See `Dispatcher.drain`."""
+    async def drain(self, timeout_s: float, cancel_s: float, answer_s: float = 0) -> None:
+        """See `Dispatcher.drain`. Requests that have no answer after `timeout_s` get `answer_s` more."""
         with trio.move_on_after(timeout_s):
-            await self._wait_idle()
+            await self._wait_until_ended(self._under_way)
+        unanswered = [scope for scope, answer in self._under_way.items() if answer and not answer.has_begun]
+        with trio.move_on_after(answer_s):
+            await self._wait_until_ended(unanswered)
         for scope in self._under_way:
             scope.cancel(reason=f"{self.name} is stopping")
         with trio.move_on_after(cancel_s):
-            await self._wait_idle()
+            await self._wait_until_ended(self._under_way)
 
     def statistics(self) -> OwnerStatistics:
         """The counts now."""
@@ -116,9 +120,9 @@ class Owner:
             rate_limited_total=self.rate_limited,
         )
 
-    async def _wait_idle(self) -> None:
-        while self._under_way:
-            if self._waiting is None or self._waiting.is_set():
+    async def _wait_until_ended(self, requests: Collection[trio.CancelScope]) -> None:
+        while any(scope in self._under_way for scope in requests):
+            if self._waiting is None:
                 self._waiting = trio.Event()
             await self._waiting.wait()
 

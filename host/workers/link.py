@@ -68,7 +68,8 @@ class Assignment:
 class HostState:
     """The latest state from the manager. `workers` lists the plugins of each worker that has reported.
 
-    `reloads` counts the configurations that were read, `restarts` the workers that died. `servers` are embedded.
+    `reloads` counts the reloads that this worker was told to do, `restarts` the workers that died. `servers` are
+    embedded.
     """
 
     leader: int | None = None

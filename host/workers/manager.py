@@ -20,6 +20,7 @@ from host.config.settings import Settings
 from host.crashes import leaves
 from host.embedded_servers import EmbeddedServers
 from host.errors import ConfigError, HostError
+from host.external_servers import refuse_unusable_servers
 from host.front_door import bind_configured, trusts_machine
 from host.http.engine import SocketFile, socket_files, urls
 from host.inventory import Inventory, take_inventory
@@ -42,7 +43,6 @@ class Manager:
         self._servers = EmbeddedServers(options.announce)
         self._systemd = Systemd(os.environ)
         self._worker_count = settings.server.worker_count
-        self._reloads = 0
         self._stop = trio.Event()
         self._asked = trio.Event()
         self._wanted: set[str] = set()
@@ -94,6 +94,7 @@ class Manager:
             self._socket_files = socket_files(self._sockets)
         addresses = urls(self._sockets, tls=self.settings.server.certfile is not None)
         trusted = trusts_machine(self.settings, self._sockets, warns=False)
+        await refuse_unusable_servers(self.settings, inventory)
         async with trio.open_nursery() as services:
             await self._servers.start(services, self.settings, inventory)
             async with trio.open_nursery() as nursery:
@@ -122,7 +123,7 @@ class Manager:
 
     def _assignment(self, number: int, start: Start) -> Assignment:
         config = f"{self._folder}/config.toml" if self.settings.path is not None else ""
-        return Assignment(number, self._worker_count, self._folder, config, self._reloads, start)
+        return Assignment(number, self._worker_count, self._folder, config, reloads=0, start=start)
 
     def _shared_state(self) -> dict[str, Any]:
         return {
@@ -130,7 +131,6 @@ class Manager:
                 name: {"url": at.url, "version": at.version, "pid": at.pid(), "restarts": at.restarts()}
                 for name, at in self._servers.endpoints.items()
             },
-            "reloads": self._reloads,
         }
 
     def _ask(self, what: str) -> None:
@@ -148,8 +148,7 @@ class Manager:
             if not await self._read_again(services, replaces=replaces):
                 continue
             if not replaces:
-                self._reloads += 1
-                self._pool.notify()
+                await self._pool.reload_all(partial(self._keep_config, *before))
             elif not await self._pool.replace_all(nursery):
                 self._keep_config(*before)
 

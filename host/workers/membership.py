@@ -1,6 +1,6 @@
 """Makes an `Application` one of several workers: it answers the others, reports to its manager, and follows orders."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Protocol
 
 import trio
@@ -72,6 +72,12 @@ class Membership:
         """Tell the manager that this worker has started."""
         self._site.takes_connections = True
         self._link.tell(settled=True)
+
+    async def reload(self, apply: Callable[[], Awaitable[bool]]) -> None:
+        """Reload with `apply`, and tell the manager whether this worker uses the new configuration."""
+        ordered = self._reloads
+        is_used = await apply()
+        self._link.tell(reloaded=ordered, reload_failed=not is_used)
 
     def placed_here(self, plugins: Sequence[LoadedPlugin]) -> list[LoadedPlugin]:
         """The plugins that this worker is to run now."""

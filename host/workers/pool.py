@@ -9,6 +9,7 @@ import signal
 import socket
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
 from random import random
 from typing import Any, Final
 
@@ -26,6 +27,8 @@ STABLE_S: Final = 30.0
 """A worker that has run for so long is restarted without a pause."""
 TRIAL_S: Final = 120.0
 """How long a new worker may take to become ready. After that the old workers stay."""
+RELOAD_S: Final = 300.0
+"""How long a worker may take to finish its requests and restart its plugins. After that the reload has failed."""
 
 
 @dataclass(slots=True, eq=False)
@@ -81,6 +84,31 @@ class WorkerPool:
         log.info("all workers are replaced")
         return True
 
+    async def reload_all(self, restore: Callable[[], None]) -> None:
+        """Have the workers reload, one after the other.
+
+        If one fails, `restore` puts the old configuration back, and the workers that have the new one reload again.
+        """
+        # The leader goes first, because it runs all plugins.
+        remaining = sorted(self.workers.values(), key=lambda worker: worker is not self._leader)
+        while remaining:
+            worker = remaining[0]
+            if not worker.has_ended and not await self._reload(worker):
+                break
+            del remaining[0]
+        else:
+            log.info("all workers use the new configuration")
+            return
+        if self._stop.is_set():
+            return
+        restore()
+        if not worker.has_reloaded:
+            # It may still succeed.
+            remaining.remove(worker)
+        for other in [other for other in self.workers.values() if other not in remaining]:
+            await self._reload(other)
+        log.error("the reload failed in a worker, so the old configuration stays", worker=worker.number)
+
     def signal_all(self, number: signal.Signals) -> None:
         """Send a signal to every worker."""
         for worker in self.workers.values():
@@ -103,11 +131,19 @@ class WorkerPool:
         self.notify()
         return worker
 
+    async def _reload(self, worker: WorkerProcess) -> bool:
+        """Have one worker read the configuration again. Returns whether it uses it."""
+        worker.reloads += 1
+        self.notify()
+        with trio.move_on_after(RELOAD_S):
+            await self.until(lambda: worker.has_reloaded or worker.has_ended)
+        return worker.has_reloaded and not worker.reload_failed
+
     async def _keep_filled(self, slot: _Slot) -> None:
         failures = 0
         while True:
             worker, began_s = slot.worker, trio.current_time()
-            await worker.run(self.notify, self._state, lambda: self._changed)
+            await worker.run(self.notify, partial(self._state, worker), lambda: self._changed)
             del self.workers[worker.number]
             self.notify()
             if not self._needs_worker(slot):
@@ -169,8 +205,8 @@ class WorkerPool:
         if not self._stop.is_set() and not any(worker.has_single for worker in self.workers.values()):
             self._leader = min(candidates, key=lambda worker: not worker.is_settled, default=None)
 
-    def _state(self) -> dict[str, Any]:
-        """The fields of a `HostState`."""
+    def _state(self, receiver: WorkerProcess) -> dict[str, Any]:
+        """The fields of a worker's `HostState`."""
         return {
             "leader": None if self._leader is None else self._leader.number,
             "workers": {
@@ -178,6 +214,7 @@ class WorkerPool:
                 for number, worker in self.workers.items()
                 if worker.has_reported and not worker.is_retired
             },
+            "reloads": receiver.reloads,
             "restarts": self._restarts,
             **self._shared_state(),
         }

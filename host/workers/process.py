@@ -33,6 +33,8 @@ class WorkerProcess:
         self.number = assignment.number
         self.is_retired = False
         self.has_ended = False
+        self.reloads = assignment.reloads
+        """The number of the latest reload that it was told to do."""
         self.exit_code: int | None = None
         self._assignment = assignment
         self._sockets = sockets
@@ -65,6 +67,16 @@ class WorkerProcess:
     def is_ready(self) -> bool:
         """Whether the required plugins that it runs are up."""
         return bool(self._said.get("is_ready"))
+
+    @property
+    def has_reloaded(self) -> bool:
+        """Whether it has finished the latest reload, with or without success."""
+        return self._said.get("reloaded") == self.reloads
+
+    @property
+    def reload_failed(self) -> bool:
+        """Whether it kept its old configuration in the last reload that it finished."""
+        return bool(self._said.get("reload_failed"))
 
     @property
     def has_single(self) -> bool:
