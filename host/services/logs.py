@@ -93,3 +93,5 @@ def configure_logging(
     # Their INFO lines say per request what the access log says better.
     for noisy in ("httpx", "httpcore", "hypercorn.access"):
         logging.getLogger(noisy).setLevel(max(logging.WARNING, root.level))
+    # Its DEBUG lines show every header of HTTP/2, keys and cookies included.
+    logging.getLogger("hpack").setLevel(max(logging.INFO, root.level))

@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterator
 from pathlib import Path
 
+import hpack
 import pytest
 import structlog
 
@@ -41,6 +42,13 @@ def test_a_logged_exception_shows_no_local_variables(form: str) -> None:
         logging.getLogger("a.library").exception("and through the standard library")
     assert "a token of 16 letters" in out.getvalue()
     assert "not-for-the-logs" not in out.getvalue().replace('token = "not-for-the-logs"', "")
+
+
+def test_the_debug_level_shows_no_headers_of_http2() -> None:
+    out = io.StringIO()
+    configure_logging("json", "debug", stream=out)
+    hpack.Decoder().decode(hpack.Encoder().encode([("authorization", "not-for-the-logs")]))
+    assert "not-for-the-logs" not in out.getvalue()
 
 
 @pytest.mark.parametrize("form", ["json", "console"])
