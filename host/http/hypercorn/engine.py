@@ -142,6 +142,7 @@ class _ServerConfig(Config):
         self.errorlog = None
         self.h11_max_incomplete_size = limits.header_bytes_max
         self.h2_max_header_list_size = limits.header_bytes_max
+        self.h2_max_concurrent_streams = limits.http2_streams_max
         # A browser reconnects without a pause, so the count of requests is no reason to close.
         self.keep_alive_max_requests = 2**62
         self.websocket_max_message_size = limits.websocket_message_bytes_max

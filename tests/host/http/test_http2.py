@@ -83,3 +83,11 @@ async def test_http2_stream_that_grants_no_window_is_reset(engine_name: str) -> 
             await peer.get("/big")
             await peer.until(h2.events.StreamReset, acknowledge=False)
         assert server.engine.statistics().stalled_connections_total == 1
+
+
+@every_engine
+async def test_http2_announces_the_configured_limit_on_streams(engine_name: str) -> None:
+    served = serving(h2_app, Limits(http2_streams_max=7), tls=CERTIFICATE, engine_name=engine_name)
+    async with served as server, h2_connected(server) as peer:
+        await peer.until(h2.events.RemoteSettingsChanged)
+        assert peer.connection.remote_settings.max_concurrent_streams == 7
