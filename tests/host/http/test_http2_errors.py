@@ -156,6 +156,14 @@ async def test_empty_and_padded_frames_do_not_end_an_upload() -> None:
         assert (await client.result(number)).body == b"ab"
 
 
+async def test_padding_is_given_back_to_the_window_of_its_stream() -> None:
+    async with raw_served() as (_, client):
+        number = await client.ask(head("/echo"), 0)
+        await client.send(*[client.data(number, b"\xff" + bytes(255), raw.PADDED)] * (client.settings[4] // 256))
+        await client.ping()
+        assert client.answers[number].granted_bytes > client.settings[4] // 2
+
+
 async def test_the_refusal_of_a_head_request_has_no_body() -> None:
     async with raw_served() as (_, client):
         found = await client.result(await client.ask(head("/#", method="HEAD")))
