@@ -154,6 +154,9 @@ class Copy:
         self._is_inward = results[-1].status == _COPY_IN
         transformer = Transformer(cast(Any, cursor))
         self._format = (BinaryFormat if results[-1].binary_tuples else TextFormat)(transformer)
+        if not self._is_inward:
+            # The server names no types for COPY. The loaders of the unknown type give text, or bytes in binary format.
+            self.set_types([0] * results[-1].nfields)
 
     async def _send_rows(self, end: bytes = b"") -> None:
         data = b"".join(self._rows) + end

@@ -183,6 +183,7 @@ class Cursor(Generic[Row]):
             statement = self._begin(query, params)
             await connection.prepare_to_send()
             connection.send_alone(statement, binary=(self.format if binary is None else binary) == _BINARY)
+            connection.has_streamed = True
             if size == 1:
                 pgconn.set_single_row_mode()
             else:

@@ -63,6 +63,10 @@ class Pipeline:
         connection = self.connection
         connection.require_open()
         if self._level == 0:
+            if connection.has_streamed:
+                # Any statement outside a pipeline ends libpq's single-row mode, but a pipeline's first one inherits it.
+                await connection.command(b"")
+                connection.has_streamed = False
             connection.pgconn.enter_pipeline_mode()
             connection.pipeline_block = self
         self._level += 1

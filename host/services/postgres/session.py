@@ -36,11 +36,13 @@ class Session(Exchange):
         is_shared: a pooler gives the server connection to other clients between two transactions.
         is_lent_for_transaction: the borrower gives the connection back when its transaction ends.
         has_changed_session: the transaction has changed a shared session, which no other client may get afterwards.
+        has_streamed: libpq may still be in the single-row mode of `stream`.
     """
 
     is_shared: bool = False
     is_lent_for_transaction: bool = False
     has_changed_session: bool = False
+    has_streamed: bool = False
 
     def __init__(self, pgconn: pq.abc.PGconn) -> None:
         super().__init__(pgconn)
