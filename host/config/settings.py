@@ -15,6 +15,8 @@ from pydantic import (
     ConfigDict,
     Field,
     PrivateAttr,
+    TypeAdapter,
+    WithJsonSchema,
     model_validator,
 )
 
@@ -197,17 +199,23 @@ def _scheme(*schemes: str) -> AfterValidator:
     return AfterValidator(check)
 
 
-def _postgres_url(url: Secret) -> Secret:
+def _postgres_url(url: ServiceUrl) -> ServiceUrl:
     if not url.reveal().startswith(("postgresql://", "postgres://")):
         raise unusable("a URL that begins with postgresql:// or postgres://", "another text, not shown")
     return url
+
+
+# Its schema does not offer "embedded".
+_PostgresUrl = Annotated[
+    ServiceUrl, AfterValidator(_postgres_url), WithJsonSchema(TypeAdapter(str | Secret).json_schema())
+]
 
 
 class PostgresSettings(Section):
     """`[postgres]`: the database provided to plugins, and the per-plugin limits."""
 
     url: Annotated[ServiceUrl, _scheme("postgresql", "postgres")] = ServiceUrl("embedded")
-    session_url: Annotated[Secret, AfterValidator(_postgres_url)] | None = None
+    session_url: _PostgresUrl | None = None
     connections_max: Count = 10
     acquire_timeout: Duration = 5.0
     response_timeout: Duration = 30.0
