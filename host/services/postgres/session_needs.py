@@ -74,7 +74,7 @@ _WITHIN_TRANSACTION: Final = frozenset(
 _LOCK_FUNCTION: Final = re.compile(rb"pg_(try_)?advisory_(un)?lock(_shared|_all)?")
 _CREATES_TEMPORARY: Final = re.compile(
     rb"create (or replace )?(global |local )?temp(orary)? |create (or replace )?\w+ (if not exists )?pg_temp \. "
-    rb"|(select|with) .*(?<!insert )(?<!merge )into (global |local )?temp(orary)? (?!from )"
+    rb"|(select|with) .*(?<!insert )(?<!merge )into (global |local )?temp(orary)? (?!from |where )\w"
 )
 # Most statements have none of these, and need no closer look.
 _SUSPECT: Final = re.compile(
@@ -148,16 +148,19 @@ def _need_of_command(words: list[bytes]) -> Need | None:
 
 
 def _last_argument(words: list[bytes], start: int) -> bytes:
-    """The first word of the last argument of the call whose arguments begin at `start`."""
-    depth, last = 0, start
+    """The last argument of the call whose arguments begin at `start`, without spaces and without a cast."""
+    depth = 0
+    last: list[bytes] = []
     for index in range(start, len(words)):
         word = words[index]
         depth += (word in (b"(", b"[")) - (word in (b")", b"]"))
         if depth < 0:
             break
         if word == b"," and depth == 0:
-            last = index + 1
-    return words[last] if last < len(words) else b""
+            last.clear()
+        else:
+            last.append(word)
+    return re.sub(rb"::bool(ean)?$", b"", b"".join(last))
 
 
 def _statements(text: bytes, separators: frozenset[bytes]) -> Iterator[list[bytes]]:
