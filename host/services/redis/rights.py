@@ -64,7 +64,7 @@ class Need:
     """What one part of Quartet does in Redis.
 
     Attributes:
-        pattern: the rule for its keys (~) or channels (&), if it has any.
+        pattern: the rule for its keys (~) or channels (&).
         sample: the beginning of such a key or channel.
         commands: the commands that it sends, also from scripts, with spaces between them.
         loss: what happens without these rights.
@@ -80,15 +80,15 @@ class Need:
     @property
     def rules(self) -> list[str]:
         """Its rules of `ACL SETUSER`."""
-        return [*self.pattern.split(), *(f"+{command}" for command in self.commands.split())]
+        return [self.pattern, *(f"+{command}" for command in self.commands.split())]
 
 
 HOST: Final = Need("~quartet:check", "quartet:check", "ping setrange", "/readyz cannot tell whether Redis takes writes")
 CLUSTER: Final = Need(
-    "",
-    "",
-    "asking cluster|info cluster|myid cluster|slots command",
-    "the host cannot follow the cluster's slots reliably",
+    "~quartet:check:*",
+    "quartet:check:",
+    "asking cluster|info cluster|myid cluster|slots command setrange",
+    "the host cannot follow and check all nodes of the cluster",
 )
 PLUGINS: Final = {
     # The key pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.
@@ -139,7 +139,7 @@ async def rights_missing(
             # Only the missing rules, because Redis rejects a pattern for a user that has all keys or all channels.
             servers = "node" if is_cluster else "data server"
             remedy = f"run on every {servers}: ACL SETUSER {username or 'default'} {_text(missing)}"
-            if need.pattern and all(f"+{name}" in missing for name in need.commands.split() if "NAME" in _TRIALS[name]):
+            if all(f"+{name}" in missing for name in need.commands.split() if "NAME" in _TRIALS[name]):
                 remedy += f" (and {need.pattern}, unless the user has it)"
             is_fatal = plugins is not None and not missing.isdisjoint(need.vital)
             obstacles.append(Obstacle(f"the user lacks {_text(missing)}, so {need.loss}", remedy, is_fatal))
@@ -163,7 +163,7 @@ def _trials(need: Need) -> Iterator[tuple[str, ...]]:
 def _refused_rules(need: Need, replies: list[object]) -> Iterator[str]:
     for command, reply in zip(need.commands.split(), replies, strict=True):
         if isinstance(reply, NoPermissionError):
-            yield need.pattern if "permissions to access" in str(reply) and need.pattern else f"+{command}"
+            yield need.pattern if "permissions to access" in str(reply) else f"+{command}"
         elif isinstance(reply, Exception) and "unknown command" in str(reply):
             yield f"+{command}"
 

@@ -99,7 +99,7 @@ class Sentinels:
         async def ask(sentinel: RedisAddress) -> _Answer:
             with closing(await self._open(sentinel, client_name, timeout_s)) as connection:
                 answer = await self._ask(sentinel, connection, timeout_s)
-            if (known := self._current) and answer.primary != known.primary and not self._is_news(answer, known):
+            if self._is_outdated(answer):
                 outdated.append(answer)
                 raise ServiceUnavailable("it names a former primary")
             return answer
@@ -121,6 +121,13 @@ class Sentinels:
         self._adopt(answer)
         self._last_named[answer.sentinel] = answer.primary
         return answer
+
+    def _is_outdated(self, answer: _Answer) -> bool:
+        """Whether the known primary outranks another one that `answer` names. At a tie it must be in use for that."""
+        known = self._current
+        if known is None or answer.primary == known.primary or self._is_news(answer, known):
+            return False
+        return answer.epoch < known.epoch or self._polling.locked()
 
     def _is_news(self, answer: _Answer, known: _Answer) -> bool:
         """Whether an answer that names another primary is newer than the known one.

@@ -145,7 +145,7 @@ def _query(parts: SplitResult, keys: frozenset[str]) -> dict[str, str]:
     if unknown := sorted(query.keys() - keys):
         known = f"known are {', '.join(sorted(keys))}"
         # The key may be the rest of a password that was not escaped.
-        if "@" in parts.query or "password=" in parts.query.partition(f"&{unknown[0]}=")[0]:
+        if "@" in parts.query or "password=" in f"&{parts.query}".partition(f"&{unknown[0]}=")[0]:
             raise HostError(f"this Redis URL has an unknown query key; {known}; {_ESCAPE_PASSWORD}")
         raise HostError(f"a Redis URL has no query key {unknown[0]!r}; {known}")
     if query.get("ssl_cert_reqs", "required") not in ("required", "none"):
