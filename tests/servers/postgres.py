@@ -38,11 +38,11 @@ class PostgresServer:
         self.data = folder / "data"
         self.log = folder / "log"
         self._settings = {**_SETTINGS, **settings}
-        self._process: subprocess.Popen[bytes] | None = None
+        self._process: subprocess.Popen[Any] | None = None
 
     def start(self) -> None:
         """Start the server, also after `kill`, and wait until it takes connections."""
-        words = [_programs() / "postgres", "-D", self.data, "-p", str(self.port), "-h", "127.0.0.1", "-k", ""]
+        words = [str(_programs() / "postgres"), "-D", str(self.data), "-p", str(self.port), "-h", "127.0.0.1", "-k", ""]
         words += [f"--{name}={value}" for name, value in self._settings.items()]
         with self.log.open("ab") as log:
             process = self._process = subprocess.Popen(words, stdout=log, stderr=log, cwd="/", **_as_owner())

@@ -207,8 +207,9 @@ class Exchange:
                 if pgconn.is_busy():
                     await self._read_result()
             except psycopg.OperationalError:
-                # The server said why before it closed the connection: that is the answer.
-                if found and found[-1].status in _FAILED:
+                # The server said why before it closed the connection: that is the answer. After a result, though, it
+                # may have committed and ended the session only then.
+                if found and all(result.status in _FAILED for result in found):
                     return
                 raise
             result = pgconn.get_result()

@@ -131,7 +131,7 @@ class Watch:
         """Close the connections to `address` that are dead."""
         suspects = {one: one.activity for one in self.connections if one.address == address and not one.began_read_only}
         try:
-            with scope, contextlib.suppress(psycopg.Error, trio.TooSlowError):
+            with scope, contextlib.suppress(psycopg.Error, trio.TooSlowError, OSError):
                 sessions = await self._ask(address)
                 self._doubted -= suspects.keys()
                 if sessions is not None:

@@ -219,3 +219,12 @@ async def test_heartbeats_disturb_no_statement_and_no_rollback(server: PostgresS
                     await trio.lowlevel.checkpoint()
                     scope.cancel()
             assert len(connection.blocks) == 1
+
+
+async def test_a_session_that_is_ended_after_its_commit_has_an_unknown_outcome(lonely: PostgresServer) -> None:
+    async with pool(lonely.url) as postgres:
+        with pytest.raises(OutcomeUnknown):
+            await postgres.execute(
+                "BEGIN; INSERT INTO numbers VALUES (1); COMMIT; SELECT pg_terminate_backend(pg_backend_pid())"
+            )
+    assert lonely.sql("SELECT n FROM numbers") == [(1,)]
