@@ -4,7 +4,6 @@ import os
 import secrets
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import psycopg
 
@@ -32,7 +31,8 @@ class Database:
         self.standby = self.build_standby()
         self.primary.sql(f"CREATE ROLE site LOGIN PASSWORD '{self.password}'")
         self.primary.sql("CREATE DATABASE quartet OWNER site")
-        users = f'"site" "{self.password}"\n"operator" "{self._operator_password}"\n'
+        ((secret,),) = self.primary.sql("SELECT rolpassword FROM pg_authid WHERE rolname = 'site'")
+        users = f'"site" "{secret}"\n"operator" "{self._operator_password}"\n'
         self._write("userlist.txt", users)
         self.poolers = [self._start_pooler(f"pgbouncer-{number}") for number in (1, 2)]
 
@@ -58,13 +58,13 @@ class Database:
         self.build_standby()
         for pooler in self.poolers:
             self._configure(pooler.name, pooler.port)
-            # RELOAD alone would let statements wait for the old primary for ever.
-            for command in ("RELOAD", "KILL quartet", "RESUME quartet"):
-                self._console(pooler, command)
+            # After RELOAD, statements would still wait for a silent primary. The command KILL would end them, but it
+            # can crash PgBouncer (https://github.com/pgbouncer/pgbouncer/issues/1401).
+            pooler.restart()
 
     def busiest_pooler(self) -> Program:
         """The PgBouncer with the most clients."""
-        return max(self.poolers, key=lambda pooler: len(self._console(pooler, "SHOW CLIENTS")))
+        return max(self.poolers, key=lambda pooler: self._clients_of(pooler))
 
     def _start_pooler(self, name: str) -> Program:
         port = free_port()
@@ -90,8 +90,7 @@ class Database:
             os.chown(path, owner.uid, owner.gid)
         return path
 
-    def _console(self, pooler: Program, command: str) -> list[tuple[Any, ...]]:
+    def _clients_of(self, pooler: Program) -> int:
         url = f"postgresql://operator:{self._operator_password}@127.0.0.1:{pooler.port}/pgbouncer"
         with psycopg.connect(url, autocommit=True, connect_timeout=int(PATIENCE_S)) as connection:
-            cursor = connection.execute(command)
-            return cursor.fetchall() if cursor.description else []
+            return len(connection.execute("SHOW CLIENTS").fetchall())

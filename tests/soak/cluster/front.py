@@ -3,7 +3,7 @@
 import re
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Final
@@ -18,8 +18,7 @@ from tests.soak.cluster.deployment import WORKERS, Deployment
 from tests.soak.site import CLIENT_LIMITS, CLIENT_TIMEOUT_S, Site
 from tests.soak.visitors import Tally
 
-CONNECTIONS_PER_SEARCH_MAX: Final = 100
-"""The less busy worker of a host accepts first, so a search keeps its connections until the other has its turn."""
+SPARE_CONNECTIONS_MAX: Final = 200
 _CLOSE_PATIENCE_S: Final = 1.0
 _REQUEST_ID: Final = re.compile(rb"x-request-id: (\w+)-")
 """The first part of a request's id is the same for all requests of a worker."""
@@ -112,33 +111,51 @@ def route_to(name: str, port: int, tls: ssl.SSLContext | None = None) -> Route:
     return Route(name, port, partial(trio.open_tcp_stream, "127.0.0.1", port), tls)
 
 
-async def routes_to_workers(name: str, port: int) -> list[Route]:
-    """A route to each worker of a host. Raises `OSError` unless all of them accept connections."""
-    marks: set[bytes] = set()
+class Workers:
+    """Connections to chosen workers of a host, although the kernel decides which worker accepts.
 
-    def is_last(mark: bytes) -> bool:
-        marks.add(mark)
-        return len(marks) == WORKERS
+    A connection that reaches another worker stays open for later. The host then lets the less busy worker accept first.
+    """
 
-    await (await _search(port, is_last)).aclose()
-    return [Route(f"{name}, worker {mark.decode()}", port, partial(_search, port, mark.__eq__)) for mark in marks]
+    def __init__(self, name: str, port: int) -> None:
+        self._name = name
+        self._port = port
+        self._spare: dict[str, list[trio.SocketStream]] = {}
 
+    @property
+    def routes(self) -> list[Route]:
+        """A route to each worker that `find` has found."""
+        return [Route(f"{self._name}, worker {mark}", self._port, partial(self._dial, mark)) for mark in self._spare]
 
-async def _search(port: int, is_wanted: Callable[[bytes], bool]) -> trio.SocketStream:
-    """Connect until a worker whose mark is wanted has accepted, and return that connection."""
-    async with AsyncExitStack() as others:
-        for _ in range(CONNECTIONS_PER_SEARCH_MAX):
-            async with AsyncExitStack() as this:
-                stream = await this.enter_async_context(await trio.open_tcp_stream("127.0.0.1", port))
+    async def find(self) -> None:
+        """Connect until each worker has accepted."""
+        await self._connect_until(lambda: len(self._spare) == WORKERS)
+
+    def close(self) -> None:
+        """Close the connections that nobody has taken."""
+        for streams in self._spare.values():
+            while streams:
+                streams.pop().socket.close()
+
+    async def _dial(self, mark: str) -> trio.SocketStream:
+        await self._connect_until(lambda: bool(self._spare[mark]))
+        return self._spare[mark].pop()
+
+    async def _connect_until(self, is_done: Callable[[], bool]) -> None:
+        while not is_done():
+            if sum(map(len, self._spare.values())) > SPARE_CONNECTIONS_MAX:
+                self.close()
+                raise ConnectionError(f"a worker of {self._name} accepts no connection")
+            stream = await trio.open_tcp_stream("127.0.0.1", self._port)
+            try:
                 mark = await _mark_of(stream)
-                kept = this.pop_all()
-            if is_wanted(mark):
-                return stream
-            others.push_async_exit(kept)
-    raise ConnectionError(f"the wanted worker on port {port} accepts no connection")
+            except BaseException:
+                stream.socket.close()
+                raise
+            self._spare.setdefault(mark, []).append(stream)
 
 
-async def _mark_of(stream: trio.SocketStream) -> bytes:
+async def _mark_of(stream: trio.SocketStream) -> str:
     head = b""
     try:
         await stream.send_all(b"HEAD /livez HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
@@ -148,7 +165,7 @@ async def _mark_of(stream: trio.SocketStream) -> bytes:
         raise ConnectionError("the worker broke the connection") from error
     if (found := _REQUEST_ID.search(head)) is None:
         raise ConnectionError(f"the worker answered {head!r}")
-    return found[1]
+    return found[1].decode()
 
 
 class _Judging(httpx.AsyncBaseTransport):

@@ -3,6 +3,7 @@
 import itertools
 from collections import deque
 from collections.abc import Awaitable, Callable, Iterator
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
@@ -15,7 +16,7 @@ from tests.plugins.frontrow.stripe_mock import StripeMock
 from tests.plugins.gateway.budgets.meter import question
 from tests.plugins.liveboard.storm import UNREACHABLE
 from tests.soak.buyers import API, Sold
-from tests.soak.cluster.front import Drawer, Front, Route, routes_to_workers
+from tests.soak.cluster.front import Drawer, Front, Route, Workers
 from tests.soak.cluster.payments import pay_at
 from tests.soak.site import PATIENCE_S
 from tests.soak.spenders import Accounts
@@ -24,7 +25,7 @@ from tests.soak.visitors import AWAY
 STREAK: Final = 3
 """Work counts as served after this many successes in a row. Three sales in a row use all three Redis primaries."""
 ATTEMPT_S: Final = 3.0
-"""The limit of the first attempt. Each time-out adds a second, so that a slow machine passes in the end."""
+"""The limit of the first attempt. Each time-out adds half of the limit, so that a slow machine passes in the end."""
 PAUSE_S: Final = 0.2
 ROOM: Final = "probe"
 KEY: Final = "probe"
@@ -79,39 +80,32 @@ class Probes:
 
     async def measure(self) -> Service:
         """Try all work until it is served. After `PATIENCE_S`, the rest is `missing`."""
-        service = Service()
-        with trio.move_on_after(PATIENCE_S):
+        service, nginx = Service(), self._front.nginx
+        with trio.move_on_after(PATIENCE_S), ExitStack() as stack:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._work_at, service, self._front.nginx, self._front.nginx)
-                workers = await self._find_workers(service)
-                for route, partner in zip(workers, workers[1:] + workers[:1], strict=True):
+                nursery.start_soon(self._work_at, service, nginx, nginx)
+                by_host = []
+                for host in self._front.deployment.hosts:
+                    if host.is_up:
+                        workers = stack.enter_context(closing(Workers(host.name, host.port)))
+                        await _repeat(service, f"a connection to each worker of {host.name}", workers.find, 1)
+                        by_host.append(workers.routes)
+                # Neighbours in this list belong to different hosts.
+                routes = [route for some in zip(*by_host, strict=True) for route in some]
+                for route, partner in zip(routes, routes[1:] + routes[:1], strict=True):
                     nursery.start_soon(self._work_at, service, route, partner)
         return service
 
     async def _work_at(self, service: Service, route: Route, partner: Route) -> None:
         async with self._front.client_of(route) as http, trio.open_nursery() as nursery:
             works = {
-                "a sale": partial(self._sell, http, itertools.cycle(self._seats)),
-                "a chat": partial(self._chat, http),
-                "a stroke": partial(self._draw, route, partner),
-                "a Raft write": partial(self._write, http),
+                "a sale": (partial(self._sell, http, itertools.cycle(self._seats)), STREAK),
+                "a chat": (partial(self._chat, http), STREAK),
+                "a Raft write": (partial(self._write, http), STREAK),
+                "strokes": (partial(self._draw, route, partner), 1),
             }
-            for name, work in works.items():
-                nursery.start_soon(_repeat, service, f"{name} at {route.name}", work, STREAK)
-
-    async def _find_workers(self, service: Service) -> list[Route]:
-        """The workers of all hosts that are up. Neighbours in the list belong to different hosts."""
-        found: dict[str, list[Route]] = {}
-
-        async def find(name: str, port: int) -> None:
-            found[name] = await routes_to_workers(name, port)
-
-        for host in self._front.deployment.hosts:
-            if host.is_up:
-                await _repeat(
-                    service, f"a connection to each worker of {host.name}", partial(find, host.name, host.port), 1
-                )
-        return [route for routes in zip(*found.values(), strict=True) for route in routes]
+            for name, (work, streak) in works.items():
+                nursery.start_soon(_repeat, service, f"{name} at {route.name}", work, streak)
 
     async def _sell(self, http: httpx.AsyncClient, event_ids: Iterator[int]) -> None:
         """A hold that Redis protects, an order, and its payment."""
@@ -138,16 +132,18 @@ class Probes:
         _document(await http.post("/v1/chat/completions", json=body, headers=headers), 200)
 
     async def _draw(self, route: Route, partner: Route) -> None:
-        """A stroke that is saved and that the partner sees, with its author's name, which only Redis carries."""
+        """Strokes that are saved and that the partner sees, with their author's name, which only Redis carries."""
         number = next(self._numbers)
         author, viewer = Drawer(route, f"author {number}"), Drawer(partner, f"viewer {number}")
         async with viewer.connected(partner.url, ROOM), author.connected(route.url, ROOM):
             if not (author.is_synced and viewer.is_synced):
                 raise NotServed("the board refused a client")
-            (entry,) = await author.draw()
-            await author.saved()
-            self.acknowledged |= author.acknowledged
-            await viewer.until(lambda: entry.operation.id in viewer.board and author.name in viewer.names())
+            for _ in range(STREAK):
+                await author.draw()
+                await author.saved()
+                self.acknowledged |= author.acknowledged
+            await viewer.until(lambda: all(id in viewer.board for id in author.acknowledged))
+            await viewer.until(lambda: author.name in viewer.names())
 
     async def _write(self, http: httpx.AsyncClient) -> None:
         _document(await http.put("/api/raft/kv/probe", json={"value": "served"}), 200)
@@ -159,7 +155,7 @@ async def _repeat(service: Service, name: str, work: Callable[[], Awaitable[None
     successes = timeouts = 0
     while successes < streak:
         try:
-            with trio.fail_after(ATTEMPT_S + timeouts):
+            with trio.fail_after(ATTEMPT_S * 1.5**timeouts):
                 await work()
             successes += 1
         except* (NotServed, *AWAY, *UNREACHABLE) as errors:

@@ -58,8 +58,14 @@ class Program:
 
     def restart(self) -> None:
         """Kill what is left of it, and start it."""
+        self.require_no_crash()
         self.kill()
         self.start()
+
+    def require_no_crash(self) -> None:
+        """Fail if it has ended by itself. Its twin would hide that."""
+        has_crashed = self.is_up and self._process is not None and self._process.poll() is not None
+        assert not has_crashed, f"{self.name} has ended by itself:\n{self.log.read_text()[-3000:]}"
 
     def children(self) -> list[int]:
         """The processes that it started and that have not ended."""

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from random import Random
-from typing import Final
+from typing import Any, Final
 
 import httpx
 import trio
@@ -59,10 +59,10 @@ class Outcome:
         return [*self.problems, *(time.miss for time in self.times if time.miss)]
 
 
-class _DirectLabUser(LabUser):
+class DirectLabUser(LabUser):
     """Asks the first host itself. nginx may send a request to the other host's lab at any time, unnoticed."""
 
-    def __init__(self, http: httpx.AsyncClient, *others: object) -> None:
+    def __init__(self, http: httpx.AsyncClient, *others: Any) -> None:
         super().__init__(*others)
         self._http = http
 
@@ -120,7 +120,7 @@ async def _load_and_judge(
         for visitor in (
             *(StripeBuyer(front, tally, own(), sold, number, stripe) for number in range(BUYERS)),
             *(Chatter(front, tally, own(), number) for number in range(CHATTERS)),
-            *(_DirectLabUser(lab, front, tally, own(), history, number) for number in range(LAB_USERS)),
+            *(DirectLabUser(lab, front, tally, own(), history, number) for number in range(LAB_USERS)),
             *(Watcher(front, tally, own()) for _ in range(WATCHERS)),
             Crowd(front, tally, own(), sold),
             spenders.Spender(front, tally, own(), accounts),
@@ -144,9 +144,10 @@ async def _load_and_judge(
         tally.note(f"budgets: {name}", count)
     tally.note("payments", len(stripe.intents))
     say("the hosts stop, and everything is recounted")
+    for pooler in deployment.database.poolers:
+        pooler.require_no_crash()
     await _stop_hosts(deployment, tally)
-    for problem in await run_sync(lambda: [*_losses(deployment, records), *_defects(deployment)]):
-        tally.broken.append(problem)
+    tally.broken += await run_sync(lambda: [*_losses(deployment, records), *_defects(deployment)])
     return times
 
 
