@@ -103,6 +103,25 @@ async def test_watcher_sees_seats_held_sold_and_freed_with_versions_that_grow(sh
     assert (first, set(later)) == ("state", {"change"})
 
 
+async def test_stream_that_lost_its_last_entries_is_not_replayed_over_the_map(shop, nursery, monkeypatch):
+    watcher = await watch(nursery, shop)
+    order = await shop.order(0)
+    await until_map(watcher, "hffffffffffb")
+    await shop.pay(order)
+    await until_map(watcher, "sffffffffffb")
+    maps, redis, seen = shop.front_row.sale.maps, shop.front_row.ctx.redis, len(watcher.events)
+    watched, key = maps._watched[shop.event_id], maps._feed._key(shop.event_id)
+    first, *later = [entry_id for entry_id, _ in await redis.xrange(key)]
+    await redis.xdel(key, *later)
+    monkeypatch.setattr("plugins.frontrow.sale.map_stream.READ_S", 0.0)
+
+    async def has_gone_back():
+        return watched.cursor == first.decode()
+
+    await eventually(has_gone_back)
+    assert [document for _, _, document in watcher.events[seen:] if [0, "h"] in document["seats"]] == []
+
+
 async def test_watcher_that_comes_back_gets_what_it_missed_and_no_more(shop, nursery):
     stays = await watch(nursery, shop)
     leaves = await watch(nursery, shop)

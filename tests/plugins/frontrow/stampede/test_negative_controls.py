@@ -43,4 +43,4 @@ async def test_controls_leave_the_sale_and_its_audit_alone(services):
 async def test_command_prints_a_line_for_each_control(front_row, capsys):
     command = next(command for command in frontrow.quartet_commands() if command.name == "controls")
     assert await command.run(front_row.ctx, None) == 0
-    assert len(capsys.readouterr().out.splitlines()) == len(CONTROLS)
+    assert capsys.readouterr().out.count(" without)\n") == len(CONTROLS)
