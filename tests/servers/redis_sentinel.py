@@ -82,7 +82,7 @@ class Server:
 
     def call(self, *words: Any) -> Any:
         """Send one command as the default user, and return the reply as it comes."""
-        return self._client.execute_command(*words)
+        return self._client.execute_command(*words)  # type: ignore[no-untyped-call]
 
     def add_user(self, name: str, rules: str, password: str = "secret") -> str:
         """Create or replace an ACL user with only these rules, and return its plain URL."""
@@ -214,7 +214,7 @@ def redis_sentinel(
             server.start()
             if server is not primary:
                 server.call("REPLICAOF", host, primary.port)
-                wait_until(lambda server=server: server.call("ROLE")[3] == b"connected", "the replica is in sync")
+        wait_until(lambda: all(one.call("ROLE")[3] == b"connected" for one in servers[1:]), "the replicas are in sync")
         lines = ["sentinel resolve-hostnames yes", "sentinel announce-hostnames yes"] if host == "localhost" else []
         lines += [f"sentinel monitor {NAME} {host} {primary.port} {sentinels // 2 + 1}"]
         lines += [f"sentinel down-after-milliseconds {NAME} {down_after_ms}", f"sentinel failover-timeout {NAME} 3000"]

@@ -325,7 +325,8 @@ class PubSub:
             elif isinstance(reply, ServiceUnavailable) and not isinstance(reply, NoPermissionError):
                 raise ConnectionLost(str(reply))
             elif self._awaited and (command := self._awaited.popleft()):
-                self._settle(*command, refusal=str(reply) if isinstance(reply, Exception) else None)
+                refusal = str(reply).rpartition("NOPERM ")[2] if isinstance(reply, Exception) else None
+                self._settle(*command, refusal)
 
     def _settle(self, key: _Name, is_new: bool, refusal: str | None) -> None:
         """Note the reply to a command. After a refused UNSUBSCRIBE the messages still come, and are ignored."""

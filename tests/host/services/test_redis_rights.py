@@ -104,12 +104,15 @@ async def test_client_works_without_hello_and_the_commands_that_replace_it(rules
             assert await redis.incr("count") == 1
 
 
-@pytest.mark.parametrize("rules", ["+@all", "+@all -info -role"])
-async def test_cluster_is_recognised_without_hello(rules):
-    with redis_server('rename-command HELLO ""', "cluster-enabled yes") as server:
-        connection = await open_connection(parse_redis_url(server.add_user("plain", rules)), "test", PATIENCE_S)
-        connection.close()
-        assert connection.mode == "cluster"
+@pytest.mark.slow
+async def test_cluster_is_recognised_without_hello():
+    with redis_cluster(1, options=("--rename-command", "HELLO", "")) as cluster:
+        for rules in ("+@all", "+@all -info -role"):
+            cluster.nodes[0].call("ACL", "SETUSER", "plain", "on", ">secret", *rules.split())
+            address = parse_redis_url(cluster.url.replace("//", "//plain:secret@"))
+            connection = await open_connection(address, "test", PATIENCE_S)
+            connection.close()
+            assert connection.mode == "cluster"
 
 
 @pytest.mark.parametrize("plugin", PLUGINS)

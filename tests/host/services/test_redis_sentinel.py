@@ -74,7 +74,7 @@ async def test_every_kind_of_connection_follows_a_failover(fault):
             if old.is_frozen:
                 old.thaw()
             # The old primary takes writes until the Sentinels demote it, some seconds from now.
-            with pytest.raises((ServiceUnavailable, OutcomeUnknown)):
+            with pytest.raises(ServiceUnavailable, match="as the new primary"):
                 await earlier.incr("count")
             async with redis.dedicated() as later:
                 assert [await later.incr("count"), await redis.incr("count")] == [1, 2]
