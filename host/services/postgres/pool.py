@@ -6,12 +6,11 @@ Invariants, each of them tested:
 - Only a connection that is open, outside any transaction and not busy is lent again; any other is closed.
 
 The last returned is the first lent, so that in quiet times the surplus goes unused and grows too old. The first
-call opens the first connection. `watch` looks after the lent ones, and nothing runs while none is lent.
+call opens the first connection. `watch` looks after the lent ones, and `opening` after new ones.
 """
 
 import random
 from collections import OrderedDict
-from dataclasses import dataclass
 from math import inf
 from typing import Any
 
@@ -26,6 +25,8 @@ from host.services.postgres import session_state
 from host.services.postgres.connecting import address_of, began_read_only, route_of
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.exchange import SETTLE_TIMEOUT_S
+from host.services.postgres.opening import Opener
+from host.services.postgres.pool_statistics import PostgresStatistics as PostgresStatistics
 from host.services.postgres.pooled import PooledConnection as PooledConnection
 from host.services.postgres.transaction_mode import TransactionMode
 from host.services.postgres.unavailable import IS_READ_ONLY
@@ -54,32 +55,6 @@ WAITERS_MAX = 10_000
 
 _MODE = TransactionMode(autocommit=True, isolation_level=IsolationLevel.READ_COMMITTED)
 _IDLE = pq.TransactionStatus.IDLE
-
-
-@dataclass(frozen=True, slots=True)
-class PostgresStatistics:
-    """The state of a pool. `size` counts connections that are open or being opened: `in_use` + `idle`.
-
-    Totals are since the pool was made. `cancelled_total` counts callers that were cancelled while they waited for a
-    connection or held one, `timeouts_total` those that got none in time, `refused_total` those beyond `waiters_max`,
-    `lost_total` connections that broke, `closed_total` all that were closed, for age, damage or at the end.
-    """
-
-    name: str
-    connections_max: int
-    size: int
-    in_use: int
-    idle: int
-    waiting: int
-    waiting_peak: int
-    acquired_total: int
-    opened_total: int
-    closed_total: int
-    lost_total: int
-    connect_failures_total: int
-    timeouts_total: int
-    refused_total: int
-    cancelled_total: int
 
 
 class _Waiter:
@@ -132,6 +107,7 @@ class ConnectionPool:
         # Insertion order is the order of the queue; a cancelled waiter leaves it in O(1).
         self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
         self._watch = Watch(parameters, lambda: self._size > len(self._idle), self.replace_all)
+        self._opener = Opener(self._connect, acquire_timeout_s)
         self._heard_at_s = -inf
         self._size = 0
         self._generation = 0
@@ -169,8 +145,7 @@ class ConnectionPool:
             elif connection is None:
                 connection = await self._queue(deadline_s)
             if connection is None:
-                with trio.fail_at(deadline_s):
-                    connection = await self._open()
+                connection = await self._open(deadline_s)
             self._acquired += 1
             if not self._watch.is_running:
                 self._watch.start()
@@ -249,32 +224,37 @@ class ConnectionPool:
             deadlines.end(waiter)
         return given
 
-    async def _open(self) -> PooledConnection:
+    async def _open(self, deadline_s: float) -> PooledConnection:
         """Open a connection into a slot that is the caller's; failing or cancelled, the slot is passed on."""
-        connection: PooledConnection | None = None
-        route_of(self._parameters).followers.add(self)
         try:
-            connection = await PooledConnection.connect(
-                autocommit=True, prepare_threshold=self._prepare_threshold, **self._parameters
-            )
+            connection = await self._opener.open(deadline_s)
+        except BaseException as error:
+            self._pass_on_slot()
+            if isinstance(error, psycopg.Error):
+                self._connect_failures += 1
+                raise ServiceUnavailable(f"postgres {self.name!r}: cannot connect: {one_line(error)}") from error
+            raise
+        self._watch.connections.add(connection)
+        self._opened += 1
+        return connection
+
+    async def _connect(self) -> PooledConnection:
+        route_of(self._parameters).followers.add(self)
+        connection = await PooledConnection.connect(
+            autocommit=True, prepare_threshold=self._prepare_threshold, **self._parameters
+        )
+        try:
             connection.generation, connection.address = self._generation, address_of(connection.pgconn)
             self.restore(connection)
             # There is nothing to settle on a connection that nobody has used.
             connection.settle_timeout_s = 0.0
             await session_state.set_up(connection, self.name)
             connection.settle_timeout_s = SETTLE_TIMEOUT_S
-        except BaseException as error:
-            if connection is not None:
-                connection.shut()
-            self._pass_on_slot()
-            if isinstance(error, psycopg.Error):
-                self._connect_failures += 1
-                raise ServiceUnavailable(f"postgres {self.name!r}: cannot connect: {one_line(error)}") from error
+        except BaseException:
+            connection.shut()
             raise
         connection.expires_at_s = trio.current_time() + self._lifetime_max_s * random.uniform(0.9, 1.0)
         connection.began_read_only = began_read_only(connection.pgconn)
-        self._watch.connections.add(connection)
-        self._opened += 1
         return connection
 
     def release(self, connection: PooledConnection) -> None:
@@ -362,6 +342,7 @@ class ConnectionPool:
         """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._is_closed = True
         self._watch.stop_probing()
+        self._opener.close()
         while self._idle:
             self._discard(self._idle.pop())
         while self._waiting:

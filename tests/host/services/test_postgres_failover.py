@@ -12,6 +12,8 @@ import trio
 
 from host.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.postgres import Postgres, choosing, watch
+from host.services.postgres.opening import Opener
+from host.services.postgres.pooled import PooledConnection
 from tests.host.services.postgres_kit import connected, pool, proxied, until_running, value
 from tests.host.services.proxy import Fate
 from tests.needs import missing
@@ -322,3 +324,37 @@ async def test_an_error_of_pgbouncer_says_whether_the_statement_was_sent(fault: 
             with pytest.raises(error) as caught:
                 await postgres.execute("SELECT pg_sleep(600)")
             assert caught.value.__cause__.sqlstate == "08P01"
+
+
+async def test_a_login_outlives_a_caller_whose_time_is_up(server: PostgresServer) -> None:
+    may_finish, logins = trio.Event(), []
+
+    async def connect() -> PooledConnection:
+        logins.append(await PooledConnection.connect(server.url))
+        await may_finish.wait()
+        return logins[-1]
+
+    opener = Opener(connect, NEVER_S)
+    for _ in range(3):
+        with pytest.raises(trio.TooSlowError):
+            await opener.open(trio.current_time() + 0.05)
+    may_finish.set()
+    async with await opener.open(trio.current_time() + PATIENCE_S) as connection:
+        assert logins == [connection]
+
+
+async def test_after_a_failed_login_callers_share_one_attempt(server: PostgresServer) -> None:
+    async def fail() -> None:
+        with pytest.raises(ServiceUnavailable, match="cannot connect"):
+            await postgres.execute("SELECT 1")
+
+    async with proxied(server.url) as (proxy, url), pool(url, connections_max=8) as postgres:
+        proxy.refuse()
+        await fail()
+        tried = proxy.accepted_total
+        async with trio.open_nursery() as nursery:
+            for _ in range(8):
+                nursery.start_soon(fail)
+        assert proxy.accepted_total == 2 * tried
+        proxy.accept()
+        await fill(postgres, 8)
