@@ -2,7 +2,7 @@
 
 This module starts the apps, ends the connection and enforces the limits:
 
-- A client that resets many streams, or makes us reset them, is disconnected.
+- A client that resets many streams before their answers, or makes us reset them, is disconnected.
 - A client that does not read our frames is not read from.
 - The connection's window is as large as the windows of all streams together, so an app that does not read its request
   holds back no other request.
@@ -164,6 +164,9 @@ class Http2Session:
             await exchange.run(request, self._connection.asgi_scope(request, kind))
             self._apps -= 1
         exchange.wire.close()
+        if exchange.wire.has_sent_headers:
+            # Each answer makes up for one reset, because a busy proxy cancels a share of its requests.
+            self._resets -= 1
         del self._exchanges[number]
         self._writer.streams = len(self._exchanges)
         if not self._exchanges:

@@ -108,7 +108,8 @@ class Http2Exchange:
         text = b"".join([part for field in fields for part in field])
         if len(text) != len(text.translate(None, b"\r\n\0")):
             raise ValueError("a header holds a line break or NUL, which would forge another header")
-        fields = [field for field in fields if field[0] not in CONNECTION_HEADERS]
+        # White space around a value would make the answer malformed (RFC 9113 §8.2.1).
+        fields = [(name, value.strip(b" \t")) for name, value in fields if name not in CONNECTION_HEADERS]
         if not any(name == b"date" for name, _ in fields):
             fields.append((b"date", self.server_state.date))
         return [(b":status", b"%d" % status), *fields]

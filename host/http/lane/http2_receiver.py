@@ -82,6 +82,7 @@ class FrameReceiver:
 
     def receive(self, data: bytes) -> None:
         """Carry out the frames that these bytes complete. Raises `Http2ConnectionError`."""
+        had_window = self._writer.send_window_bytes > 0
         for frame in self._reader.read(data):
             # Frames of unknown types are ignored (§5.5).
             if (handle := self._handlers.get(frame.kind)) is not None:
@@ -89,6 +90,20 @@ class FrameReceiver:
                     handle(frame)
                 except Http2StreamError as error:
                     self._reset(frame.number, error)
+        if not had_window and self._writer.send_window_bytes:
+            self._share_window()
+
+    def _share_window(self) -> None:
+        """Give the connection's new window to the streams in turn, so that downloads cannot starve an event stream."""
+        streams = self._streams.open
+        waiting = [(number, stream) for number, stream in streams.items() if stream.unsent]
+        # Every wait starts anew, because the client is reading.
+        for _, stream in waiting:
+            stream.look_at_window()
+        for number, stream in waiting:
+            if self._writer.send_window_bytes:
+                streams[number] = streams.pop(number)
+                stream.send_now(b"")
 
     def _reset(self, number: int, error: Http2StreamError) -> None:
         log.debug("HTTP/2 stream reset", code=error.code.name, reason=str(error))
@@ -97,8 +112,10 @@ class FrameReceiver:
         else:
             self._writer.add(frames.RST_STREAM, 0, number, error.code.to_bytes(4))
             self._streams.close(number, State.RESET_BY_US)
-        # A client can provoke our resets as cheaply as it can send its own (CVE-2025-8671).
-        self._count_resets(1)
+        # A client can provoke our resets as cheaply as it can send its own (CVE-2025-8671). A refused stream starts no
+        # app, and its client may not know the limit yet.
+        if error.code is not ErrorCode.REFUSED_STREAM:
+            self._count_resets(1)
 
     def _stream_of(self, frame: Frame) -> StreamWire | None:
         """The frame's stream, or None if it is closed."""
@@ -169,7 +186,9 @@ class FrameReceiver:
         if (stream := self._stream_of(frame)) is not None:
             self._streams.close(frame.number, State.RESET_BY_CLIENT)
             stream.lose()
-            self._count_resets(1)
+            # A reset is the ordinary end of an event stream or an unwanted download.
+            if not stream.has_sent_headers:
+                self._count_resets(1)
 
     def _on_settings(self, frame: Frame) -> None:
         if frame.flags & frames.ACK:
@@ -208,8 +227,6 @@ class FrameReceiver:
             self._writer.send_window_bytes += increment
             if self._writer.send_window_bytes > INT31_MAX:
                 raise Http2ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "the connection's window is too large")
-            for waiting in self._streams.open.values():
-                waiting.look_at_window()
         elif (stream := self._stream_of(frame)) is not None:
             if not increment:
                 raise Http2StreamError(ErrorCode.PROTOCOL_ERROR, "WINDOW_UPDATE grants nothing")

@@ -35,7 +35,7 @@ def request_of(headers: Fields, limits: Limits, *, is_complete: bool) -> Request
     pseudo, fields = _split(headers)
     method, target = pseudo.get(b":method", b"").decode("latin-1"), pseudo.get(b":path", b"")
     # Sizes come first, because a few bytes of HPACK can stand for a long list.
-    _check_sizes(target, fields, limits)
+    _check_sizes(pseudo, fields, limits)
     _check_syntax(fields)
     _check_pseudo_headers(pseudo, fields)
     request = Request(method, target, fields)
@@ -71,7 +71,7 @@ def check_trailers(fields: Fields, limits: Limits, *, is_end: bool) -> None:
     """Check a stream's second header list, which no app gets (§8.1). Raises `MalformedRequest`."""
     if not is_end:
         raise MalformedRequest("trailers do not end their stream")
-    if sum(len(name) + len(value) + 4 for name, value in fields) > limits.header_bytes_max:
+    if _size_of(fields) > limits.header_bytes_max:
         raise MalformedRequest("the trailers are too large")
     _check_syntax(fields)
 
@@ -127,13 +127,18 @@ def _check_pseudo_headers(pseudo: dict[bytes, bytes], fields: Fields) -> None:
         raise MalformedRequest(":authority and Host name no host, or several")
 
 
-def _check_sizes(target: bytes, fields: Fields, limits: Limits) -> None:
-    if len(target) > limits.target_bytes_max:
+def _check_sizes(pseudo: dict[bytes, bytes], fields: Fields, limits: Limits) -> None:
+    if len(pseudo.get(b":path", b"")) > limits.target_bytes_max:
         raise Refusal(414, f"path and query are longer than {limits.target_bytes_max} bytes")
-    if len(target) + sum(len(name) + len(value) + 4 for name, value in fields) > limits.header_bytes_max:
+    if sum(map(len, pseudo.values())) + _size_of(fields) > limits.header_bytes_max:
         raise Refusal(431, f"the headers are larger than {limits.header_bytes_max} bytes")
     if len(fields) > limits.header_count_max:
         raise Refusal(431, f"there are more than {limits.header_count_max} headers")
+
+
+def _size_of(fields: Fields) -> int:
+    """The bytes that these fields would take in HTTP/1.1."""
+    return sum(len(name) + len(value) + 4 for name, value in fields)
 
 
 def _check_fields(request: Request) -> None:

@@ -30,7 +30,7 @@ class StreamWire:
     def __init__(
         self, writer: FrameWriter, streams: "StreamTable[StreamWire]", number: int, body_bytes: int | None
     ) -> None:
-        self.is_lost = False
+        self.is_lost = self.has_sent_headers = False
         self.unsent: deque[bytes | memoryview] = deque()
         self._writer = writer
         self._streams = streams
@@ -126,7 +126,7 @@ class StreamWire:
         """Have the headers go out with the next bytes, or with `send_now(b"")`."""
         if not (self.is_lost or self._has_said_end):
             self._writer.add_headers(self._number, headers, is_end=is_end)
-            self._has_said_end = is_end
+            self.has_sent_headers, self._has_said_end = True, is_end
             self._close_when_ended()
 
     def send_now(self, data: bytes) -> None:

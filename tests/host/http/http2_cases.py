@@ -120,6 +120,8 @@ REFUSED: dict[str, tuple[Fields, str]] = {
     "8.3.1 user in the authority": ([(":authority", "user@localhost"), *without(":authority")], "400"),
     "8.5 CONNECT": ([(":method", "CONNECT"), (":authority", "localhost:443")], "501"),
     "10.5.1 headers beyond our limit": (head("/echo", ("x-large", "x" * 40_000)), "431"),
+    "10.5.1 method beyond our limit": (head("/echo", method="X" * 40_000), "431"),
+    "10.5.1 authority beyond our limit": ([(":authority", "x" * 40_000), *without(":authority")], "431"),
     "10.5.1 headers beyond the announced limit": (head("/echo", ("x-large", "x" * 200_000)), "431"),
 }
 

@@ -118,13 +118,13 @@ async def test_dropped_data_is_given_back_to_the_window_of_the_connection(way: s
         assert client.send_window <= window_bytes
 
 
-@pytest.mark.parametrize("way", ["cancelled", "malformed", "provoked", "refused"])
+@pytest.mark.parametrize("way", ["cancelled", "malformed", "provoked"])
 async def test_resets_have_one_limit_whoever_sends_them(way: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """§10.5: "An endpoint SHOULD track the use of these features and set limits on their use"."""
     monkeypatch.setattr(http2, "RESETS_PER_S", 0)
     fields = head("/hold", *[("connection", "close")] * (way == "malformed"))
     kind, value = (raw.RST_STREAM, raw.CANCEL) if way == "cancelled" else (raw.WINDOW_UPDATE, int(way != "provoked"))
-    async with raw_served(Limits(http2_streams_max=1 if way == "refused" else 1000)) as (_, client):
+    async with raw_served(Limits(http2_streams_max=1000)) as (_, client):
 
         async def waste(count: int) -> None:
             numbers = [client.next_number() for _ in range(count)]
