@@ -215,7 +215,8 @@ class Nodes:
                 primaries[node] = None
             needed = self.primaries = list(primaries)
         for node in set(self.all).difference(needed):
-            if node.needed_until_s < monotonic() and (node.is_suspect or node.is_idle):
+            # A node that is merely late keeps its calls: a manual failover pauses it, and then it redirects them.
+            if node.needed_until_s < monotonic() and (node.failed_at_s < math.inf or node.is_idle):
                 self._remove(node)
         if set(before) != set(self.primaries):
             addresses = [node.address.hosts_text for node in self.primaries]

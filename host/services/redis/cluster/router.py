@@ -56,7 +56,14 @@ class Router:
             CrossSlot: its keys are in several slots.
         """
         deadline_s = monotonic() + self._settings.timeout_s + block_s
-        (plan,) = await self._plan([packed])
+        command = command_of(self.nodes.keys, *packed)
+        plan = (await self._plan([command]))[0] if command.needs_all_primaries else plan_by_keys(command)
+        if plan.merge is None and plan.requests[0].is_open:
+            (request,) = plan.requests
+            # Most commands are settled by one attempt on one node, which needs none of the grouping of `deliver`.
+            await self._send(self._node_for(request), plan.requests, deadline_s)
+            if not request.is_open:
+                return request.reply
         await self.deliver(plan.requests, deadline_s)
         return plan.reply()
 
@@ -71,7 +78,7 @@ class Router:
         deadline_s = monotonic() + self._settings.timeout_s
         if is_transaction:
             return await self._transact(plan_transaction(self.commands_of(batch)), deadline_s)
-        plans = await self._plan(batch)
+        plans = await self._plan(self.commands_of(batch))
         requests = [request for plan in plans for request in plan.requests if request.is_open]
         waves = waves_of(requests)
         if len(waves) > WAVES_MAX and not any(request.pinned for request in requests):
@@ -112,8 +119,8 @@ class Router:
                 [request], f"not carried out within {self._settings.timeout_s:g} s: {request.reply or 'no time'}"
             )
 
-    async def _plan(self, batch: Sequence[Packed]) -> list[Plan]:
-        nodes, commands = self.nodes, self.commands_of(batch)
+    async def _plan(self, commands: Sequence[Command]) -> list[Plan]:
+        nodes = self.nodes
         for command in commands:
             if command.needs_all_primaries:
                 await self._find_all_primaries(command.name)
@@ -220,6 +227,7 @@ class Router:
     async def _wait_for(self, node: Node | None, requests: list[Request], deadline_s: float) -> None:
         """Wait until the node is ready or replaced, and leave the requests open. Fail them if it is not in time."""
         nodes, settings = self.nodes, self._settings
+        await checkpoint_if_cancelled()
         # A late node has `connect_timeout_s` before it counts as failed.
         patience_s = settings.connect_timeout_s if node is not None and node.is_late else settings.reconnect_wait_s
         with trio.move_on_after(max(min(patience_s, deadline_s - monotonic()), 0)):
