@@ -112,12 +112,11 @@ async def test_failed_seed_is_replaced_for_callers_subscribers_and_blocked_comma
                     await own.blpop(key, 0)
             await appender.progress()
             assert redis.statistics().connections_lost_total
-            await until(lambda: pubsub.statistics().reconnections)
             assert isinstance(await pubsub.receive(), Missed)
-            await pubsub.subscribe("news")
             await eventually(lambda: redis.publish("news", "again"))
             while (item := await pubsub.receive()) != PubSubMessage("news", b"again"):
                 assert isinstance(item, Missed)
+                await eventually(lambda: redis.publish("news", "again"))
             await in_thread(victim.start if fault == "kill" else victim.thaw)
             await in_thread(cluster.wait_until_settled)
         await appender.stored()

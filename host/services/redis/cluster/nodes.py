@@ -177,8 +177,7 @@ class Nodes:
             self._is_outdated = trio.Event()
             began_s = monotonic()
             await self.refresh()
-            # A node that says for long that the cluster is down may itself be cut off from the others.
-            is_lost = self.home is None or self.home.cluster_down_at_s < began_s - self.settings.timeout_s
+            is_lost = self.home is None or self._may_be_cut_off(self.home)
             searches = searches + 1 if is_lost else 0
             if is_lost:
                 await self._search()
@@ -254,8 +253,10 @@ class Nodes:
     def _choose_home(self) -> None:
         before = self.home
         candidates = [node for node in self.primaries or self.all if not node.is_suspect]
-        self.home = min(
-            candidates, key=lambda node: (node.cluster_down_at_s < math.inf, node is not before), default=None
-        )
+        self.home = min(candidates, key=lambda node: (self._may_be_cut_off(node), node is not before), default=None)
         if before is not None and self.home is not before:
             self._on_new_home(f"the node at {before.address.hosts_text} has failed, or is no primary any more")
+
+    def _may_be_cut_off(self, node: Node) -> bool:
+        """Whether it has said for long that the cluster is down. During a failover, all nodes say so for a moment."""
+        return node.cluster_down_at_s < monotonic() - self.settings.timeout_s
