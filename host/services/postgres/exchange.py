@@ -24,7 +24,7 @@ from psycopg import pq
 from psycopg.abc import Buffer
 from psycopg.errors import error_from_result
 
-from host.services.postgres.connecting import poll_until_done
+from host.services.postgres.cancelling import send_cancel_request
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.replication import ReplicationNotices, UnconfirmedCommit
 from host.services.postgres.sockets import SocketWaiter
@@ -82,6 +82,7 @@ class Exchange:
     response_timeout_s: float = RESPONSE_TIMEOUT_S
     settle_timeout_s: float = SETTLE_TIMEOUT_S
     is_committing: bool = False
+    is_behind_pooler: bool = False
     was_silent: bool = False
     activity: int = 0
 
@@ -143,12 +144,7 @@ class Exchange:
         try:
             with trio.fail_after(timeout):
                 if psycopg.capabilities.has_cancel_safe():
-                    request = self.pgconn.cancel_conn()
-                    try:
-                        request.start()
-                        await poll_until_done(request, request.poll, request.poll())
-                    finally:
-                        request.finish()
+                    await send_cancel_request(self.pgconn, is_behind_pooler=self.is_behind_pooler)
                 else:
                     # libpq before 17 can cancel in a blocking call only; psycopg[binary] brings a newer one.
                     await trio.to_thread.run_sync(self.cancel, abandon_on_cancel=True)

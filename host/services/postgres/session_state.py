@@ -54,7 +54,7 @@ async def adapt_to_server(connection: TrioConnection[Any]) -> tuple[Pooler, Obst
         isolation = "read committed"
     prepared = connection.prepared
     connection.is_shared = prepared.is_shared = pooler.is_shared
-    prepared.is_behind_pooler = pooler is not Pooler.NONE
+    connection.is_behind_pooler = prepared.is_behind_pooler = pooler is not Pooler.NONE
     prepared.is_possible = pooler is not Pooler.TRANSACTION
     # Postgres treats the two alike.
     if isolation in ("read committed", "read uncommitted"):

@@ -13,6 +13,7 @@ from host.errors import ServiceUnavailable
 from host.services.postgres import Postgres
 from tests.host.services.pooler_kit import left_behind, pooler, whole_pool
 from tests.host.services.postgres_kit import FOREVER, pool, until_running
+from tests.servers.postgres import postgres_server
 
 both_kinds = pytest.mark.parametrize("keeps_statements", [False, True])
 
@@ -137,6 +138,21 @@ async def test_a_running_statement_is_cancelled_through_the_pooler(postgres_url:
                 nursery.cancel_scope.cancel()
             assert await postgres.fetch_value("SELECT 1") == 1
             assert postgres.statistics().opened_total == 1
+
+
+@pytest.mark.slow
+async def test_the_pooler_survives_a_cancellation_that_a_frozen_server_does_not_take() -> None:
+    with postgres_server() as server, pooler(server.url) as bouncer:
+        async with pool(bouncer.url, acquire_timeout_s=60) as postgres:
+            async with postgres.connection() as connection:
+                connection.response_timeout_s, connection.settle_timeout_s = 0.05, 0.5
+                server.freeze()
+                with pytest.raises(psycopg.OperationalError):
+                    await connection.execute("SELECT 1")
+            server.thaw()
+            for _ in range(20):
+                assert await postgres.fetch_value("SELECT 1") == 1
+        assert "FATAL" not in bouncer.log.read_text()
 
 
 async def test_a_pool_that_others_hold_makes_us_wait_and_no_more(postgres_url: str) -> None:
