@@ -44,8 +44,10 @@ _DONE: Final = """
 UPDATE frontrow.mails
    SET state = %(state)s, last_answer = %(answer)s, try_at = clock_timestamp() + make_interval(secs => %(pause_s)s),
        sent_at = CASE WHEN %(state)s = 'sent' THEN clock_timestamp() END
- WHERE id = %(id)s
+ WHERE id = %(id)s AND state <> 'sent' AND (tries = %(tries)s OR %(state)s = 'sent')
 """
+# A host that was frozen may have lost its lease to another one, which has sent the e-mail and perhaps newer ones.
+_IS_STILL_OURS: Final = "SELECT tries = %s FROM frontrow.mails WHERE id = %s"
 _LAST: Final = """
 SELECT state, last_answer FROM frontrow.mails WHERE booking_id = %s
  ORDER BY state = 'due' AND last_answer <> '' DESC, id DESC LIMIT 1
@@ -164,8 +166,10 @@ class MailQueue:
             written = await self._compose(booking_id, kind, details)
             if written is None:
                 state, answer = "given_up", "there is nobody to write to"
-            else:
+            elif await self._postgres.fetch_value(_IS_STILL_OURS, [tries, mail_id]):
                 await trio.to_thread.run_sync(deliver, written, self._settings, limiter=self._threads)
+            else:
+                return
         except (ServiceUnavailable, OutcomeUnknown):
             # It is sent when its lease is over.
             return
@@ -178,8 +182,9 @@ class MailQueue:
             state, answer = "given_up", repr(error)[:300]
             self._log.exception("an e-mail cannot be written", order=booking_id)
         pause = pause_s(tries, random.random()) if state == "due" else 0.0
+        values = {"state": state, "answer": answer, "pause_s": pause, "id": mail_id, "tries": tries}
         try:
-            await self._postgres.execute(_DONE, {"state": state, "answer": answer, "pause_s": pause, "id": mail_id})
+            await self._postgres.execute(_DONE, values)
         except (ServiceUnavailable, OutcomeUnknown) as error:
             self._log.warning("an e-mail is not noted as sent", order=booking_id, error=str(error))
 

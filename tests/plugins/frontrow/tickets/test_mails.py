@@ -6,12 +6,14 @@ from types import SimpleNamespace
 from typing import get_args
 
 import pytest
+import structlog
 
 from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.refund_ledger import open_books
 from plugins.frontrow.texts import LANGUAGES
 from plugins.frontrow.tickets.mail_news import Kind, news_of
+from plugins.frontrow.tickets.mail_queue import MailQueue
 from tests.plugins.frontrow.conftest import eventually, open_front_row
 from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.shop import opened
@@ -62,6 +64,24 @@ async def test_buyer_gets_the_tickets_and_hears_of_the_refund(shop, mail_server)
     assert [part.get_content_charset() for part in mail.iter_attachments()] == [None, "utf-8"]
     await shop.front_row.orders.checkout.refund(order["id"], "ill")
     assert (await received(mail_server, 2))["subject"] == "Ihre Erstattung: Gala"
+
+
+@pytest.mark.parametrize("times_out", [False, True])
+async def test_sender_that_thaws_after_another_took_over_changes_nothing(shop, mail_server, times_out):
+    await buy(shop, 0, email="bob@example.org")
+    mail, ctx = await received(mail_server, 1), shop.front_row.ctx
+    await eventually(lambda: ctx.postgres.fetch_value("SELECT state = 'sent' FROM frontrow.mails"))
+    first_try = await ctx.postgres.fetch_one("SELECT id, booking_id::text, kind, tries FROM frontrow.mails")
+    await ctx.postgres.execute("UPDATE frontrow.mails SET tries = tries + 1")
+
+    async def compose(*arguments):
+        if times_out:
+            raise TimeoutError
+        return mail
+
+    await MailQueue(ctx.postgres, ctx.config, compose, structlog.get_logger("test"))._send(*first_try, {})
+    assert await ctx.postgres.fetch_value("SELECT state FROM frontrow.mails") == "sent"
+    assert len(mail_server.taken) == 1
 
 
 async def test_buyer_without_an_address_gets_none(shop, mail_server):
