@@ -142,13 +142,17 @@ async def test_a_running_statement_is_cancelled_through_the_pooler(postgres_url:
 
 @pytest.mark.slow
 async def test_the_pooler_survives_a_cancellation_that_a_frozen_server_does_not_take() -> None:
-    with postgres_server() as server, pooler(server.url) as bouncer:
-        async with pool(bouncer.url, acquire_timeout_s=60) as postgres:
-            async with postgres.connection() as connection:
-                connection.response_timeout_s, connection.settle_timeout_s = 0.05, 0.5
+    with postgres_server() as server, pooler(server.url, default_pool_size=3) as bouncer:
+        async with pool(bouncer.url, connections_max=3, acquire_timeout_s=60) as postgres:
+            async with AsyncExitStack() as stack:
+                connections = [await stack.enter_async_context(postgres.connection()) for _ in range(3)]
+                assert left_behind(bouncer.url, 3) == []
                 server.freeze()
-                with pytest.raises(psycopg.OperationalError):
-                    await connection.execute("SELECT 1")
+                with trio.move_on_after(0.1):
+                    async with trio.open_nursery() as nursery:
+                        for connection in connections:
+                            connection.settle_timeout_s = 0.5
+                            nursery.start_soon(connection.execute, "SELECT 1")
             server.thaw()
             for _ in range(20):
                 assert await postgres.fetch_value("SELECT 1") == 1
