@@ -16,7 +16,11 @@ from tests.servers.postgres import PostgresServer, postgres_server
 PATIENCE_S = 60
 
 PLUGIN = """
+from pydantic import BaseModel
 from host.api import PluginInfo, hookimpl
+
+class Settings(BaseModel):
+    pass
 
 @hookimpl
 def quartet_info():
@@ -41,7 +45,7 @@ async def test_a_plugin_that_needs_postgres_is_not_ready_while_postgres_is_silen
     server: PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     install(tmp_path, "till", PLUGIN.format('services=frozenset({"postgres"})'))
-    install(tmp_path, "kiosk", PLUGIN.format('services_of=lambda config: frozenset({"postgres"})'))
+    install(tmp_path, "kiosk", PLUGIN.format('config=Settings, services_of=lambda config: frozenset({"postgres"})'))
     monkeypatch.syspath_prepend(str(tmp_path))
     monkeypatch.setattr(service_checks, "REACHABLE_INTERVAL_S", 0.1)
     monkeypatch.setattr(pools, "PROBE_TIMEOUT_S", 1.0)

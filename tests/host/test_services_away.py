@@ -198,6 +198,11 @@ async def test_a_running_plugin_is_degraded_while_a_service_cannot_do_its_work(
     async with running_host(shop, data_dir=tmp_path, **servers) as host:
         with trouble(redis, postgres_url):
             await until(host, PluginState.DEGRADED)
+            if trouble is read_only:
+                # A check that is under way may first report that its connection was ended.
+                supervisor = host.application.supervisor
+                with trio.fail_after(PATIENCE_S):
+                    await supervisor.wait_for(lambda: supervisor.units["shop"].reason.endswith("Postgres is read-only"))
             assert names.lower() in (await host.http.get("/readyz?verbose")).text.lower()
             assert 'quartet_plugin_check_failing{check="' in (await host.http.get("/metrics")).text
             if trouble is read_only:

@@ -172,9 +172,7 @@ class Exchange:
             await self._settle(step, found, interruption)
         except (trio.ClosedResourceError, OSError) as error:
             if self.was_silent:
-                raise psycopg.OperationalError(
-                    "the server went silent, and the connection was found dead"
-                ) from error
+                raise psycopg.OperationalError("the server went silent, and the connection was found dead") from error
             if not self._is_overdue:
                 raise psycopg.OperationalError("the connection was closed while a statement was running") from error
             await self._settle(step, found, None)
