@@ -4,6 +4,7 @@ While it is unavailable, the gateway uses its own memory and counts, and no requ
 cluster is unavailable, that applies only to the answers and the accounts on that shard.
 """
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 import structlog
@@ -48,24 +49,31 @@ class SharedRedis:
         Raises:
             ServiceUnavailable: it does not serve, or only in part.
         """
-        reasons = dict.fromkeys(_PROBES, "it does not answer")
+        reason = "it does not answer"
+        with trio.move_on_after(CHECK_TIMEOUT_S):
+            try:
+                await self.client.set(_PROBES[0], b"", px=1000)
+                self.is_unavailable = False
+                await self.client.check_health()
+                reason = ""
+            except FAILURES as error:
+                reason = str(error)
+        if reason:
+            self.is_unavailable = not await self._has_serving_shard()
+            part = "" if self.is_unavailable else "in part, "
+            raise ServiceUnavailable(f"{part}the cache and the limits are this host's own: {reason}")
+        if trio.current_time() < self._rejection_shown_until:
+            raise ServiceUnavailable(f"Redis rejects a command of the cache or the limits: {self._rejection}")
+
+    async def _has_serving_shard(self) -> bool:
+        written = []
 
         async def probe(key: str) -> None:
-            try:
-                await self.client.set(key, b"", px=1000)
-            except FAILURES as error:
-                reasons[key] = str(error)
-            else:
-                self.is_unavailable = False
-                del reasons[key]
+            with suppress(*FAILURES):
+                written.append(await self.client.set(key, b"", px=1000))
 
-        with trio.move_on_after(CHECK_TIMEOUT_S):
+        with trio.move_on_after(CHECK_TIMEOUT_S / 2):
             async with trio.open_nursery() as nursery:
                 for key in _PROBES:
                     nursery.start_soon(probe, key)
-        self.is_unavailable = len(reasons) == len(_PROBES)
-        if reasons:
-            part = "" if self.is_unavailable else "in part, "
-            raise ServiceUnavailable(f"{part}the cache and the limits are this host's own: {min(reasons.values())}")
-        if trio.current_time() < self._rejection_shown_until:
-            raise ServiceUnavailable(f"Redis rejects a command of the cache or the limits: {self._rejection}")
+        return bool(written)
