@@ -12,6 +12,7 @@ from host.api import HttpProblem, OutcomeUnknown
 from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.orders.payments import NotStarted, ProviderError, Refused
+from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.currencies import from_stripe, minimum_of, to_stripe, unit_of
 from plugins.frontrow.orders.stripe.objects import chargeback_of, payment_of, payment_of_session, refund_of
@@ -149,7 +150,9 @@ class StripeProvider:
 
     async def _form(self, order_id: str, amount: int, currency: str, method: str) -> dict[str, str | int]:
         row = await self._postgres.fetch_one(_ABOUT, [order_id])
-        assert row is not None, "only orders are paid"
+        if row is None:
+            # The worker remembers an order that the database has lost, in a failover to an asynchronous standby.
+            raise NoOrder("there is no such order")
         name, event_id, email, language, pay_by, pay_s = row
         form: dict[str, str | int] = {
             "mode": "payment",

@@ -1,5 +1,6 @@
 """Orders paid at a mock of Stripe, which speaks its documented wire format on loopback."""
 
+import uuid
 from contextlib import suppress
 from types import SimpleNamespace
 
@@ -9,6 +10,7 @@ import trio
 from host.api import HttpProblem, ServiceUnavailable
 from plugins.frontrow.orders.disputes import open_disputes
 from plugins.frontrow.orders.payments import Refused
+from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.provider import from_stripe, to_stripe
 from plugins.frontrow.service import Plugin
 from tests.plugins.frontrow.conftest import eventually
@@ -274,3 +276,9 @@ async def test_card_is_not_charged_for_a_performance_that_was_cancelled_during_t
     await report(shop, stripe, stripe.events[-1])
     ended = await shop.until(order, "voided", "confirmed")
     assert (ended["state"], ended["captured"]) == ("voided", 0)
+
+
+async def test_an_order_that_a_failover_lost_gets_no_payment_page(shop, stripe):
+    with pytest.raises(NoOrder):
+        await shop.front_row.orders.checkout.provider.authorise(str(uuid.uuid4()), 5000, "EUR", "card", "")
+    assert stripe.sessions == {}
