@@ -35,12 +35,13 @@ def reconnect_delay_s(failures: int) -> float:
 
 
 async def open_connection(
-    address: RedisAddress, client_name: str, timeout_s: float, *, primary_only: bool = False
+    address: RedisAddress, client_name: str, timeout_s: float, *, primary_only: bool = False, is_node: bool = False
 ) -> Connection:
     """Connect and introduce ourselves. Each server has `timeout_s` to answer. Cancelled, it leaves nothing open.
 
     With Sentinels, the connection leads to the current primary, and ends when they name another. Of several other
-    hosts, it leads to the first node of a cluster that answers.
+    hosts, it leads to the first node of a cluster that answers. A proxy that calls itself a cluster and takes any keys
+    together counts as a single server. `is_node` saves that question for an address that a cluster has named.
 
     Raises:
         Obstructed: the URL does not fit the servers. It is a `ServiceUnavailable` with the cause and the remedy.
@@ -48,7 +49,7 @@ async def open_connection(
             also a replica.
     """
     prefix = f"Redis at {address} cannot be used: "
-    open_host = partial(_open_host, address, client_name, timeout_s, primary_only)
+    open_host = partial(_open_host, address, client_name, timeout_s, primary_only, is_node)
     try:
         if address.primary_name is not None:
             return await Sentinels.of(address).open_primary(client_name, timeout_s)
@@ -62,9 +63,9 @@ async def open_connection(
 
 
 async def _open_host(
-    address: RedisAddress, client_name: str, timeout_s: float, primary_only: bool, server: RedisAddress
+    address: RedisAddress, client_name: str, timeout_s: float, primary_only: bool, is_node: bool, server: RedisAddress
 ) -> Connection:
-    connection = await open_server(server, client_name, timeout_s)
+    connection = await open_server(server, client_name, timeout_s, may_be_proxy=not (is_node or address.more_hosts))
     if connection.mode == "sentinel":
         names: list[str] = []
         with closing(connection), suppress(*BROKEN), trio.move_on_after(timeout_s):

@@ -3,14 +3,14 @@
 from collections.abc import Collection
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
-from typing import Any, Final
+from typing import Final
 
 import trio
-from redis.crc import REDIS_CLUSTER_HASH_SLOTS
 
 from host.errors import ServiceUnavailable
 from host.services.obstacles import Obstacle
 from host.services.redis import faults
+from host.services.redis.cluster.topology import QUESTIONS, SLOTS, Topology, read_topology
 from host.services.redis.connection import BROKEN, Connection, describe, open_connection
 from host.services.redis.faults import Obstructed
 from host.services.redis.rights import rights_missing
@@ -88,64 +88,52 @@ async def _memory(connection: Connection) -> tuple[str | None, int]:
     fields = fields_of((await connection.ask(("INFO", "memory")))[0])
     if "maxmemory_policy" not in fields:
         fields = fields_of((await connection.ask(("CONFIG", "GET", "maxmemory*")))[0])
-    bytes_max = fields.get("maxmemory", "")
-    return fields.get("maxmemory_policy", fields.get("maxmemory-policy")), int(
-        bytes_max
-    ) if bytes_max.isdecimal() else 0
+    policy, bytes_max = fields.get("maxmemory_policy", fields.get("maxmemory-policy")), fields.get("maxmemory", "")
+    return policy, int(bytes_max) if bytes_max.isdecimal() else 0
 
 
 async def _examine_cluster(connection: Connection, address: RedisAddress) -> tuple[str, list[Obstacle]]:
-    (ranges,) = await connection.ask(("CLUSTER", "SLOTS"))
-    if not isinstance(ranges, list):
+    topology = await _topology_of(connection)
+    if topology.ranges is None:
         return "a cluster", []
     # A node that was just added or reset knows less than the others.
     for seed in address.each_host() if address.more_hosts else ():
-        if _assigned(ranges) < REDIS_CLUSTER_HASH_SLOTS:
-            ranges = max(ranges, await _ranges_of(seed), key=_assigned)
-    primaries = {_endpoint(primary) for _, _, primary, *_ in ranges}
+        if topology.slots_served < SLOTS:
+            with (
+                suppress(ServiceUnavailable, *BROKEN),
+                trio.move_on_after(CONNECT_TIMEOUT_S),
+                closing(await open_connection(seed, _CLIENT_NAME, CONNECT_TIMEOUT_S, is_node=True)) as other,
+            ):
+                topology = max(topology, await _topology_of(other), key=lambda one: one.slots_served)
+    primaries = {slots.primary for slots in topology.ranges or ()}
     kind = f"a cluster of {len(primaries)} {'primary' if len(primaries) == 1 else 'primaries'}"
-    if _assigned(ranges) < REDIS_CLUSTER_HASH_SLOTS:
-        return kind, [faults.cluster_without_slots(_assigned(ranges))]
-    nodes = {_endpoint(node) for _, _, *nodes in ranges for node in nodes}
-    unreached = await _unreached(nodes)
-    if not (lost := sorted(unreached & primaries)):
+    if topology.slots_served < SLOTS:
+        return kind, [faults.cluster_without_slots(topology.slots_served)]
+    nodes = {*primaries, *topology.replicas}
+    unreached = await _unreached(nodes - {topology.source})
+    if not (lost := unreached & primaries):
         return kind, []
-    obstacle = faults.cluster_out_of_reach(", ".join(address.at(*node).hosts_text for node in lost))
+    obstacle = faults.cluster_out_of_reach(", ".join(sorted(node.hosts_text for node in lost)))
     if unreached == nodes:
         return kind, [obstacle]
     return kind, [replace(obstacle, remedy=f"start these nodes; if they run, {obstacle.remedy}", is_fatal=False)]
 
 
-async def _ranges_of(seed: RedisAddress) -> list[Any]:
-    with (
-        suppress(ServiceUnavailable, *BROKEN),
-        trio.move_on_after(CONNECT_TIMEOUT_S),
-        closing(await open_connection(seed, _CLIENT_NAME, CONNECT_TIMEOUT_S)) as connection,
-    ):
-        if isinstance(ranges := (await connection.ask(("CLUSTER", "SLOTS")))[0], list):
-            return ranges
-    return []
+async def _topology_of(connection: Connection) -> Topology:
+    """The cluster as the client will see it."""
+    return read_topology(connection.address, *await connection.exchange(b"".join(QUESTIONS), len(QUESTIONS)))
 
 
-def _assigned(ranges: list[Any]) -> int:
-    return sum(last - first + 1 for first, last, *_ in ranges)
-
-
-def _endpoint(node: list[Any]) -> tuple[str, int]:
-    """The host and the port of a node in CLUSTER SLOTS. An empty host means the host that was asked."""
-    return (node[0] or b"").decode(errors="replace"), node[1]
-
-
-async def _unreached(nodes: set[tuple[str, int]]) -> set[tuple[str, int]]:
+async def _unreached(nodes: set[RedisAddress]) -> set[RedisAddress]:
     """The nodes that take no TCP connection. A node that is only busy or frozen takes one."""
-    unreached = {node for node in nodes if node[0]}
+    unreached = set(nodes)
 
-    async def try_node(node: tuple[str, int]) -> None:
+    async def try_node(node: RedisAddress) -> None:
         with suppress(OSError, UnicodeError), trio.move_on_after(CONNECT_TIMEOUT_S):
-            (await trio.open_tcp_stream(*node)).socket.close()
+            (await trio.open_tcp_stream(node.host, node.port)).socket.close()
             unreached.remove(node)
 
     async with trio.open_nursery() as nursery:
-        for node in tuple(unreached):
+        for node in nodes:
             nursery.start_soon(try_node, node)
     return unreached

@@ -87,7 +87,7 @@ HOST: Final = Need("~quartet:check", "quartet:check", "ping setrange", "/readyz 
 CLUSTER: Final = Need(
     "~quartet:check:*",
     "quartet:check:",
-    "asking cluster|info cluster|myid cluster|slots command setrange",
+    "asking cluster|info cluster|myid cluster|slots command exists setrange",
     "the host cannot follow and check all nodes of the cluster",
 )
 PLUGINS: Final = {
@@ -126,7 +126,7 @@ def user_rules(*, is_cluster: bool = False) -> str:
 async def rights_missing(
     connection: Connection, username: str | None, plugins: Collection[str] | None
 ) -> list[Obstacle]:
-    """One obstacle per part of Quartet that lacks a right. Raises one of `BROKEN`.
+    """The obstacles of each part of Quartet that lacks a right or a command. Raises one of `BROKEN`.
 
     `plugins` are the names of the plugins that use Redis. With None all built-in ones are tried, and nothing is fatal.
     """
@@ -135,13 +135,18 @@ async def rights_missing(
     obstacles = []
     for need in needs:
         replies = await connection.ask(*_trials(need))
+        vital = need.vital if plugins is not None else ()
+        if unknown := [name for name, reply in zip(need.commands.split(), replies, strict=True) if _is_unknown(reply)]:
+            cause = f"the server has no command {', '.join(unknown).upper().replace('|', ' ')}, so {need.loss}"
+            remedy = "remove its rename-command from redis.conf, or allow it in the proxy before the server"
+            obstacles.append(Obstacle(cause, remedy, any(f"+{name}" in vital for name in unknown)))
         if missing := {*_refused_rules(need, replies)}:
             # Only the missing rules, because Redis rejects a pattern for a user that has all keys or all channels.
             servers = "node" if is_cluster else "data server"
             remedy = f"run on every {servers}: ACL SETUSER {username or 'default'} {_text(missing)}"
             if all(f"+{name}" in missing for name in need.commands.split() if "NAME" in _TRIALS[name]):
                 remedy += f" (and {need.pattern}, unless the user has it)"
-            is_fatal = plugins is not None and not missing.isdisjoint(need.vital)
+            is_fatal = not missing.isdisjoint(vital)
             obstacles.append(Obstacle(f"the user lacks {_text(missing)}, so {need.loss}", remedy, is_fatal))
     return obstacles
 
@@ -164,8 +169,10 @@ def _refused_rules(need: Need, replies: list[object]) -> Iterator[str]:
     for command, reply in zip(need.commands.split(), replies, strict=True):
         if isinstance(reply, NoPermissionError):
             yield need.pattern if "permissions to access" in str(reply) else f"+{command}"
-        elif isinstance(reply, Exception) and "unknown command" in str(reply):
-            yield f"+{command}"
+
+
+def _is_unknown(reply: object) -> bool:
+    return isinstance(reply, Exception) and "unknown command" in str(reply)
 
 
 def _text(rules: Iterable[str]) -> str:

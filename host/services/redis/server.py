@@ -25,17 +25,20 @@ from host.services.redis.verbs import pack_words
 Mode = Literal["standalone", "cluster", "sentinel"]
 
 _MODES: Final[dict[str, Mode]] = {"cluster": "cluster", "sentinel": "sentinel"}
+# Their slots are near the first and the last, so that only a server for all slots has both.
+_DISTANT_KEYS: Final = ("quartet:check:{06S}", "quartet:check:{6ZJ}")
 
 
 class Connection:
     """One introduced connection. `exchange` is for one task at a time; who takes over `transport` uses it no more.
 
-    `mode` is the kind of server. `watch`, if set, must run while the connection serves: it ends the connection when
-    another server becomes the primary. `ended_because` is the reason given to `end`.
+    `address` is the server's, and `mode` is its kind. `watch`, if set, must run while the connection serves: it ends
+    the connection when another server becomes the primary. `ended_because` is the reason given to `end`.
     """
 
-    def __init__(self, transport: Transport) -> None:
+    def __init__(self, transport: Transport, address: RedisAddress | None = None) -> None:
         self.transport = transport
+        self.address = address or RedisAddress()
         self.server_version = ""
         self.mode: Mode = "standalone"
         self.is_replica = False
@@ -78,8 +81,12 @@ class Connection:
         self.transport.close()
 
 
-async def open_server(address: RedisAddress, client_name: str, timeout_s: float) -> Connection:
+async def open_server(
+    address: RedisAddress, client_name: str, timeout_s: float, *, may_be_proxy: bool = False
+) -> Connection:
     """Connect to the first host of `address`, whatever kind of server it is. Cancelled, it leaves nothing open.
+
+    With `may_be_proxy`, a server that calls itself a cluster is "standalone" if it takes keys of several slots at once.
 
     Raises:
         Obstructed: the server does not speak Redis's protocol, or it lacks the database.
@@ -88,9 +95,11 @@ async def open_server(address: RedisAddress, client_name: str, timeout_s: float)
     """
     with trio.move_on_after(timeout_s):
         try:
-            connection = Connection(await open_transport(address))
+            connection = Connection(await open_transport(address), address)
             try:
                 await _introduce(connection, address, client_name)
+                if may_be_proxy and connection.mode == "cluster" and await _takes_any_keys(connection):
+                    connection.mode = "standalone"
             except BaseException:
                 connection.close()
                 raise
@@ -148,6 +157,11 @@ async def _introduce(connection: Connection, address: RedisAddress, client_name:
         if isinstance(refusal, ServiceUnavailable):
             raise refusal
         raise Obstructed(faults.no_database(address, refusal, is_cluster=connection.mode == "cluster"))
+
+
+async def _takes_any_keys(connection: Connection) -> bool:
+    """A node answers CROSSSLOT. A proxy before a cluster, or a server that only imitates one, counts the keys."""
+    return isinstance((await connection.ask(("EXISTS", *_DISTANT_KEYS)))[0], int)
 
 
 async def _introduce_without_hello(connection: Connection, client_name: str) -> None:

@@ -49,7 +49,7 @@ class Discovery:
         others = list(dict.fromkeys(seed.host for seed in self._seeds if seed.host != address.host))
         while True:
             try:
-                connection = await open_connection(address, name, timeout_s)
+                connection = await open_connection(address, name, timeout_s, is_node=True)
                 break
             except ServiceUnavailable as error:
                 if not others or not _is_certificate_refused(error):

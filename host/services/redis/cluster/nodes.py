@@ -195,11 +195,10 @@ class Nodes:
         except ServiceUnavailable as error:
             self._not_found = f"no node of the cluster can be used: {error}"
         else:
-            self._not_found = ""
             self._adopt(topology)
 
     def _adopt(self, topology: Topology) -> None:
-        self.topology, before = topology, self.primaries
+        self.topology, self._not_found, before = topology, "", self.primaries
         if topology.ranges is None:
             # The slots are learned from redirections alone. A failed node is forgotten, so that the others are asked.
             self.node_at(topology.source)

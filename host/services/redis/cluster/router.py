@@ -99,12 +99,11 @@ class Router:
 
     async def deliver(self, requests: list[Request], deadline_s: float) -> None:
         """Settle the requests: each gets its `reply`. Requests with a common key keep their order."""
-        last_attempt_s = deadline_s - self._settings.timeout_s * RESERVE
         if not (requests := [request for request in requests if request.is_open]):
             return
         await checkpoint_if_cancelled()
         for attempt in count(1):
-            if monotonic() > last_attempt_s:
+            if self._is_too_late(deadline_s):
                 break
             await self._attempt(requests, deadline_s)
             if len(requests) > 1:
@@ -118,6 +117,9 @@ class Router:
             self._fail(
                 [request], f"not carried out within {self._settings.timeout_s:g} s: {request.reply or 'no time'}"
             )
+
+    def _is_too_late(self, deadline_s: float) -> bool:
+        return monotonic() > deadline_s - self._settings.timeout_s * RESERVE
 
     async def _plan(self, commands: Sequence[Command]) -> list[Plan]:
         nodes = self.nodes
@@ -188,6 +190,9 @@ class Router:
         return request.pinned or request.asked or owner or self.nodes.home
 
     async def _send(self, node: Node | None, requests: list[Request], deadline_s: float) -> None:
+        if self._is_too_late(deadline_s):
+            # The process was held up after the attempt began. The requests stay open, and `deliver` fails them.
+            return
         if node is None or not node.is_ready:
             await self._wait_for(node, requests, deadline_s)
             return

@@ -52,8 +52,8 @@ def read_topology(source: RedisAddress, info: Any, slots: Any, own_id: Any) -> T
     if isinstance(slots, Exception):
         return Topology(source, says_down(info))
     try:
-        # A cluster of one node is reached as the URL says, also where a forwarded port hides the node's own address.
-        is_alone = all(node[2:3] == [own_id] for _, _, *nodes in slots for node in nodes)
+        # The only primary is reached as the URL says, also where a forwarded port hides the node's own address.
+        is_alone = _is_only_primary(own_id, slots)
         ranges = [
             SlotRange(first, last, source if is_alone else _address(source, *primary))
             for first, last, primary, *_ in slots
@@ -75,6 +75,13 @@ def says_down(info: object) -> bool:
 def announced(source: RedisAddress, host: str, port: int) -> RedisAddress:
     """The address of a node that the node at `source` names. An empty host means the host of `source`."""
     return source.at(host.strip("[]") or source.host, port)
+
+
+def _is_only_primary(own_id: Any, slots: Any) -> bool:
+    """Whether the node that was asked serves all slots. If it does not tell its ID, no other node may be listed."""
+    if isinstance(own_id, bytes):
+        return all(primary[2:3] == [own_id] for _, _, primary, *_ in slots)
+    return len({(node[0], node[1]) for _, _, *nodes in slots for node in nodes}) == 1
 
 
 def _address(source: RedisAddress, host: bytes | None, port: int, _id: bytes = b"", more: Any = ()) -> RedisAddress:
