@@ -5,8 +5,10 @@ things go on through the host: Trio's cancellation, Ctrl-C, and the closing of a
 exceptions too, so the type alone does not decide.
 """
 
-import dis
 import math
+import signal
+import threading
+import traceback
 from typing import Final
 
 import trio
@@ -14,7 +16,8 @@ import trio
 from host.errors import HostError
 from host.redaction import redact_text
 
-_RAISE: Final = dis.opmap["RAISE_VARARGS"]
+PASSING: Final = (trio.Cancelled, KeyboardInterrupt, GeneratorExit)
+"""The types that may go on through the host. `crash_in` decides for each exception."""
 
 
 def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:
@@ -34,19 +37,15 @@ def _is_leaf_of_crash(error: BaseException) -> bool:
 
 
 def _is_ctrl_c(error: KeyboardInterrupt) -> bool:
-    """Whether a signal caused the exception: it began in Trio's handler, or anywhere but at a `raise` statement.
+    """Whether the handler of SIGINT raised the exception. The handler of a running host never raises.
 
-    A running host receives SIGINT without an exception. Commands and tests do not, and a handler of our own that
-    marked the exception would switch off Trio's protection of its own code against Ctrl-C.
+    Trio's handler shows in the traceback. Python's own leaves no trace, so a command outside Trio assumes Ctrl-C.
     """
-    origin = error.__traceback__
-    if origin is None:
-        return False
-    while origin.tb_next is not None:
-        origin = origin.tb_next
-    frame = origin.tb_frame
-    is_from_trio = frame.f_globals.get("__name__", "").partition(".")[0] == trio.__name__
-    return is_from_trio or frame.f_code.co_code[origin.tb_lasti] != _RAISE
+    handler = signal.getsignal(signal.SIGINT)
+    if handler is signal.default_int_handler:
+        return threading.current_thread() is threading.main_thread()
+    code = getattr(handler, "__code__", None)
+    return any(frame.f_code is code for frame, _ in traceback.walk_tb(error.__traceback__))
 
 
 def _is_closing(error: BaseException) -> bool:

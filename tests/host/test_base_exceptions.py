@@ -4,15 +4,17 @@ import os
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import nullcontext
 from pathlib import Path
 
 import httpx
+import outcome
 import pytest
 import trio
 import trio_websocket
 
-from host.crashes import crash_in
+from host.crashes import PASSING, crash_in
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
 from tests.host.workers.kit import PATIENCE_S, logged
@@ -185,16 +187,49 @@ def test_ctrl_c_during_the_import_of_a_plugin_interrupts_a_command(tmp_path: Pat
         assert process.wait(PATIENCE_S) == 130
 
 
-@pytest.mark.parametrize("at_checkpoint", [False, True])
-def test_ctrl_c_under_trio_is_no_crash(at_checkpoint: bool) -> None:
+@pytest.fixture
+def default_handler() -> Iterator[None]:
+    """A shell starts background jobs with SIGINT ignored."""
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)
+    yield
+    signal.signal(signal.SIGINT, before)
+
+
+@pytest.mark.usefixtures("default_handler")
+def test_ctrl_c_under_trio_is_no_crash() -> None:
     async def main() -> None:
-        with pytest.raises(KeyboardInterrupt) as caught:  # noqa: PT012  Trio chooses the statement.
+        with pytest.raises(KeyboardInterrupt) as caught:
             signal.raise_signal(signal.SIGINT)
-            await trio.sleep_forever()
+        assert isinstance(caught.value, PASSING)
         assert crash_in(caught.value) == (None, caught.value)
 
-    before = signal.signal(signal.SIGINT, signal.default_int_handler)
-    try:
-        trio.run(main, restrict_keyboard_interrupt_to_checkpoints=at_checkpoint)
-    finally:
-        signal.signal(signal.SIGINT, before)
+    trio.run(main)
+
+
+async def from_c() -> None:
+    signal.default_int_handler(signal.SIGINT, None)
+
+
+async def from_c_in_a_thread() -> None:
+    await trio.to_thread.run_sync(signal.default_int_handler, signal.SIGINT, None)
+
+
+async def thrown_in() -> None:
+    from_c().throw(KeyboardInterrupt())
+
+
+async def unwrapped() -> None:
+    outcome.Error(KeyboardInterrupt()).unwrap()
+
+
+@pytest.mark.usefixtures("default_handler")
+@pytest.mark.parametrize("receives_signals", [False, True])
+@pytest.mark.parametrize("fail", [from_c, from_c_in_a_thread, thrown_in, unwrapped])
+def test_interrupt_without_a_signal_is_a_crash(fail: Callable[[], Awaitable[None]], receives_signals: bool) -> None:
+    async def main() -> None:
+        with trio.open_signal_receiver(signal.SIGINT) if receives_signals else nullcontext():
+            with pytest.raises(KeyboardInterrupt) as caught:
+                await fail()
+            assert crash_in(caught.value) == (caught.value, None)
+
+    trio.run(main)
