@@ -88,7 +88,7 @@ class Certificates:
             context = _load(one, self._protocols)
             for name in _names(one.certfile):
                 by_name.setdefault(name, context)
-            expiries[one.certfile] = _expiry(one.certfile)
+            expiries[one.certfile] = chain_expiry(one.certfile)
             if one is self._tls:
                 default = context
         self._tls.expiries.update(expiries)
@@ -130,8 +130,8 @@ def _names(certfile: Path) -> list[str]:
     return [name.lower() for name in names]
 
 
-def _expiry(certfile: Path) -> float:
-    """When the first certificate of the chain expires, in Unix seconds."""
+def chain_expiry(certfile: Path) -> float:
+    """The earliest expiry in the chain, in Unix seconds. Raises `HostError` when the file cannot be read."""
     from cryptography import x509
 
     try:

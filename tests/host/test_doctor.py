@@ -1,5 +1,6 @@
 """Each usual mistake is found, and a sound installation has none."""
 
+import errno
 import json
 import os
 import socket
@@ -71,6 +72,24 @@ def test_port_that_is_taken_is_a_failure_and_a_free_one_is_given_back() -> None:
         assert "another program has it" in finding.found
     assert check_port(settings_with("server.port=0")).state == "ok"
     assert check_port(settings_with("server.host=no.such.host.invalid")).state == "failure"
+
+
+@pytest.mark.parametrize(("port", "state"), [(443, "warning"), (8443, "failure")])
+def test_port_that_only_the_unit_may_bind_is_a_warning(monkeypatch: pytest.MonkeyPatch, port: int, state: str) -> None:
+    def denied(sock: socket.socket, address: object) -> None:
+        raise PermissionError(errno.EACCES, "Permission denied")
+
+    monkeypatch.setattr(socket.socket, "bind", denied)
+    assert check_port(settings_with(f"server.port={port}")).state == state
+
+
+def test_intermediate_certificate_that_ends_first_is_found(tmp_path: Path) -> None:
+    authority, ends = trustme.CA(), datetime.now(UTC) + timedelta(days=7)
+    own, short = authority.issue_cert("quartet.example"), authority.issue_cert("between.example", not_after=ends)
+    (tmp_path / "cert.pem").write_bytes(own.cert_chain_pems[0].bytes() + short.cert_chain_pems[0].bytes())
+    own.private_key_pem.write_to_path(tmp_path / "key.pem")
+    finding = check_certificate(TLS(tmp_path / "cert.pem", tmp_path / "key.pem"))
+    assert (finding.state, finding.found[-10:]) == ("warning", f"{ends:%Y-%m-%d}")
 
 
 def test_unix_socket_needs_a_folder_to_be_in(tmp_path: Path) -> None:

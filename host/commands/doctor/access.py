@@ -1,5 +1,6 @@
 """Checks of how the site is reached: the listener, its certificates, its names and its administrator."""
 
+import errno
 import os
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -11,11 +12,12 @@ from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
 from host.errors import HostError
 from host.http.administrator import UNGUESSABLE_CHARS
-from host.http.certificates import TLS
+from host.http.certificates import TLS, chain_expiry
 from host.http.engine import bind
 
 # Those who renew certificates do so a month before the end: what is left with less was forgotten.
 CERTIFICATE_DAYS_MIN: Final = 14
+UNPRIVILEGED_PORT_MIN: Final = 1024
 
 
 def check_listener(settings: Settings) -> Iterator[Finding]:
@@ -47,21 +49,21 @@ def check_port(settings: Settings) -> Finding:
         for sock in bind(host, port):
             sock.close()
     except HostError as error:
+        if getattr(error.__cause__, "errno", None) == errno.EACCES and port < UNPRIVILEGED_PORT_MIN:
+            found = f"this user may not bind port {port}, so the port was not checked"
+            mend = "the systemd unit may bind it; without the unit, grant CAP_NET_BIND_SERVICE or set server.port"
+            return Finding("listener", "warning", found, mend)
         return Finding("listener", "failure", str(error))
     return Finding("listener", "ok", f"{host} port {port} is free")
 
 
 def check_certificate(tls: TLS) -> Finding:
-    """Whether the certificate and its key can be read, belong together, and last for a while."""
-    from cryptography import x509
-
+    """Whether the chain and its key can be read and belong together, and the whole chain lasts for a while."""
     try:
         tls.check()
-        ends = x509.load_pem_x509_certificate(tls.certfile.read_bytes()).not_valid_after_utc
+        ends = datetime.fromtimestamp(chain_expiry(tls.certfile), UTC)
     except HostError as error:
         return Finding("certificate", "failure", str(error))
-    except (OSError, ValueError) as error:
-        return Finding("certificate", "failure", str(error), "check certfile and keyfile under [server]")
     found = f"{tls.certfile} ends on {ends:%Y-%m-%d}"
     days = (ends - datetime.now(UTC)).days
     if days >= CERTIFICATE_DAYS_MIN:
