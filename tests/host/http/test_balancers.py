@@ -65,7 +65,8 @@ def quartet_routes(ctx):
                 os._exit(9)
             if scope["path"] == "/v1/slow":
                 await trio.sleep(2.5)
-            await json_response({"host": NAME, "size": size, "scheme": scope["scheme"]}).send(send)
+            target = (scope["raw_path"] + b"?" + scope["query_string"]).decode()
+            await json_response({"host": NAME, "size": size, "scheme": scope["scheme"], "target": target}).send(send)
     return [Mount(path, app, content_types=(), rate_limit="none") for path in ("/echo", "/v1", "/api/raft")]
 """
 WAITING = """
@@ -183,6 +184,24 @@ async def until_served_by(http: httpx.AsyncClient, names: set[str], path: str = 
                 return
 
 
+async def check_uploads_and_paths(http2: httpx.AsyncClient) -> None:
+    """Bodies of unknown length and encoded paths arrive as they were sent, and visitors cannot reach the check."""
+
+    async def pieces() -> AsyncIterator[bytes]:
+        for _ in range(30):
+            yield bytes(100_000)
+
+    context = ssl.create_default_context(cafile=CERTIFICATE.certfile)
+    async with httpx.AsyncClient(verify=context, timeout=PATIENCE_S, base_url=http2.base_url) as http1:
+        for http in (http1, http2):
+            for path in ("/echo", "/v1", "/api/raft"):
+                assert (await http.post(path, content=pieces())).json()["size"] == 3_000_000
+                target = f"{path}/a%2Fb%20c%3F%25%C3%A4+;x?q=%26%2B+&host"
+                assert (await http.get(target)).json()["target"] == target
+            for path in ("/.check/quartet_check", "/%2Echeck/quartet_first"):
+                assert (await http.get(path)).status_code == 404
+
+
 async def test_one_plugins_503_leaves_the_site_and_its_streams_alone(proxy: str, hosts: list[Host]) -> None:
     async with balanced(proxy, hosts) as http:
         for _ in range(5):
@@ -190,6 +209,7 @@ async def test_one_plugins_503_leaves_the_site_and_its_streams_alone(proxy: str,
             assert (await http.get("/waiting")).json()["plugin"] == "waiting"
             assert (await http.get("/echo")).json()["scheme"] == "https"
         assert (await http.post("/echo", content=bytes(3_000_000))).json()["size"] == 3_000_000
+        await check_uploads_and_paths(http)
         assert (await http.post("/v1/slow")).status_code == 200
         async with http.stream("GET", "/echo/events") as events:
             async for line in events.aiter_lines():
