@@ -33,6 +33,7 @@ ROW: Final = b"c"
 HINTS_MAX: Final = 4096
 """Hints that wait to be published; more are dropped, being hints."""
 PUBLISH_TOGETHER: Final = 64
+"""The most hints per round trip. With one per round trip, a busy worker would fall ever further behind."""
 NEW_ROOMS: Final = RateLimit(per_s=1 / 60, burst=300)
 """Per-client room creation limit: enough for a school on one address, but too low to use up all rooms within
 minutes."""
@@ -244,9 +245,13 @@ class Rooms:
                 self._logger.warning("a hint was not understood", room=room.id, error=str(error))
 
     async def _publish_hints(self) -> None:
-        async for room, data in self._hints_out:
+        async for first in self._hints_out:
+            waiting = min(self._hints_out.statistics().current_buffer_used, PUBLISH_TOGETHER - 1)
+            pipeline = self._redis.pipeline(transaction=False)
+            for room, data in (first, *(self._hints_out.receive_nowait() for _ in range(waiting))):
+                pipeline.publish(CHANNEL + room, data)
             try:
-                await self._redis.publish(CHANNEL + room, data)
+                await pipeline.execute()
             except _NO_HINTS:
                 # The next poll of the others finds what matters.
                 await trio.sleep(0.05)

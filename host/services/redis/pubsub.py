@@ -24,6 +24,8 @@ from host.services.redis.verbs import pack_words
 PING_INTERVAL_S: Final = 2.0
 # Redis does not announce a new right, so a refused subscription is asked for again after this time.
 REFUSAL_RETRY_S: Final = 3.0
+# A reader lets other tasks run after this many queued items. A busy event loop may have fewer turns than messages.
+RECEIVES_PER_TURN: Final = 64
 
 _Kind = Literal["SUBSCRIBE", "PSUBSCRIBE"]
 _UNDO: Final[dict[_Kind, str]] = {"SUBSCRIBE": "UNSUBSCRIBE", "PSUBSCRIBE": "PUNSUBSCRIBE"}
@@ -94,7 +96,7 @@ class PubSub:
         # What has made room at the front of the queue: how many messages, and whether a `Missed` was among them.
         self._overflown = 0
         self._overflown_gap = False
-        self._messages = self._dropped = self._reconnections = 0
+        self._messages = self._dropped = self._reconnections = self._receives = 0
         self._wanted: set[_Name] = set()
         self._subscribed: set[_Name] = set()
         # The commands that await their reply, oldest first: a name and whether it is subscribed, or None for a PING.
@@ -144,7 +146,11 @@ class PubSub:
         Raises:
             ServiceUnavailable: the subscriber is closed and its queue is empty.
         """
-        await trio.lowlevel.checkpoint()
+        self._receives += 1
+        if self._receives % RECEIVES_PER_TURN:
+            await trio.lowlevel.checkpoint_if_cancelled()
+        else:
+            await trio.lowlevel.checkpoint()
         while not self._queue and not self._overflown and not self._overflown_gap:
             if self._is_closed:
                 raise ServiceUnavailable("this subscriber is closed")

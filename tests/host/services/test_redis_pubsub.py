@@ -61,6 +61,7 @@ async def test_unsubscribed_channel_is_silent_and_may_be_taken_up_again(server):
         for _ in range(10):
             await pubsub.subscribe("a", "b")
             pubsub.unsubscribe("a")
+            await until_subscribers(redis, "a", 0)
             await redis.publish("a", "lost")
             await pubsub.subscribe("a")
             assert await redis.publish("a", "kept") == 1
@@ -291,4 +292,25 @@ async def test_end_of_the_redis_ends_a_waiting_reader(server):
         await nursery.start(redis.run)
         readers.start_soon(read)
         await trio.testing.wait_all_tasks_blocked()
+        nursery.cancel_scope.cancel()
+
+
+async def test_reader_takes_a_backlog_in_few_turns_and_lets_others_run(server, nursery):
+    turns = 0
+
+    async def count_turns():
+        nonlocal turns
+        while True:
+            await trio.lowlevel.checkpoint()
+            turns += 1
+
+    async with running(server.url) as redis, redis.pubsub() as pubsub:
+        await pubsub.subscribe("a")
+        for number in range(500):
+            await redis.publish("a", number)
+        await until(lambda: pubsub.statistics().messages == 500)
+        nursery.start_soon(count_turns)
+        for _ in range(500):
+            await pubsub.receive()
+        assert 3 < turns < 20
         nursery.cancel_scope.cancel()

@@ -64,10 +64,8 @@ async def running(store: Store, **settings: object) -> AsyncIterator[Rooms]:
     async def pubsub() -> AsyncIterator[object]:
         yield Silence()
 
-    async def publish(channel: str, data: bytes) -> None:
-        pass
-
-    redis = SimpleNamespace(pubsub=pubsub, publish=publish)
+    pipeline = SimpleNamespace(publish=lambda channel, data: None, execute=trio.lowlevel.checkpoint)
+    redis = SimpleNamespace(pubsub=pubsub, pipeline=lambda transaction: pipeline)
     rooms = Rooms(store, redis, Settings(**settings), structlog.get_logger())
     async with trio.open_nursery() as nursery:
         await nursery.start(rooms.run)

@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 import trio
+import trio.testing
 
 from host.api import ServiceUnavailable
 from plugins.liveboard.core.frames import ByeReason
@@ -82,3 +83,21 @@ async def test_room_that_opens_while_the_database_is_asked_is_not_taken_for_dele
     rooms.open["deleted"] = deleted
     await rooms._ask()
     assert (deleted.closed, opened.closed) == ([ByeReason.NO_ROOM], [])
+
+
+async def test_hints_that_wait_are_published_in_one_round_trip_and_in_order(nursery) -> None:
+    trips: list[list[str]] = []
+
+    class Pipeline(list):
+        def publish(self, channel: str, data: bytes) -> None:
+            self.append(channel)
+
+        async def execute(self) -> None:
+            trips.append(self)
+
+    rooms = Rooms(None, SimpleNamespace(pipeline=lambda transaction: Pipeline()), Settings(), None)
+    for name in "abc":
+        rooms.publish(name, b"c", b"")
+    nursery.start_soon(rooms._publish_hints)
+    await trio.testing.wait_all_tasks_blocked()
+    assert trips == [["liveboard:a", "liveboard:b", "liveboard:c"]]
