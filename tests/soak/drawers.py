@@ -60,7 +60,7 @@ class Board:
                         leaves_at = trio.current_time() + self._lot.random() * STAY_S
                         while not stop.is_set() and not client.is_gone() and trio.current_time() < leaves_at:
                             await client.draw(stroke(client.seq))
-                            await trio.sleep(self._lot.random() * PAUSE_S)
+                            await trio.sleep(self._lot.random() * PAUSE_S * self._house.pause_factor)
                         if stop.is_set() and not client.is_gone():
                             await client.saved()
             except* UNREACHABLE:

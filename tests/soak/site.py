@@ -24,6 +24,8 @@ class Site(ABC):
     lab_life: int = 0
     """Counts the Raft labs: each process that runs the plugin begins with an empty store."""
     url: str = ""
+    pause_factor: float = 1.0
+    """Visitors pause so many times as long between their steps."""
     is_open: trio.Event = field(default_factory=trio.Event)
     is_closing: trio.Event = field(default_factory=trio.Event)
     is_running: trio.Event = field(default_factory=trio.Event)

@@ -75,4 +75,4 @@ class Visitor(ABC):
 
     async def pause(self, most_s: float) -> None:
         """Think for a while."""
-        await trio.sleep(self.lot.random() * most_s)
+        await trio.sleep(self.lot.random() * most_s * self.house.pause_factor)

@@ -64,7 +64,7 @@ class Database:
 
     def busiest_pooler(self) -> Program:
         """The PgBouncer with the most clients."""
-        return max(self.poolers, key=lambda pooler: self._clients_of(pooler))
+        return max(self.poolers, key=self._clients_of)
 
     def _start_pooler(self, name: str) -> Program:
         port = free_port()

@@ -40,6 +40,8 @@ CHATTERS: Final = 4
 LAB_USERS: Final = 2
 DRAWERS: Final = 4
 WATCHERS: Final = 3
+PAUSE_FACTOR: Final = 6.0
+"""All parts share one machine. A load that fills two cores would measure their queues instead of the recovery."""
 _LOGGED_500: Final = re.compile(r'"status": 500\b')
 
 
@@ -87,7 +89,7 @@ async def soak(
         async with trio.open_nursery() as nursery:
             await nursery.start(stripe.run)
             deployment = await run_sync(Deployment, folder, stack, _settings(folder, meter, stripe))
-            front = Front(deployment, Tally())
+            front = Front(deployment, Tally(), pause_factor=PAUSE_FACTOR)
             try:
                 times = await _load_and_judge(front, meter, stripe, faults or shuffled, seconds, lot, say_when)
             finally:
@@ -158,6 +160,7 @@ def _settings(folder: Path, meter: Meter, stripe: StripeMock) -> list[str]:
     values = {
         "server.rate_limit.requests_per_s": "off",
         "overview.prove_at_start": False,
+        "plugins.frontrow.samples": False,
         "plugins.frontrow.hold_ttl": "10s",
         "plugins.frontrow.payment_ttl": "10s",
         "plugins.frontrow.public_url": "https://127.0.0.1",
