@@ -42,11 +42,14 @@ CHECK_INTERVAL_S: Final = 2.0
 """How often an idle relay checks that the stream has the last batch."""
 RESENT_S: Final = 300.0
 """A Redis that has lost everything gets the batches of the last five minutes of sending again."""
+RESENT_AGE_MAX_S: Final = 3600.0
+"""It gets no older ones: the embedded Redis is empty at every start, and consumers do not remember ids for ever."""
 
+# A lease that ends more than one turn from now was given before the database's clock went back.
 _TAKE_TURN: Final = f"""
-UPDATE frontrow.relay_turn SET batch = batch + 1, ends_at = clock_timestamp() + make_interval(secs => %s)
- WHERE ends_at <= clock_timestamp()
-   AND CASE WHEN %s OR EXISTS (SELECT FROM frontrow.outbox WHERE sent_at IS NULL)
+UPDATE frontrow.relay_turn SET batch = batch + 1, ends_at = clock_timestamp() + make_interval(secs => %(turn_s)s)
+ WHERE ends_at NOT BETWEEN clock_timestamp() AND clock_timestamp() + make_interval(secs => %(turn_s)s)
+   AND CASE WHEN %(has_loss)s OR EXISTS (SELECT FROM frontrow.outbox WHERE sent_at IS NULL)
             THEN pg_try_advisory_xact_lock({LOCK}) END
 RETURNING batch
 """
@@ -56,8 +59,8 @@ _SET_TURN: Final = (
 _LAST_BATCH: Final = "SELECT coalesce(max(batch), 0) FROM frontrow.outbox"
 _LAST_OLD_BATCH: Final = """
 SELECT coalesce(max(batch), 0) FROM frontrow.outbox
- WHERE sent_at < (SELECT sent_at FROM frontrow.outbox WHERE batch IS NOT NULL ORDER BY batch DESC LIMIT 1)
-                 - make_interval(secs => %s)
+ WHERE sent_at < greatest((SELECT sent_at FROM frontrow.outbox WHERE batch IS NOT NULL ORDER BY batch DESC LIMIT 1)
+                          - make_interval(secs => %s), now() - make_interval(secs => %s))
 """
 _BATCH_AFTER: Final = """
 SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8, batch
@@ -181,7 +184,13 @@ class RedisStream:
     async def append(self, events: Sequence[OutboxEvent]) -> None:
         """Append one batch. Raises `ServiceUnavailable` if the stream has lost the batch that was last seen in it."""
         values = [part for told in events for part in (told.id, told.kind, told.booking_id, to_json(told.document()))]
-        batch = events[0].batch if events else 0
+        await self._write(events[0].batch if events else 0, values)
+
+    async def begin_after(self, batch: int) -> None:
+        """Note that an empty stream does without the batches up to this one."""
+        await self._write(batch, [])
+
+    async def _write(self, batch: int, values: Sequence[str | bytes]) -> None:
         if not await self._append((self.key, self._batch_key), (self._seen_batch, batch, STREAM_EVENTS_MAX, *values)):
             raise ServiceUnavailable("Redis has lost events; they are sent again first")
         self._seen_batch = batch
@@ -251,7 +260,7 @@ class Relay:
         Raises:
             ServiceUnavailable, OutcomeUnknown: a service is away; some may have been sent, and will be again.
         """
-        batch = await self._postgres.fetch_value(_TAKE_TURN, [TURN_S, await self._finds_loss()])
+        batch = await self._postgres.fetch_value(_TAKE_TURN, {"turn_s": TURN_S, "has_loss": await self._finds_loss()})
         if batch is None:
             return 0
         failure: Exception | None = None
@@ -261,7 +270,10 @@ class Relay:
                 nursery.start_soon(self._keep_turn, batch, turn)
                 try:
                     with turn:
-                        return await self._relay_batch(batch)
+                        events = await self._send(batch)
+                    if not turn.cancelled_caught:
+                        # Marking is safe without the turn, and spares the next relay from sending the batch again.
+                        return await self._mark(batch, events)
                 except Exception as error:
                     # Raised past the nursery, which would wrap it in a group.
                     failure = error
@@ -281,13 +293,16 @@ class Relay:
                 if await self._postgres.execute(_SET_TURN, [TURN_S, batch]):
                     turn.deadline = asked_at + TURN_S
 
-    async def _relay_batch(self, batch: int) -> int:
+    async def _send(self, batch: int) -> list[OutboxEvent]:
         events = [OutboxEvent(*row) for row in await self._postgres.fetch_all(_UNSENT, [batch, BATCH_MAX])]
         for sink in self._sinks:
             if isinstance(sink, RedisStream):
                 await self._resend_lost(sink)
             if events:
                 await sink.append(events)
+        return events
+
+    async def _mark(self, batch: int, events: Sequence[OutboxEvent]) -> int:
         if events:
             await self._before_marking()
             positions = [told.position for told in events]
@@ -308,7 +323,9 @@ class Relay:
 
     async def _resend_lost(self, stream: RedisStream) -> None:
         """Send the batches that the stream has lost."""
-        last = await stream.last_batch() or await self._postgres.fetch_value(_LAST_OLD_BATCH, [RESENT_S])
+        last = await stream.last_batch()
+        if not last and (last := await self._postgres.fetch_value(_LAST_OLD_BATCH, [RESENT_S, RESENT_AGE_MAX_S])):
+            await stream.begin_after(last)
         resent = 0
         while events := [OutboxEvent(*row) for row in await self._postgres.fetch_all(_BATCH_AFTER, [last])]:
             await stream.append(events)
