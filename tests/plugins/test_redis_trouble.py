@@ -93,7 +93,9 @@ async def test_released_holds_that_a_failover_brings_back_are_released_again(ser
         await holds.release(left)
         await holds.drop_places(holds.area_key(7, 1), left.nonce)
         await go_back(server)
-        await until(lambda: server.call("KEYS", "*") == [holds.key(7, 3).encode()])
+        await until(
+            lambda: [key for key in server.call("KEYS", "*") if b":released:" not in key] == [holds.key(7, 3).encode()]
+        )
 
 
 @pytest.mark.parametrize("kept_batches", [0, 1])

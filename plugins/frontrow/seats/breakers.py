@@ -15,6 +15,8 @@ from plugins.frontrow.settings import Settings
 
 ERROR_SHOWN_MS: Final = 30_000
 """How long the health check reports an error reply. The log gets one line per kind of failure in this time."""
+CALL_MS_MAX: Final = 30_000
+"""How long a breaker waits for the result of a call that it admitted. Above the time-out of a call."""
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.frontrow")
 
@@ -26,23 +28,26 @@ class Breakers:
         self.failing: dict[int, Breaker] = {}
         self._settings = settings
         self._pause_ms_max = round(settings.breaker_pause_max * 1000)
-        self._failed_at_ms: dict[int, int] = {}
+        self._kept_until_ms: dict[int, int] = {}
         self._outage = self._error = ""
         self._outage_logged_until_ms = self._error_shown_until_ms = 0
 
     def admit(self, event_id: int) -> tuple[bool, bool]:
         """Whether to call now, and whether that call is the probe of an open breaker."""
         breaker = self.failing.get(event_id)
-        if breaker is None or breaker.state == "closed":
+        if breaker is None:
             return True, False
-        return breaker.admits(_now_ms()), True
+        now_ms, is_probe = _now_ms(), breaker.state != "closed"
+        if is_admitted := breaker.admits(now_ms):
+            self._kept_until_ms[event_id] = now_ms + CALL_MS_MAX
+        return is_admitted, is_probe
 
     def succeeded(self, event_id: int, *, was_probe: bool) -> None:
         """A call was answered."""
         if (breaker := self.failing.get(event_id)) is not None:
             breaker.succeeded(was_probe=was_probe)
             if breaker.state == "closed":
-                del self.failing[event_id], self._failed_at_ms[event_id]
+                del self.failing[event_id], self._kept_until_ms[event_id]
 
     def failed(self, event_id: int, error: Exception, *, was_probe: bool) -> None:
         """A call raised. An error reply is no outage: it shows a missing right, a foreign key or a mistake of ours."""
@@ -56,16 +61,16 @@ class Breakers:
         if event_id not in self.failing:
             self.failing[event_id] = self._closed()
         self.failing[event_id].failed(now_ms, was_probe=was_probe)
-        self._failed_at_ms[event_id], self._outage = now_ms, str(error)
+        self._kept_until_ms[event_id], self._outage = now_ms + 2 * self._pause_ms_max, str(error)
         if now_ms >= self._outage_logged_until_ms:
             self._outage_logged_until_ms = now_ms + ERROR_SHOWN_MS
             log.warning("Redis does not serve, so holds are unprotected", event_id=event_id, error=str(error))
 
     def forget_idle(self) -> None:
         """Drop the breakers of events that nobody asks about any more."""
-        before_ms = _now_ms() - 2 * self._pause_ms_max
-        for event_id in [event_id for event_id, at_ms in self._failed_at_ms.items() if at_ms < before_ms]:
-            del self.failing[event_id], self._failed_at_ms[event_id]
+        now_ms = _now_ms()
+        for event_id in [event_id for event_id, until_ms in self._kept_until_ms.items() if until_ms < now_ms]:
+            del self.failing[event_id], self._kept_until_ms[event_id]
 
     def worst(self) -> Breaker:
         """A breaker that is not closed, if there is one."""

@@ -18,7 +18,7 @@ from plugins.frontrow.core.breaker import Breaker
 from plugins.frontrow.core.tokens import MARK_BYTES, SEATS_MAX, Hold
 from plugins.frontrow.seats.breakers import Breakers
 from plugins.frontrow.seats.place_scripts import PLACE_SCRIPTS, Places
-from plugins.frontrow.seats.releases import Release, Releases
+from plugins.frontrow.seats.releases import RECEIPT_MS, Release, Releases, with_receipt
 from plugins.frontrow.settings import Settings
 
 if TYPE_CHECKING:
@@ -135,9 +135,12 @@ class SeatHolds:
         self._breakers = Breakers(settings)
         seats = {"hold_all": _HOLD_ALL, "keep": KEEP_SCRIPT, "release": RELEASE_SCRIPT, "look": _LOOK}
         texts = seats | PLACE_SCRIPTS | (scripts or {})
+        texts |= {name: with_receipt(texts[name]) for name in ("release", "drop_places")}
         self._scripts = {name: redis.register_script(text) for name, text in texts.items()}
         self.tally = HoldTally()
         self._releases = Releases()
+        self._receipt_ms = 0
+        """Only `run` repeats releases. Without it, as in trials, they leave no receipts."""
 
     @property
     def breaker(self) -> Breaker:
@@ -146,6 +149,7 @@ class SeatHolds:
 
     async def run(self) -> None:
         """Send Redis the releases that it missed or may have lost in a failover, until cancelled."""
+        self._receipt_ms = RECEIPT_MS
         losses = self._redis.statistics().connections_lost_total
         while True:
             earlier, losses = losses, self._redis.statistics().connections_lost_total
@@ -325,10 +329,12 @@ class SeatHolds:
         return await self._send(release) is not None
 
     async def _send(self, release: Release) -> Any:
-        event_id, script, keys, owner = release
-        reply = await self._call(event_id, self._scripts[script], keys, (owner,), if_rejected=0)
+        event_id, script, keys, owner, is_repeat = release
         # A sold mark that returns is harmless, because Postgres is asked about every marked seat.
-        if reply and owner != _SOLD:
+        receipt_ms = 0 if owner == _SOLD else self._receipt_ms
+        arguments = (owner, receipt_ms, int(is_repeat))
+        reply = await self._call(event_id, self._scripts[script], (release.receipt, *keys), arguments, if_rejected=0)
+        if reply and receipt_ms:
             self._releases.remember(release, trio.current_time())
         return reply
 
