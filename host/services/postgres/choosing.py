@@ -3,6 +3,7 @@
 Attempts overlap, as in RFC 8305 ("Happy Eyeballs"), so a silent address delays the next one by a moment only. A slow
 attempt goes on until another one wins. Each promotion begins a new timeline (PostgreSQL 17, "Continuous Archiving").
 So a primary on an earlier timeline than one that we have seen has been replaced, whatever it says of itself.
+The exception is the newest primary's own address: an earlier timeline there means that its data was restored.
 """
 
 from collections.abc import Awaitable, Callable, Hashable, Sequence
@@ -72,6 +73,7 @@ class Route:
         self.address: str | None = None
         self.followers: WeakSet[Follower] = WeakSet()
         self._newest: dict[int, int] = {}
+        self._seen_at: dict[str, Timeline] = {}
 
     @classmethod
     def of(cls, servers: Hashable) -> "Route":
@@ -84,9 +86,14 @@ class Route:
             routes[servers] = cls()
         return routes[servers]
 
-    def note(self, timeline: Timeline | None) -> None:
-        """Remember that a primary on this timeline exists."""
-        if timeline is not None and timeline.number > self._newest.setdefault(timeline.system, timeline.number):
+    def note(self, timeline: Timeline | None, address: str) -> None:
+        """Remember that the primary at this address is on this timeline."""
+        if timeline is None:
+            return
+        newest = self._newest.setdefault(timeline.system, timeline.number)
+        was_newest = self._seen_at.get(address) == Timeline(timeline.system, newest)
+        self._seen_at[address] = timeline
+        if timeline.number > newest or (timeline.number < newest and was_newest):
             self._newest[timeline.system] = timeline.number
             for follower in list(self.followers):
                 follower.note_failover()
@@ -176,7 +183,7 @@ class _Race:
                 self._news.set()
                 await trio.sleep(RETRY_S)
             else:
-                self._route.note(candidate.timeline)
+                self._route.note(candidate.timeline, self._attempts[place].address)
                 self._news.set()
                 return
 

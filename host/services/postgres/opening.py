@@ -6,11 +6,16 @@ attempt runs at a time, until one succeeds.
 """
 
 from collections.abc import Awaitable, Callable
+from typing import Final
 
 import psycopg
 import trio
 
 from host.services.postgres.pooled import PooledConnection
+from host.services.postgres.unavailable import has_no_room
+
+NO_ROOM_PAUSES_S: Final = (0.1, 0.4)
+"""The pauses before a full server is asked again. A probe of the watch may have taken the last place for a moment."""
 
 
 class _Attempt:
@@ -94,7 +99,7 @@ class Opener:
     async def _run(self, attempt: _Attempt) -> None:
         try:
             with attempt.scope:
-                attempt.connection = await self._connect()
+                attempt.connection = await self._connect_when_there_is_room()
         except Exception as error:
             attempt.error = error
         finally:
@@ -105,6 +110,16 @@ class Opener:
             self._running.remove(attempt)
             attempt.ended.set()
             self._drop_unwanted()
+
+    async def _connect_when_there_is_room(self) -> PooledConnection:
+        for pause_s in NO_ROOM_PAUSES_S:
+            try:
+                return await self._connect()
+            except psycopg.Error as error:
+                if not has_no_room(error):
+                    raise
+            await trio.sleep(pause_s)
+        return await self._connect()
 
     def _drop_unwanted(self) -> None:
         for attempt in [one for one in self._unowned if one.ended.is_set()]:

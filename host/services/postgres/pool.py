@@ -28,8 +28,9 @@ from host.services.postgres.exchange import SETTLE_TIMEOUT_S
 from host.services.postgres.opening import Opener
 from host.services.postgres.pool_statistics import PostgresStatistics as PostgresStatistics
 from host.services.postgres.pooled import PooledConnection as PooledConnection
+from host.services.postgres.pooler import Pooler
 from host.services.postgres.transaction_mode import TransactionMode
-from host.services.postgres.unavailable import IS_READ_ONLY
+from host.services.postgres.unavailable import IS_READ_ONLY, has_no_room
 from host.services.postgres.watch import PROBE_TIMEOUT_S, Watch
 
 IDLE_CHECK_S = 30.0
@@ -108,6 +109,7 @@ class ConnectionPool:
         self._waiting: OrderedDict[_Waiter, None] = OrderedDict()
         self._watch = Watch(parameters, lambda: self._size > len(self._idle), self.replace_all)
         self._opener = Opener(self._connect, acquire_timeout_s)
+        self._pooler = Pooler.NONE
         self._heard_at_s = -inf
         self._size = 0
         self._generation = 0
@@ -116,6 +118,8 @@ class ConnectionPool:
         self._acquired = self._opened = self._closed = self._lost = 0
         self._connect_failures = self._timeouts = self._refused = 0
         self.cancelled_total = 0
+        self.refusal = ""
+        """Why no connection is lent for now. See `Postgres.withhold`."""
 
     def acquire_nowait(self) -> PooledConnection | None:
         """Return the most recently used connection if available without waiting. Enough for most calls."""
@@ -134,6 +138,8 @@ class ConnectionPool:
         """A connection, waited for or opened. There is no checkpoint between having it and returning it."""
         if self._is_closed:
             raise self._closed_error()
+        if self.refusal:
+            raise ServiceUnavailable(self.refusal)
         deadline_s = trio.current_time() + self._acquire_timeout_s
         connection = None
         try:
@@ -161,12 +167,13 @@ class ConnectionPool:
         )
 
     async def require_reachable(self) -> None:
-        """Return if the server answers. It waits for no slot, so a pool that is merely busy passes.
+        """Return if the server answers. It waits for no slot, so a pool or a server that is merely full passes.
 
         Raises:
-            ServiceUnavailable: the server does not answer, or refuses a connection.
+            ServiceUnavailable: the server does not answer, or refuses a connection for another reason.
         """
-        if trio.current_time() < self._heard_at_s + HEARD_S:
+        recently_s = trio.current_time() - HEARD_S
+        if self._heard_at_s > recently_s:
             return
         if (connection := await self._checked_idle(always_asks=True)) is not None:
             self.release(connection)
@@ -177,8 +184,12 @@ class ConnectionPool:
                     await extra.execute("SELECT 1")
                 return
         except psycopg.Error as error:
+            if has_no_room(error):
+                return
             raise ServiceUnavailable(f"postgres {self.name!r}: cannot connect: {one_line(error)}") from error
-        raise ServiceUnavailable(f"postgres {self.name!r}: no server answered within {PROBE_TIMEOUT_S:g} s")
+        # A pooler may have left the extra connection in its queue while it served the others.
+        if self._heard_at_s <= recently_s:
+            raise ServiceUnavailable(f"postgres {self.name!r}: no server answered within {PROBE_TIMEOUT_S:g} s")
 
     async def _checked_idle(self, *, always_asks: bool = False) -> PooledConnection | None:
         """An idle connection that is alive; those found dead or too old on the way are closed."""
@@ -248,7 +259,7 @@ class ConnectionPool:
             self.restore(connection)
             # There is nothing to settle on a connection that nobody has used.
             connection.settle_timeout_s = 0.0
-            await session_state.set_up(connection, self.name)
+            self._pooler = await session_state.set_up(connection, self.name, self._pooler)
             connection.settle_timeout_s = SETTLE_TIMEOUT_S
         except BaseException:
             connection.shut()

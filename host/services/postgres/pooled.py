@@ -3,6 +3,9 @@
 Such a transaction would keep its locks from all other hosts. So the server is told to end a transaction that is idle
 for `ABANDONED_S`, and a living process sends heartbeats on those that wait for something else. The setting is local to
 the transaction, so it also holds behind a transaction pooler.
+
+The server cannot tell a frozen process from one whose event loop is blocked. So there is no limit on a server that is
+reached directly over a unix socket, such as the embedded one: it shares the fate of this machine.
 """
 
 import contextlib
@@ -58,9 +61,15 @@ class PooledConnection(TrioConnection[TupleRow]):
             and not self.lock.locked()
         )
 
+    @property
+    def limits_transactions(self) -> bool:
+        """Whether its transactions get the limit and the heartbeats. A unix socket has no `hostaddr`."""
+        return self.is_behind_pooler or bool(self.pgconn.hostaddr)
+
     def needs_heartbeat(self) -> bool:
         """Whether it is inside a transaction, and nobody uses it at the moment."""
-        return self.pgconn.transaction_status in (_INTRANS, _INERROR) and not self.lock.locked()
+        is_in_transaction = self.pgconn.transaction_status in (_INTRANS, _INERROR)
+        return is_in_transaction and not self.lock.locked() and self.limits_transactions
 
     async def send_heartbeat(self) -> None:
         """Tell the server that the transaction's owner lives. The borrower meets any failure at its next statement."""
@@ -68,31 +77,39 @@ class PooledConnection(TrioConnection[TupleRow]):
             return
         async with self.lock:
             self.lock.is_held_briefly = True
-            with trio.move_on_after(HEARTBEAT_TIMEOUT_S) as scope, contextlib.suppress(psycopg.Error, OSError):
+            with contextlib.suppress(psycopg.Error, trio.ClosedResourceError, OSError):
                 if self.pipeline_block is None:
                     # An empty query takes no snapshot, and a failed transaction accepts it too.
                     self.pgconn.send_query(b"")
-                    with contextlib.suppress(trio.ClosedResourceError):
-                        await self.next_results([])
+                    await self._read_heartbeat()
                 else:
                     # This message has no answer to disturb the pipeline. It stops the server's timer.
                     self.pgconn.send_flush_request()
                     self.pgconn.flush()
-            if scope.cancelled_caught:
-                self.abandon()
             self.activity += 1
             self.lock.is_held_briefly = False
 
+    async def _read_heartbeat(self) -> None:
+        while True:
+            with trio.move_on_after(HEARTBEAT_TIMEOUT_S):
+                await self.next_results([])
+                return
+            # An event loop that was blocked may have noticed the deadline before the answer.
+            if self.closed or self.is_quiet():
+                self.abandon()
+                return
+
     async def command(self, *texts: bytes) -> list[PGresult]:
         """Run commands without parameters. BEGIN takes the limit along, in the same round trip."""
-        if self.mode.autocommit and texts[0].startswith(b"BEGIN"):
+        if self.mode.autocommit and texts[0].startswith(b"BEGIN") and self.limits_transactions:
             return await super().command(texts[0], _LIMIT % ABANDONED_S, *texts[1:])
         return await super().command(*texts)
 
     async def prepare_to_send(self) -> None:
         """Lift the limit before `stream` and COPY: their reader may be slow, and no heartbeat fits between the rows."""
         await super().prepare_to_send()
-        if self.mode.autocommit and self.pipeline_block is None and self.pgconn.transaction_status == _INTRANS:
+        is_in_transaction = self.pgconn.transaction_status == _INTRANS
+        if self.mode.autocommit and self.pipeline_block is None and is_in_transaction and self.limits_transactions:
             await self.command(_NO_LIMIT)
 
     async def run(self, query: Query, params: Params | None = None) -> Cursor[TupleRow]:

@@ -43,10 +43,11 @@ class Pooler(Enum):
         return self not in (Pooler.NONE, Pooler.SESSION)
 
 
-async def find_mode(connection: TrioConnection[Any]) -> Pooler:
+async def find_mode(connection: TrioConnection[Any], earlier: Pooler) -> Pooler:
     """The mode of the pooler that a new connection leads through. A statement pooler closes the connection.
 
-    It may open a second connection for a moment. After an error or a cancellation, close the connection.
+    It may open a second connection for a moment. If that one fails, a session pooler that was found `earlier` is
+    taken to be still there. After an error or a cancellation, close the connection.
 
     Raises:
         psycopg.Error: the connection failed.
@@ -61,18 +62,19 @@ async def find_mode(connection: TrioConnection[Any]) -> Pooler:
     await _run(connection, b"ROLLBACK")
     if is_renamed:
         return Pooler.PREPARING
+    assumed = Pooler.SESSION if earlier is Pooler.SESSION else Pooler.TRANSACTION
     given = {option.keyword.decode(): option.val.decode() for option in connection.pgconn.info if option.val}
     try:
         other = await TrioConnection.connect(autocommit=True, row_factory=None, prepare_threshold=None, **given)
     except psycopg.OperationalError:
-        return Pooler.TRANSACTION
+        return assumed
     other.settle_timeout_s = 0.0
     try:
         return Pooler.SESSION if await _has_session(connection, other) else Pooler.TRANSACTION
     except psycopg.Error:
         if connection.closed:
             raise
-        return Pooler.TRANSACTION
+        return assumed
     finally:
         other.shut()
 

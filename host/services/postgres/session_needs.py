@@ -71,6 +71,7 @@ _COMMANDS: Final = {
 _WITHIN_TRANSACTION: Final = frozenset(
     {(b"set", b"local"), (b"set", b"transaction"), (b"set", b"constraints"), (b"prepare", b"transaction")}
 )
+_AFTER_COMMAND: Final = re.compile(rb"(?!(end|when|else|is|and|or|in|not|like)$)[\w\x80-\xff]|\*$")
 _LOCK_FUNCTION: Final = re.compile(rb"pg_(try_)?advisory_(un)?lock(_shared|_all)?")
 _CREATES_TEMPORARY: Final = re.compile(
     rb"create (or replace )?(global |local )?temp(orary)? |create (or replace )?\w+ (if not exists )?pg_temp \. "
@@ -136,8 +137,8 @@ def _need_of_command(words: list[bytes]) -> Need | None:
         return None
     first, second = words[:2]
     if first in _COMMANDS:
-        # A variable of PL/pgSQL may have the name of a command.
-        is_command = second not in (b":", b"=", b".", b"[", b"end", b"when")
+        # A variable or a column in a DO block may have the name of a command.
+        is_command = second.endswith(b"'") if first == b"load" else _AFTER_COMMAND.match(second) is not None
         return _COMMANDS[first] if is_command and (first, second) not in _WITHIN_TRANSACTION else None
     plain = b" ".join(b"''" if word.endswith(b"'") else word for word in words) + b" "
     if first == b"declare" and b" cursor with hold for " in plain:
@@ -169,7 +170,9 @@ def _statements(text: bytes, separators: frozenset[bytes]) -> Iterator[list[byte
     for token in _tokens(text):
         if token in separators:
             yield words
-            words = []
+            # The declarations of PL/pgSQL go on until BEGIN, and each begins with the name of a variable.
+            is_declaring = separators is _BLOCK_WORDS and words[:1] == [b"declare"] and token != b"begin"
+            words = words[:1] if is_declaring else []
         elif words[:1] == [b"do"] and token.endswith(b"'") and separators is not _BLOCK_WORDS:
             yield from _statements(token.removeprefix(b"e")[1:-1].replace(b"''", b"'"), _BLOCK_WORDS)
         else:

@@ -24,21 +24,26 @@ _SET_UP: Final = """
 _RESET: Final = f"CLOSE ALL; UNLISTEN *; SELECT pg_advisory_unlock_all(); RESET ALL; {_ISOLATION}"
 
 
-async def set_up(connection: TrioConnection[Any], name: str) -> None:
-    """Make a new connection of the pool `name` ready for its first borrower.
+async def set_up(connection: TrioConnection[Any], name: str, earlier: Pooler) -> Pooler:
+    """Make a new connection of the pool `name` ready for its first borrower, and return what it leads through.
+
+    `earlier` is the result for the pool's previous connection.
 
     Raises:
         ServiceUnavailable: the pooler cannot work for us until the operator changes something.
         HostError: the server cannot give us READ COMMITTED.
         psycopg.Error: the connection failed.
     """
-    pooler, obstacle = await adapt_to_server(connection)
+    pooler, obstacle = await adapt_to_server(connection, earlier)
     if obstacle is not None:
         error = ServiceUnavailable if pooler.is_shared else HostError
         raise error(f"postgres {name!r}: {obstacle.cause}: {obstacle.remedy}")
+    return pooler
 
 
-async def adapt_to_server(connection: TrioConnection[Any]) -> tuple[Pooler, Obstacle | None]:
+async def adapt_to_server(
+    connection: TrioConnection[Any], earlier: Pooler = Pooler.NONE
+) -> tuple[Pooler, Obstacle | None]:
     """Find out what a new connection leads through, and set it up for that. With an obstacle it must not be lent.
 
     Raises:
@@ -46,7 +51,7 @@ async def adapt_to_server(connection: TrioConnection[Any]) -> tuple[Pooler, Obst
     """
     cursor = await connection.execute(_SET_UP % {"process": connection.pgconn.backend_pid}, prepare=False)
     is_direct, isolation = await cursor.fetchone() or (False, None)
-    pooler = Pooler.NONE if is_direct else await find_mode(connection)
+    pooler = Pooler.NONE if is_direct else await find_mode(connection, earlier)
     if pooler is Pooler.STATEMENT:
         return pooler, STATEMENT_MODE
     if pooler is Pooler.SESSION:

@@ -70,6 +70,8 @@ class Transaction:
             if exc is not None or self.force_rollback:
                 return await self._roll_back(exc)
             try:
+                # A heartbeat that held the lock may have lost the connection.
+                connection.require_open()
                 await connection.sync()
                 if connection.pgconn.transaction_status == _INERROR:
                     # The server answers such a COMMIT with ROLLBACK, and no error.

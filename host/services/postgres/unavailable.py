@@ -46,6 +46,9 @@ _POOLER_REFUSALS: Final = (
     "idle transaction timeout",
 )
 
+# libpq gives no SQLSTATE for a refused login, so only the English texts are recognised. The last one is PgBouncer's.
+_NO_ROOM: Final = ("too many clients", "too many connections", "remaining connection slots", "no more connections")
+
 # No memory, no disk, no connection, a limit of the operator's (53); the session ended, or none may begin (57P0x); the
 # machine failed (58000, 58030: the others of class 58 are about files that a statement names).
 _PREFIXES: Final = ("53", "57P0", "58000", "58030", READ_ONLY)
@@ -54,6 +57,11 @@ _PREFIXES: Final = ("53", "57P0", "58000", "58030", READ_ONLY)
 def means_unavailable(error: psycopg.Error) -> bool:
     """Whether the answer means "not now". For `READ_ONLY` that is so only if the server is, see `IS_READ_ONLY`."""
     return error.sqlstate is not None and error.sqlstate.startswith(_PREFIXES)
+
+
+def has_no_room(error: psycopg.Error) -> bool:
+    """Whether a login was refused because a limit on connections is reached."""
+    return any(text in str(error) for text in _NO_ROOM)
 
 
 def ended_without_effect(error: psycopg.Error) -> bool:

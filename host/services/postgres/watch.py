@@ -2,12 +2,14 @@
 
 A server that has gone silent closes no socket, and to its client it looks like a slow statement. So when an answer is
 late, the watch opens one more connection and asks whichever server is now in charge whether it works on that statement.
-If it does not, the watch closes the waiting connection. While nobody answers, it closes none: the server may recover.
+If it does not, the watch closes the waiting connection: at once if the server or the address has changed, and otherwise
+after `IN_FLIGHT_S`. While nobody answers, it closes none: the server may recover.
 
 The watch runs only while connections are lent. It also sends their heartbeats, see `pooled`.
 """
 
 import contextlib
+import logging
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass
 from typing import Final
@@ -28,34 +30,42 @@ PROBE_TIMEOUT_S: Final = 4.0
 """How long a probe may take to connect and get an answer. Then the next one begins, for the address may have moved."""
 
 OBSERVE_S: Final = 1.0
-"""The time between a probe's two statements. A session that was busy throughout may be working for us."""
+"""How long a probe observes the sessions behind a pooler. One that was busy throughout may be working for us."""
 
 GRACE_S: Final = 1.0
 """How long an answer may still be under way after the server has finished its statement."""
+
+IN_FLIGHT_S: Final = 5.0
+"""How long a statement or its answer may be under way on a link that nothing else shows to be dead."""
 
 # A session whose state is hidden or not tracked counts as busy.
 _SESSIONS: Final = """
     SELECT pid, coalesce(
         state NOT LIKE 'idle%%' AND least(xact_start, query_start) < statement_timestamp() - %s * interval '1 s',
         state IS NULL OR state NOT LIKE 'idle%%'
-    ), pid = pg_backend_pid()
-    FROM pg_stat_activity WHERE usename = session_user AND datname = current_database()
+    )
+    FROM pg_stat_activity WHERE usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
 """
+
+log = logging.getLogger("quartet.postgres")
 
 
 @dataclass(frozen=True, slots=True)
 class _Sessions:
-    """The process ids of our role's sessions on a server. Behind a pooler, our connections know other ids."""
+    """The process ids of our role's sessions, as seen through `address`. Behind a pooler we know other ids."""
 
+    address: str
     present: frozenset[int]
     busy: frozenset[int]
-    is_direct: bool
 
-    def may_serve(self, connection: PooledConnection) -> bool:
-        """Whether the server may have a session for this connection, which is busy if the connection waits."""
-        if self.is_direct:
-            return connection.pgconn.backend_pid in (self.busy if connection.is_waiting() else self.present)
-        return bool(self.busy) or not connection.is_waiting()
+    def lacks(self, connection: PooledConnection) -> bool:
+        """Whether the server certainly has no session for this connection."""
+        return not connection.is_behind_pooler and connection.pgconn.backend_pid not in self.present
+
+    def neglects(self, connection: PooledConnection) -> bool:
+        """Whether the connection waits for an answer on which no session works."""
+        is_served = bool(self.busy) if connection.is_behind_pooler else connection.pgconn.backend_pid in self.busy
+        return connection.is_waiting() and not is_served
 
 
 class Watch:
@@ -76,6 +86,7 @@ class Watch:
         self._on_dead = on_dead
         self._activity: dict[PooledConnection, int] = {}
         self._doubted: set[PooledConnection] = set()
+        self._neglected_at_s: dict[tuple[PooledConnection, int], float] = {}
         self._probing: trio.CancelScope | None = None
 
     def start(self) -> None:
@@ -99,6 +110,7 @@ class Watch:
             Deadlines.of_this_run().end(self)
             self._activity.clear()
             self._doubted.clear()
+            self._neglected_at_s.clear()
             return
         self.start()
         before, self._activity = self._activity, {one: one.activity for one in self.connections if not one.closed}
@@ -132,7 +144,8 @@ class Watch:
         suspects = {one: one.activity for one in self.connections if one.address == address and not one.began_read_only}
         try:
             with scope, contextlib.suppress(psycopg.Error, trio.TooSlowError, OSError):
-                sessions = await self._ask(address)
+                has_pooler = any(one.is_behind_pooler for one in suspects)
+                sessions = await self._ask(address, OBSERVE_S if has_pooler else 0.0)
                 self._doubted -= suspects.keys()
                 if sessions is not None:
                     await trio.sleep(GRACE_S)
@@ -140,25 +153,33 @@ class Watch:
         finally:
             self._probing = None
 
-    async def _ask(self, address: str) -> _Sessions | None:
+    async def _ask(self, address: str, observe_s: float) -> _Sessions | None:
         """The sessions of the server that is in charge now; None if that is no primary."""
         with trio.fail_after(PROBE_TIMEOUT_S) as scope:
             async with self.extra_connection(address) as probe:
                 if connecting.began_read_only(probe.pgconn):
                     return None
-                # A pooler serves its queue in order, so after this answer each earlier statement has reached a session.
-                await probe.execute("SELECT 1")
-                scope.deadline = trio.current_time() + OBSERVE_S + PROBE_TIMEOUT_S
-                await trio.sleep(OBSERVE_S)
-                rows = await (await probe.execute(_SESSIONS, [OBSERVE_S])).fetchall()
+                if observe_s:
+                    # A pooler serves its queue in order, so each earlier statement has a session after this answer.
+                    await probe.execute("SELECT 1")
+                    scope.deadline = trio.current_time() + observe_s + PROBE_TIMEOUT_S
+                    await trio.sleep(observe_s)
+                rows = await (await probe.execute(_SESSIONS, [observe_s])).fetchall()
                 return _Sessions(
-                    present=frozenset(pid for pid, _, _ in rows),
-                    busy=frozenset(pid for pid, is_busy, is_probe in rows if is_busy and not is_probe),
-                    is_direct=any(is_probe and pid == probe.pgconn.backend_pid for pid, _, is_probe in rows),
+                    address=connecting.address_of(probe.pgconn),
+                    present=frozenset(pid for pid, _ in rows),
+                    busy=frozenset(pid for pid, is_busy in rows if is_busy),
                 )
 
     def _close_dead(self, silent: list[PooledConnection], sessions: _Sessions) -> None:
-        dead = [one for one in silent if not one.closed and one.is_quiet() and not sessions.may_serve(one)]
+        silent = [one for one in silent if not one.closed and one.is_quiet()]
+        now, before = trio.current_time(), self._neglected_at_s
+        waits = [(one, one.activity) for one in silent if sessions.neglects(one)]
+        self._neglected_at_s = {wait: before.get(wait, now) for wait in waits}
+        dead = {one for one in silent if sessions.lacks(one)}
+        for (connection, _), since_s in self._neglected_at_s.items():
+            if connection.address != sessions.address or now >= since_s + IN_FLIGHT_S:
+                dead.add(connection)
         for connection in dead:
             connection.abandon()
         if dead:
@@ -167,6 +188,14 @@ class Watch:
 
 def _spawn(work: Callable[[], Awaitable[None]]) -> None:
     """Run short work in a task of its own, for a pool has no nursery."""
+
+    async def run() -> None:
+        try:
+            await work()
+        except Exception:
+            # An exception that leaves a system task ends the whole host.
+            log.exception("The watch over Postgres connections failed. It tries again.")
+
     # Trio refuses while it shuts down, and then the work is not needed.
     with contextlib.suppress(RuntimeError):
-        trio.lowlevel.spawn_system_task(work)
+        trio.lowlevel.spawn_system_task(run)

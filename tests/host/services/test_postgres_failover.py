@@ -56,7 +56,7 @@ def silent_port() -> Iterator[int]:
 
 @pytest.fixture
 def quick_watch(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("TICK_S", "OBSERVE_S", "GRACE_S"):
+    for name in ("TICK_S", "OBSERVE_S", "GRACE_S", "IN_FLIGHT_S"):
         monkeypatch.setattr(watch, name, 0.3)
 
 

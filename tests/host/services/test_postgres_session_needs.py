@@ -51,6 +51,10 @@ DO 'BEGIN IF true THEN SET work_mem = ''7MB''; END IF; END'
 DO LANGUAGE plpgsql $x$ DECLARE load int; BEGIN load := 1; UPDATE temp SET load = 1 WHERE false; END $x$
 DO $$ DECLARE temp int; BEGIN PERFORM 1; SELECT 1 INTO temp; END $$
 DO $$ DECLARE temp int; BEGIN PERFORM 1; SELECT 1 INTO temp WHERE true; END $$
+DO $$ DECLARE n int; load int; reset bool := false; discard text; BEGIN PERFORM 1; END $$
+DO $$ DECLARE n int; BEGIN SET work_mem = '7MB'; END $$
+DO $$ BEGIN PERFORM CASE WHEN true THEN load * 2 ELSE load + 1 END FROM temp; END $$
+DO $$ DECLARE reset bool; BEGIN PERFORM CASE WHEN true THEN reset IS NULL ELSE reset AND true END; END $$
 CREATE FUNCTION f() RETURNS void SET work_mem = '7MB' LANGUAGE sql AS $$ SELECT 1; SELECT pg_advisory_lock(1) $$
 """.strip().splitlines()
 
