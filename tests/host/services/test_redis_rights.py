@@ -169,3 +169,12 @@ def use_all_plugins(http):
         http.post("/v1/chat/completions", json=question, headers={"authorization": f"Bearer {key}"}).raise_for_status()
     http.post("/api/gateway/cache/clear", json={}).raise_for_status()
     post("liveboard/proof", {})
+
+
+def test_manual_and_cluster_file_have_these_rules():
+    manual = (ROOT / "docs/postgres-and-redis.md").read_text()
+    assert f">PASSWORD {user_rules()}\n" in manual
+    for rule in set(user_rules(is_cluster=True).split()) - set(user_rules().split()):
+        assert rule.replace("|", r"\|") in manual
+    (in_file,) = re.findall(r"^user quartet on >\w+ (.*)", (ROOT / "deploy/cluster/redis.conf").read_text(), re.M)
+    assert set(in_file.split()) == set(user_rules(is_cluster=True).split())
