@@ -66,6 +66,20 @@ def pytest_collection_modifyitems(items):
             item.add_marker(pytest.mark.slow)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call():
+    """Give the reason back to a skip in an async test. pytest-trio replaces that skip by one without a reason."""
+    try:
+        return (yield)
+    except pytest.skip.Exception as skip:
+        original = skip.__context__
+        while isinstance(original, BaseExceptionGroup):
+            original = original.exceptions[0]
+        if not skip.msg and isinstance(original, pytest.skip.Exception):
+            raise original from None
+        raise
+
+
 def pytest_collection_finish():
     """Keep the garbage collector from scanning thousands of tests and their modules again and again."""
     spare_the_collector()
