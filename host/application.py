@@ -391,7 +391,8 @@ class Application:
         new, inventory = found
         changed = changed_by(self.settings, new)
         old, self.settings = self.settings, new
-        if failures := await self._plugins.reload(inventory, new, changed):
+        is_final = self.options.link is not None and self.options.link.state.takes_back
+        if failures := await self._plugins.reload(inventory, new, changed, is_final=is_final):
             self.settings = old
             log.error("the new configuration is not used", problems=failures)
             return False

@@ -18,10 +18,10 @@ class PlannedRestarts:
         site.supervisor.subscribe(self._release_settled)
 
     @contextmanager
-    def changing(self) -> Iterator[None]:
-        """Expect the plugins that are up back, during the block and then until each is up again or has failed."""
+    def changing(self, affected: set[str]) -> Iterator[None]:
+        """Expect the affected plugins that are up back, during the block and then until each is up or has failed."""
         up = {name for name, unit in self._site.supervisor.units.items() if unit.state in UP}
-        self._expect(self._site.restarting | up)
+        self._expect(self._site.restarting | (up & affected))
         self._is_changing = True
         try:
             yield

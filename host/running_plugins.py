@@ -3,6 +3,7 @@
 At the start, after each reload and when a worker's part changes, the supervisor is brought in line with that.
 """
 
+from functools import partial
 from typing import Final
 
 import structlog
@@ -45,16 +46,18 @@ class RunningPlugins:
         for plugin in self._placed(inventory):
             self._supervisor.add(plugin, self._configured(plugin))
 
-    async def reload(self, inventory: Inventory, settings: Settings, changed: set[str]) -> list[str]:
+    async def reload(
+        self, inventory: Inventory, settings: Settings, changed: set[str], *, is_final: bool = False
+    ) -> list[str]:
         """Apply a new configuration, while the requests of the plugins that restart wait.
 
-        One of several workers returns to the old configuration if the new one makes plugins fail. The result then
-        says what failed, and is empty otherwise.
+        One of several workers returns to the old configuration if the new one makes plugins fail, unless it
+        `is_final`. The result then says what failed, and is empty otherwise.
         """
         assert self._inventory is not None
         old_inventory, old_settings = self._inventory, self._settings
-        with self._restarts.changing():
-            if self._membership is None:
+        with self._restarts.changing(self._with_dependents(changed)):
+            if self._membership is None or is_final:
                 await self.apply(inventory, settings, changed)
                 return []
             failures = await self._try(inventory, settings, changed)
@@ -66,17 +69,19 @@ class RunningPlugins:
     async def _try(self, inventory: Inventory, settings: Settings, changed: set[str]) -> list[str]:
         """Apply a configuration, and say why the plugins that it started are worse off than before."""
         units = self._supervisor.units
-        runs = {name: unit.run for name, unit in units.items()}
+        before = {name: (unit, unit.failures) for name, unit in units.items()}
         healthy = {name for name, unit in units.items() if _is_healthy(unit)}
         await self.apply(inventory, settings, changed)
-        touched = [unit for name, unit in units.items() if name in changed or unit.run is not runs.get(name)]
-        crashes = {unit.name: unit.failures for unit in touched}
+        touched = [units[name] for name in sorted(self._with_dependents(changed)) if name in units]
+        # A plugin that was added or replaced counts its crashes from zero.
+        crashes = {unit.name: 0 for unit in touched}
+        crashes |= {name: count for name, (unit, count) in before.items() if name in crashes and unit is units[name]}
 
         def failures() -> list[str]:
             return [
                 f"plugin {unit.name!r}: {unit.reason or unit.last_failure}"
                 for unit in touched
-                if (unit.failures > crashes[unit.name] and (unit.name in healthy or unit.name not in runs))
+                if (unit.failures > crashes[unit.name] and (unit.name in healthy or unit.name not in before))
                 or (unit.name in healthy and not _is_healthy(unit))
             ]
 
@@ -100,7 +105,8 @@ class RunningPlugins:
             if name not in self._supervisor.units:
                 self._supervisor.add(plugin, self._configured(plugin))
             elif name in changed:
-                await self._supervisor.replace(name, plugin, self._configured(plugin))
+                wait = partial(self._dispatcher.await_answers, self._with_dependents({name}))
+                await self._supervisor.replace(name, plugin, self._configured(plugin), wait)
         if self._membership is not None:
             self._membership.refresh()
 
@@ -110,6 +116,12 @@ class RunningPlugins:
             return
         if {plugin.name for plugin in self._placed(self._inventory)} != self._supervisor.units.keys():
             await self.apply(self._inventory, self._settings, set())
+
+    def _with_dependents(self, names: set[str]) -> set[str]:
+        """These plugins, and all that require one of them, directly or through others."""
+        units = self._supervisor.units
+        found = names | {name for name, unit in units.items() if names.intersection(unit.plugin.info.requires)}
+        return found if found == names else self._with_dependents(found)
 
     def _take(self, inventory: Inventory, settings: Settings) -> None:
         self._inventory, self._settings = inventory, settings

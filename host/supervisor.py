@@ -10,7 +10,7 @@ not notice.
 """
 
 import random
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Awaitable, Callable, Container, Iterable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
@@ -43,6 +43,7 @@ class PluginState(StrEnum):
     STOPPED = "stopped"
 
 
+Wait = Callable[[], Awaitable[None]]
 UP = frozenset({PluginState.READY, PluginState.DEGRADED})
 RECOVERED_S = 10.0
 """How long a plugin runs before a service that was away counts as back."""
@@ -177,14 +178,17 @@ class Supervisor:
         await self.stop([name])
         del self.units[name]
 
-    async def replace(self, name: str, plugin: LoadedPlugin, configured: SupervisedConfig) -> None:
+    async def replace(
+        self, name: str, plugin: LoadedPlugin, configured: SupervisedConfig, wait: Wait = trio.lowlevel.checkpoint
+    ) -> None:
         """Give a plugin another configuration: as it runs, where it can take it over, else by a restart.
 
-        For a restart its dependents stop before and come back after.
+        A restart begins after `wait`. Its dependents stop before and come back after.
         """
         unit = self.units[name]
         if self._taken_over(unit, configured):
             return
+        await wait()
         unit.wanted = False
         # It stays up meanwhile, because the last requests of its dependents borrow its service.
         await self._stop_dependents(unit)

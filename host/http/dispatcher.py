@@ -22,7 +22,7 @@ from host.http import security
 from host.http.answer import Answer
 from host.http.engine import AnswerAborted
 from host.http.limits import Limits
-from host.http.mounts import Entry, MountTable, Owner, OwnerStatistics
+from host.http.mounts import Entry, MountTable, Owner, OwnerStatistics, await_answers
 from host.http.pages import Pages
 from host.http.problem_pages import ProblemPage, prefers_html
 from host.http.rate_limits import RateLimiter, RateLimits
@@ -96,6 +96,10 @@ class Dispatcher:
         """
         self._expected_back = frozenset(owners)
         self._wake_waiting()
+
+    async def await_answers(self, owners: Collection[str]) -> None:
+        """Wait up to `request_s` until the owners' present requests have begun their answers. New ones are served."""
+        await await_answers([self._table.owner(name) for name in owners], self._limits.request_s)
 
     def explain(self, owner: str, waits_for: str) -> None:
         """Set the dependency named in the 503 of an owner that is not running; "" for none."""

@@ -5,6 +5,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
 
+import structlog
 import trio
 
 from host.descriptors import ASGIApp, Mount, Page, RateLimit, WebSocketPolicy
@@ -12,6 +13,10 @@ from host.errors import HostError, HttpProblem
 from host.http.answer import Answer
 from host.http.limits import Limits
 from host.http.pages import Pages
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+
+ANSWER_POLL_S = 0.05
 
 # What is remembered of paths looked up: so many, and none longer than this.
 _FOUND_MAX = 1024
@@ -50,6 +55,7 @@ class Owner:
         self._by_class = [0] * 6
         self._retry_after_s = 1.0
         self._under_way: dict[trio.CancelScope, Answer | None] = {}
+        self._overdue: set[trio.CancelScope] = set()
         self._waiting: trio.Event | None = None
 
     def check_open(self) -> None:
@@ -95,11 +101,19 @@ class Owner:
         """The WebSocket has ended."""
         self.websockets -= 1
 
+    def unanswered(self) -> set[trio.CancelScope]:
+        """The requests whose answers have not begun."""
+        return {scope for scope, answer in self._under_way.items() if answer is not None and not answer.has_begun}
+
+    def stop_waiting_for(self, requests: set[trio.CancelScope]) -> None:
+        """These requests have had their time, so the next `drain` gives them no `answer_s`."""
+        self._overdue = requests
+
     async def drain(self, timeout_s: float, cancel_s: float, answer_s: float = 0) -> None:
         """See `Dispatcher.drain`. Requests that have no answer after `timeout_s` get `answer_s` more."""
         with trio.move_on_after(timeout_s):
             await self._wait_until_ended(self._under_way)
-        unanswered = [scope for scope, answer in self._under_way.items() if answer and not answer.has_begun]
+        unanswered, self._overdue = self.unanswered() - self._overdue, set()
         with trio.move_on_after(answer_s):
             await self._wait_until_ended(unanswered)
         for scope in self._under_way:
@@ -140,6 +154,20 @@ class Entry:
     cross_origin: bool = False
     websocket: WebSocketPolicy = field(default_factory=WebSocketPolicy)
     rate_limit: Literal["site", "none"] | RateLimit = "site"
+
+
+async def await_answers(owners: Collection[Owner], timeout_s: float) -> None:
+    """See `Dispatcher.await_answers`."""
+    pending = {owner: owner.unanswered() for owner in owners}
+    if any(pending.values()):
+        log.info("the restart waits for requests under way", requests=sum(map(len, pending.values())))
+    with trio.move_on_after(timeout_s):
+        while any(pending.values()):
+            # The start of an answer sets no event, which keeps it cheap.
+            await trio.sleep(ANSWER_POLL_S)
+            pending = {owner: requests & owner.unanswered() for owner, requests in pending.items()}
+    for owner, requests in pending.items():
+        owner.stop_waiting_for(requests)
 
 
 class MountTable:

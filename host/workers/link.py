@@ -69,13 +69,14 @@ class HostState:
     """The latest state from the manager. `workers` lists the plugins of each worker that has reported.
 
     `reloads` counts the reloads that this worker was told to do, `restarts` the workers that died. `servers` are
-    embedded.
+    embedded. `takes_back` means that the latest reload restores the old configuration, which no worker may refuse.
     """
 
     leader: int | None = None
     workers: dict[int, dict[str, Any]] = field(default_factory=dict)
     servers: dict[str, dict[str, Any]] = field(default_factory=dict)
     reloads: int = 0
+    takes_back: bool = False
     restarts: int = 0
 
 

@@ -106,7 +106,7 @@ class WorkerPool:
             # It may still succeed.
             remaining.remove(worker)
         for other in [other for other in self.workers.values() if other not in remaining]:
-            await self._reload(other)
+            await self._reload(other, takes_back=True)
         log.error("the reload failed in a worker, so the old configuration stays", worker=worker.number)
 
     def signal_all(self, number: signal.Signals) -> None:
@@ -131,9 +131,10 @@ class WorkerPool:
         self.notify()
         return worker
 
-    async def _reload(self, worker: WorkerProcess) -> bool:
+    async def _reload(self, worker: WorkerProcess, *, takes_back: bool = False) -> bool:
         """Have one worker read the configuration again. Returns whether it uses it."""
         worker.reloads += 1
+        worker.takes_back = takes_back
         self.notify()
         with trio.move_on_after(RELOAD_S):
             await self.until(lambda: worker.has_reloaded or worker.has_ended)
@@ -215,6 +216,7 @@ class WorkerPool:
                 if worker.has_reported and not worker.is_retired
             },
             "reloads": receiver.reloads,
+            "takes_back": receiver.takes_back,
             "restarts": self._restarts,
             **self._shared_state(),
         }

@@ -35,6 +35,8 @@ class WorkerProcess:
         self.has_ended = False
         self.reloads = assignment.reloads
         """The number of the latest reload that it was told to do."""
+        self.takes_back = False
+        """Whether that reload restores the old configuration."""
         self.exit_code: int | None = None
         self._assignment = assignment
         self._sockets = sockets

@@ -14,7 +14,7 @@ import trio
 
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
-from tests.host.workers.kit import PATIENCE_S, client_of, logged, whole
+from tests.host.workers.kit import PATIENCE_S, client_of, kill, logged, whole
 
 pytestmark = pytest.mark.slow
 
@@ -50,10 +50,14 @@ def quartet_tasks(ctx):
         await trio.sleep(0.1)
         assert word != "fails-at-start"
         assert word != "fails-in-the-second" or ctx.siblings.is_leader
+        assert word != "breaks-later" or not (HERE / "broken").exists()
+        while word == "waits" and (HERE / "gate").exists():
+            await trio.sleep(0.02)
         task_status.started()
         note("runs", word)
         try:
-            await trio.sleep_forever()
+            while word != "breaks-later" or not (HERE / "crashes").exists():
+                await trio.sleep(0.05)
         finally:
             note("stops", word)
     return [Task("run", run)]
@@ -70,6 +74,11 @@ def quartet_routes(ctx):
 
     @router.post("/" + NAME)
     async def word(request):
+        if "held" in request.query:
+            note("is-held")
+            while (HERE / "gate").exists() and not ctx.draining.is_set():
+                await trio.sleep(0.02)
+            note("is-released", str(ctx.draining.is_set()))
         if "slow" in request.query:
             note("is-slow")
             await ctx.draining.wait()
@@ -88,24 +97,38 @@ class Site:
     workers: int
     text: str
 
+    @property
+    def done(self) -> str:
+        return "configuration read again" if self.workers == 1 else "all workers use the new configuration"
+
     async def reload(self, words: dict[str, str], outcome: str = "") -> None:
         text, since = self.text, len(self.host.output)
         for name, word in words.items():
             text = text.replace(f"[plugins.{name}]\n", f'[plugins.{name}]\nword = "{word}"\n')
         self.host.config.write_text(text)
         self.host.signal(signal.SIGHUP)
-        done = "configuration read again" if self.workers == 1 else "all workers use the new configuration"
-        await logged(self.host, outcome or done, since)
+        await logged(self.host, outcome or self.done, since)
 
     def events(self) -> list[list[str]]:
         return [line.split() for line in (self.folder / "events").read_text().splitlines()]
 
+    async def noted(self, since: int, name: str, *words: str) -> int:
+        """Wait for an event of the plugin, and return its process."""
+        with trio.fail_after(PATIENCE_S):
+            while True:
+                for event in self.events()[since:]:
+                    if event[0] == name and tuple(event[2:]) == words:
+                        return int(event[1])
+                await trio.sleep(0.01)
+
     @asynccontextmanager
     async def clients(self) -> AsyncIterator[list[httpx.AsyncClient]]:
-        """One kept-alive connection to each worker."""
+        """One kept-alive connection to each worker, the leader's first."""
         pids = await whole(self.host) if self.workers > 1 else {1: self.host.pid}
+        leader = next(int(event[1]) for event in reversed(self.events()) if event[0] == "single")
+        ordered = sorted(pids.values(), key=lambda pid: pid != leader)
         async with AsyncExitStack() as stack:
-            yield [await stack.enter_async_context(client_of(self.host, pid, pids)) for pid in pids.values()]
+            yield [await stack.enter_async_context(client_of(self.host, pid, pids)) for pid in ordered]
 
     async def words(self, name: str) -> set[str]:
         async with self.clients() as clients:
@@ -163,17 +186,37 @@ async def test_one_worker_restarts_the_plugin_after_the_other(site: Site) -> Non
     assert steps == ["stops", "starts", "runs"] * 2
 
 
-@with_workers
-async def test_a_request_under_way_may_take_longer_than_the_drain_of_a_plugin(site: Site) -> None:
-    async def reload() -> None:
-        with trio.fail_after(PATIENCE_S):
-            while site.events()[-1][2] != "is-slow":  # noqa: ASYNC110  Another process has no event.
-                await trio.sleep(0.01)
-        await site.reload({"single": "later"})
+async def test_a_slow_request_delays_the_restart_and_no_other_request(site: Site) -> None:
+    since, gate = len(site.events()), site.folder / "gate"
+    gate.touch()
+    async with site.clients() as slow, site.clients() as others, trio.open_nursery() as nursery:
+        nursery.start_soon(slow[0].post, "/middle?held")
+        await site.noted(since, "middle", "is-held")
+        lines = len(site.host.output)
+        nursery.start_soon(site.reload, {"base": "after-the-slow-one"})
+        await logged(site.host, "the restart waits for requests under way", lines)
+        assert (await others[0].post("/middle")).status_code == 200
+        gate.unlink()
+    assert ["is-released", "False"] in [event[2:] for event in site.events()[since:]]
+    assert await site.words("middle") == {"after-the-slow-one"}
 
+
+@with_workers
+async def test_a_request_that_begins_just_before_the_restart_may_outlast_the_drain(site: Site) -> None:
+    async def ask(http: httpx.AsyncClient, path: str) -> None:
+        assert (await http.post(path)).status_code == 200
+
+    since, gate = len(site.events()), site.folder / "gate"
+    gate.touch()
     async with site.clients() as clients, trio.open_nursery() as nursery:
-        nursery.start_soon(reload)
-        assert (await clients[-1].post("/single?slow=5.2")).status_code == 200
+        nursery.start_soon(ask, clients[0], "/single?held")
+        await site.noted(since, "single", "is-held")
+        lines = len(site.host.output)
+        nursery.start_soon(site.reload, {"single": "later"})
+        await logged(site.host, "the restart waits for requests under way", lines)
+        nursery.start_soon(ask, clients[1], "/single?slow=5.2")
+        await site.noted(since, "single", "is-slow")
+        gate.unlink()
 
 
 @with_workers
@@ -188,3 +231,60 @@ async def test_a_change_that_makes_a_plugin_fail_is_taken_back(site: Site, word:
         await site.reload({"base": word}, "the old configuration stays")
     assert await site.words("base") == await site.words("middle") == {"good"}
     assert len({event[1] for event in site.events()[since:] if event[-1] == word}) == tries
+
+
+@with_workers
+async def test_all_workers_take_a_change_back_even_if_the_old_configuration_fails(site: Site) -> None:
+    await site.reload({"single": "breaks-later"})
+    since = len(site.events())
+    (site.folder / "broken").touch()
+    await site.reload({"base": "fails-in-the-second"}, "the old configuration stays")
+    (site.folder / "broken").unlink()
+    assert [event[3] for event in site.events()[since:] if event[::2] == ["single", "starts"]][-1] == "breaks-later"
+    assert await site.words("base") == {"first"}
+
+
+@with_workers
+async def test_workers_agree_after_the_leader_is_killed_in_a_reload(site: Site) -> None:
+    await site.reload({"base": "before"})
+    since, gate = len(site.events()), site.folder / "gate"
+    gate.touch()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(site.reload, {"base": "waits"}, "the old configuration stays")
+        await kill(await site.noted(since, "base", "starts", "waits"))
+        gate.unlink()
+    assert await site.words("base") == await site.words("middle") == {"before"}
+
+
+async def test_the_last_of_two_quick_reloads_counts(site: Site) -> None:
+    since, lines, gate = len(site.events()), len(site.host.output), site.folder / "gate"
+    gate.touch()
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(site.reload, {"base": "waits"})
+        await site.noted(since, "base", "starts", "waits")
+        nursery.start_soon(site.reload, {"base": "last"})
+        gate.unlink()
+    first = next(number for number, line in enumerate(site.host.output) if number >= lines and site.done in line)
+    await logged(site.host, site.done, first + 1)
+    assert await site.words("middle") == {"last"}
+
+
+@with_workers
+async def test_another_plugins_crash_neither_takes_the_change_back_nor_makes_requests_wait(site: Site) -> None:
+    await site.reload({"single": "breaks-later"})
+    since, gate = len(site.events()), site.folder / "gate"
+    gate.touch()
+    async with site.clients() as slow, site.clients() as others, trio.open_nursery() as nursery:
+        nursery.start_soon(slow[0].post, "/base?held")
+        await site.noted(since, "base", "is-held")
+        lines = len(site.host.output)
+        nursery.start_soon(site.reload, {"base": "innocent", "single": "breaks-later"})
+        await logged(site.host, "the restart waits for requests under way", lines)
+        (site.folder / "broken").touch()
+        (site.folder / "crashes").touch()
+        await site.noted(since, "single", "stops", "breaks-later")
+        assert (await others[0].post("/single", timeout=30)).status_code == 503
+        gate.unlink()
+    (site.folder / "broken").unlink()
+    (site.folder / "crashes").unlink()
+    await site.reload({"base": "innocent"})
