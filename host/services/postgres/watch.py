@@ -87,11 +87,13 @@ class Watch:
         self._activity: dict[PooledConnection, int] = {}
         self._doubted: set[PooledConnection] = set()
         self._neglected_at_s: dict[tuple[PooledConnection, int], float] = {}
+        self._started_at_s = 0.0
         self._probing: trio.CancelScope | None = None
 
     def start(self) -> None:
         """Begin to tick."""
         self.is_running = True
+        self._started_at_s = trio.current_time()
         Deadlines.of_this_run().begin(self, TICK_S)
 
     def doubt_all(self) -> None:
@@ -112,10 +114,12 @@ class Watch:
             self._doubted.clear()
             self._neglected_at_s.clear()
             return
+        is_lagging = trio.current_time() > self._started_at_s + 2 * TICK_S
         self.start()
         before, self._activity = self._activity, {one: one.activity for one in self.connections if not one.closed}
         still = [one for one, activity in self._activity.items() if before.get(one) == activity]
-        for connection in still:
+        # On a lagging event loop the next tick may come too late for the server.
+        for connection in self._activity if is_lagging else still:
             if connection.needs_heartbeat():
                 _spawn(connection.send_heartbeat)
         self._doubted &= self._activity.keys()

@@ -192,6 +192,25 @@ async def test_a_heartbeat_survives_an_event_loop_that_blocks_past_its_deadline(
         assert await value(connection, "SELECT 1") == 1
 
 
+async def test_a_late_tick_sends_a_heartbeat_without_waiting_for_a_second_one(
+    server: PostgresServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(watch, "TICK_S", NEVER_S)
+    async with pool(server.url) as postgres, postgres.transaction() as connection:
+        sent = trio.Event()
+
+        async def note_heartbeat() -> None:
+            sent.set()
+
+        connection.send_heartbeat = note_heartbeat
+        with monkeypatch.context() as patch:
+            later_s = trio.current_time() + 3 * NEVER_S
+            patch.setattr(trio, "current_time", lambda: later_s)
+            postgres._pool._watch.wake_overdue()
+        with trio.fail_after(PATIENCE_S):
+            await sent.wait()
+
+
 async def test_a_heartbeat_leaves_the_state_of_a_transaction_alone(server: PostgresServer) -> None:
     async with pool(server.url) as postgres, postgres.transaction() as connection:
         await connection.send_heartbeat()
