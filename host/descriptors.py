@@ -42,6 +42,9 @@ class PluginInfo:
     Where the host has several workers, a plugin runs in "one" of them, and the others pass its requests on. "every" is
     for plugins that keep what they share in Postgres and Redis, as they must for several hosts. `workers_config` has
     the keys of its section that such a plugin needs then; what the operator sets is kept.
+
+    `starts_without_postgres` gets the result of `quartet_setup` and says whether the tasks may start while Postgres is
+    away. The plugin's pool then raises `ServiceUnavailable` until the host has applied the migrations.
     """
 
     summary: str
@@ -57,6 +60,7 @@ class PluginInfo:
     notes_of: Callable[[Any], Iterable[str]] | None = None
     workers: Literal["one", "every"] = "one"
     workers_config: Mapping[str, Any] = field(default_factory=dict)
+    starts_without_postgres: Callable[[Any], bool] | None = None
 
 
 Answer = str | type[BaseModel] | tuple[str, type[BaseModel]]

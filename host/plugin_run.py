@@ -8,7 +8,7 @@ import inspect
 import sys
 from collections.abc import AsyncIterator, Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Any, Protocol
@@ -21,7 +21,7 @@ from host.context import Lent, PluginContext
 from host.crashes import crash_in, first_line, leaves
 from host.data_dir import ensure_directory
 from host.descriptors import Card, HealthCheck, Mount, Page, Scope, Service, Task
-from host.errors import HostError, PluginError, ServiceUnavailable
+from host.errors import HostError, OutcomeUnknown, PluginError, ServiceUnavailable
 from host.plugins import LoadedPlugin
 from host.service_checks import trouble_of, with_services
 from host.services.metrics import MetricsPage, plugin_metrics
@@ -32,6 +32,9 @@ TASK_CANCEL_WARN_S = 5.0
 """How long a cancelled task may clean up before the log names it."""
 
 FAILING_INTERVAL_S = 2.0
+
+MIGRATION_RETRY_S = 1.0
+"""How often the migrations of a plugin that started without Postgres are tried again."""
 
 
 class Routes(Protocol):
@@ -202,14 +205,41 @@ class PluginRun:
             service_of=self._service_of,
         )
 
-    async def _migrate(self, folder: Path) -> None:
+    async def _migrate(self, lent: Lent, folder: Path) -> None:
         from host.services.migrations import migrate
 
-        if self.lent.postgres is None:
+        if lent.postgres is None:
             reason, hint = "it has migrations, but no database", 'add "postgres" to PluginInfo.services'
             raise PluginError(self.plugin.name, "migrations", reason, origin=self.plugin.candidate.origin, hint=hint)
-        for applied in await migrate(self.lent.postgres, self.plugin.name, folder):
+        for applied in await migrate(lent.postgres, self.plugin.name, folder):
             self._log.info("migrated", migration=applied)
+
+    async def _migrate_now_or_later(self, nursery: trio.Nursery, folder: Path, state: Any) -> None:
+        try:
+            await self._migrate(self.lent, folder)
+        except (ServiceUnavailable, OutcomeUnknown) as error:
+            may_start = self.plugin.info.starts_without_postgres
+            if may_start is None or not may_start(state):
+                raise
+            self._log.warning("plugin starts without Postgres", reason=first_line(error))
+            self._withhold_postgres(error)
+            nursery.start_soon(self._migrate_later, folder)
+
+    async def _migrate_later(self, folder: Path) -> None:
+        """Apply the migrations once Postgres serves, through a second pool, and then open the plugin's own."""
+        async with self._services.lend(self.plugin, replace(self._settings, services=frozenset({"postgres"}))) as lent:
+            while True:
+                await trio.sleep(MIGRATION_RETRY_S)
+                try:
+                    await self._migrate(lent, folder)
+                    break
+                except (ServiceUnavailable, OutcomeUnknown) as error:
+                    self._withhold_postgres(error)
+        self._withhold_postgres(None)
+
+    def _withhold_postgres(self, cause: Exception | None) -> None:
+        assert self.lent.postgres is not None
+        self.lent.postgres.withhold("" if cause is None else f"the migrations wait for Postgres: {first_line(cause)}")
 
     async def _live(self, ctx: PluginContext, task_status: trio.TaskStatus[None]) -> None:
         call, name = self.plugin.call, self.plugin.name
@@ -226,7 +256,7 @@ class PluginRun:
             with self._starting:
                 is_optional = self.plugin.info.services_of is not None and self.lent.postgres is None
                 if self.plugin.info.migrations is not None and not is_optional:
-                    await self._migrate(self.plugin.info.migrations)
+                    await self._migrate_now_or_later(nursery, self.plugin.info.migrations, state)
                 for task in tasks:
                     await self._start(nursery, task)
             for check in with_services(checks, self.lent, needs_postgres="postgres" in self.plugin.info.services):

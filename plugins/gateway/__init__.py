@@ -63,6 +63,7 @@ def quartet_info() -> PluginInfo:
         migrations=Path(__file__).parent / "migrations",
         workers="every",
         workers_config={"use_postgres": True, "use_redis": True},
+        starts_without_postgres=lambda gateway: gateway.starts_without_postgres,
     )
 
 
@@ -167,7 +168,9 @@ def quartet_commands() -> Iterable[Command]:
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: "Gateway") -> Iterable[HealthCheck]:
-    """Whether Redis serves, where it is used. The gateway answers without it."""
+    """Whether the stored keys are loaded, and whether Redis serves. The gateway answers without either."""
+    if state.starts_without_postgres:
+        yield HealthCheck("keys", state.keys.check_loaded)
     if state.redis is not None:
         from plugins.gateway.shared_redis import CHECK_INTERVAL_S
 

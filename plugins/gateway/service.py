@@ -93,7 +93,11 @@ class Gateway:
         self.redis = redis = SharedRedis(ctx.redis) if settings.use_redis else None
         self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
         self._open_book = self._book(postgres)
-        self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._open_book)
+        stored_mark = ctx.shared_dir / "has-stored-keys"
+        self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._open_book, stored_mark)
+        # Several workers set `use_postgres` too. A gateway that would refuse its stored keys must not look ready.
+        relies_on_postgres = "use_postgres" in settings.model_fields_set or stored_mark.exists()
+        self.starts_without_postgres = settings.use_postgres and not relies_on_postgres
         self._configure_budgets(settings)
         self.telemetry.bill = self.keys.bill
         most = settings.upstream_connections_max
@@ -110,7 +114,7 @@ class Gateway:
         self._semantic = SemanticCache(settings.cache.semantic) if settings.cache.semantic.embedder else None
         self.request_log = RequestLog(settings.request_log, postgres)
         self.keyed = KeyedRoutes(self.admission, self.limits)
-        self.batches = Batches(ctx, self.keyed, self.serve_v1)
+        self.batches = Batches(ctx, self.keyed, self.serve_v1, lambda: not self.admission.awaits_stored_keys)
         self._shared = SharedState(
             self.transport,
             tuple(self.simulated.values()),
@@ -127,7 +131,7 @@ class Gateway:
         )
         self.current = generation(settings, self._shared)
         self._retries_refused_before = 0
-        self.proof = Proof(self.serve_v1, self.simulated.get("proof-primary"))
+        self.proof = Proof(self.serve_v1, self.simulated.get("proof-primary"), self.keys.require_loaded)
         connect = connect_directly if self.proxy is None else self.proxy.connect
         opener = SessionOpener(connect, lambda: self.settings.clocks.connect, self.telemetry.upstream_failed)
         self.realtime = Realtime(
@@ -194,7 +198,7 @@ class Gateway:
                 nursery.start_soon(self._open_book.run)
             if any(each.known_as and not each.is_simulated for each in self.current.targets.providers.values()):
                 await trio.to_thread.run_sync(load_prices, limiter=self.ctx.threads)
-            await nursery.start(self.keys.run)
+            await nursery.start(self.keys.run, self.starts_without_postgres)
             nursery.start_soon(self._responses.store.run)
             if self.settings.use_postgres:
                 nursery.start_soon(self.request_log.run)

@@ -189,6 +189,12 @@ class Postgres:
         """Return if the server answers, also when all connections are busy. Raises `ServiceUnavailable` otherwise."""
         await self._pool.require_reachable()
 
+    def withhold(self, reason: str) -> None:
+        """For the host, while no connection is lent: raise `ServiceUnavailable(reason)` in all calls. "" ends this."""
+        for pool in (self._pool, self._session_pool):
+            pool.refusal = reason
+            pool.replace_all()
+
     async def aclose(self) -> None:
         """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._pool.close()

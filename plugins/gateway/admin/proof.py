@@ -6,7 +6,7 @@ its connections and later returns. No request may fail. A stream that had alread
 
 import time
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Annotated, Any, Final
@@ -48,9 +48,12 @@ class _Tally:
 
 
 class Proof:
-    """Runs the proof, one at a time."""
+    """Runs the proof, one at a time. `require_keys_loaded` raises while the gateway would refuse its requests."""
 
-    def __init__(self, api: ASGIApp, primary: SimulatedProvider | None) -> None:
+    def __init__(
+        self, api: ASGIApp, primary: SimulatedProvider | None, require_keys_loaded: Callable[[], None] = lambda: None
+    ) -> None:
+        self._require_keys_loaded = require_keys_loaded
         self.latest: dict[str, Any] | None = None
         self._api = api
         self._primary = primary
@@ -62,9 +65,11 @@ class Proof:
 
         Raises:
             HttpProblem: 429 while another runs, 409 when the simulated providers are switched off.
+            ServiceUnavailable: the stored keys are not loaded yet.
         """
         if self._primary is None:
             raise HttpProblem(409, "the simulated providers are off: set plugins.gateway.simulated.enabled")
+        self._require_keys_loaded()
         try:
             self._turn.acquire_nowait()
         except trio.WouldBlock:

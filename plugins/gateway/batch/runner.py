@@ -2,6 +2,7 @@
 
 import secrets
 import time
+from collections.abc import Callable
 from typing import Final
 
 import structlog
@@ -25,9 +26,20 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
 class Runner:
-    """Works on batches until `draining` is set. `run` must run."""
+    """Works on batches until `draining` is set. `run` must run.
 
-    def __init__(self, store: BatchStore, ask: Ask, settings: BatchSettings, draining: trio.Event) -> None:
+    It takes no batch until `has_keys()`, because the lines of a key that is not loaded would fail for good.
+    """
+
+    def __init__(
+        self,
+        store: BatchStore,
+        ask: Ask,
+        settings: BatchSettings,
+        draining: trio.Event,
+        has_keys: Callable[[], bool] = lambda: True,
+    ) -> None:
+        self._has_keys = has_keys
         self._store = store
         self._ask = ask
         self._settings = settings
@@ -52,13 +64,16 @@ class Runner:
                     if trio.current_time() - swept_at >= SWEEP_S:
                         swept_at = trio.current_time()
                         await self._store.sweep(int(time.time()), self._settings.kept)
-                    while self._running < BATCHES_MAX and (batch := await self._store.claim(self._holder, LEASE_S)):
+                    while self._has_room() and (batch := await self._store.claim(self._holder, LEASE_S)):
                         self._running += 1
                         nursery.start_soon(self._work_on, batch)
                 except (ServiceUnavailable, OutcomeUnknown) as error:
                     log.warning("batches wait for Postgres", reason=str(error))
                 with trio.move_on_after(POLL_S):
                     await self._news.wait()
+
+    def _has_room(self) -> bool:
+        return self._has_keys() and self._running < BATCHES_MAX
 
     async def _wake_at_end(self) -> None:
         await self._draining.wait()

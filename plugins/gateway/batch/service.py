@@ -1,5 +1,7 @@
 """Connects the store, the runner and the routes of files and batches."""
 
+from collections.abc import Callable
+
 from host.api import ASGIApp, OutcomeUnknown, PluginContext, ServiceUnavailable
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.batch import internal_requests
@@ -16,14 +18,16 @@ from plugins.gateway.core.errors import ApiError
 class Batches:
     """The store, who works the batches off (`runner.run` must run), and the routes that it adds to `keyed`."""
 
-    def __init__(self, ctx: PluginContext, keyed: KeyedRoutes, app: ASGIApp) -> None:
+    def __init__(
+        self, ctx: PluginContext, keyed: KeyedRoutes, app: ASGIApp, has_keys: Callable[[], bool] = lambda: True
+    ) -> None:
         settings: Settings = ctx.config
         self.store: BatchStore = PostgresBatchStore(ctx.postgres) if settings.use_postgres else MemoryBatchStore()
 
         async def ask(path: str, body: bytes, tenant: str, request_id: str) -> Answer:
             return await internal_requests.ask(app, path, body, tenant=tenant, request_id=request_id)
 
-        self.runner = Runner(self.store, ask, settings.batches, ctx.draining)
+        self.runner = Runner(self.store, ask, settings.batches, ctx.draining, has_keys)
         BatchRoutes(keyed, self.store, settings.batches, self.runner.wake)
 
     async def read_file(self, tenant: str, file_id: str) -> tuple[str, bytes] | None:

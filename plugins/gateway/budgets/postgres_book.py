@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
 _SETTLE: Final = "SELECT * FROM gateway.settle(%s, %s, %s, %s, %s::json, %s::json, %s::json)"
 _END_EARLIER_RUNS: Final = """
-UPDATE gateway.holders SET alive_until = clock_timestamp() WHERE seat = %s AND alive_until > clock_timestamp()
+UPDATE gateway.holders SET alive_until = clock_timestamp()
+ WHERE seat = %s AND id <> %s AND alive_until > clock_timestamp()
 """
 _DELETE_IDLE_HOLDERS: Final = """
 DELETE FROM gateway.holders WHERE alive_until < now() - interval '1 day'
@@ -41,7 +42,7 @@ class PostgresBook:
 
     async def open(self) -> None:
         """Record that the earlier runs in this seat are over, so that nobody waits for their holds."""
-        await self._postgres.execute(_END_EARLIER_RUNS, (self._seat,))
+        await self._postgres.execute(_END_EARLIER_RUNS, (self._seat, self._holder))
         await self._postgres.execute(_DELETE_IDLE_HOLDERS)
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:

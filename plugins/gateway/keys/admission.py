@@ -25,6 +25,8 @@ PREFIX: Final = "sk-quartet-"
 """How the text of a key begins that was made at run time."""
 TENANT: Final = "quartet.gateway.tenant"
 """In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
+NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
+NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
 """OpenRouter and other gateways take further models in these parameters."""
 
@@ -130,6 +132,8 @@ class Admission:
         self.configured: frozenset[str] = frozenset()
         self.teams: dict[str, Key] = {}
         self.configured_teams: frozenset[str] = frozenset()
+        self.awaits_stored_keys = False
+        """The run began without Postgres, whose keys, teams and spend are still unknown."""
         self.configure(keys, require_keys, teams or {})
 
     @property
@@ -205,7 +209,7 @@ class Admission:
         """Identify a request's key. `tenant` identifies it for the gateway's internal requests.
 
         Raises:
-            ApiError: 401 without a key that is good.
+            ApiError: 401 without a key that is good, 503 while the answer depends on what is not loaded yet.
         """
         if tenant is not None:
             named = (self.by_name.get(tenant) or self.temporary.get(tenant)) if tenant else self._open
@@ -214,6 +218,8 @@ class Admission:
             return named
         shown = _shown(headers)
         key = self._by_digest.get(_digest(shown)) if shown else None
+        if self.awaits_stored_keys and (key is None or key.needs_reservations or (key.team_name and key.team is None)):
+            raise ApiError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
         if key is None and not self.needs_keys and not shown.startswith(PREFIX.encode()):
             # Clients that cannot do without a key send anything.
             return self._open

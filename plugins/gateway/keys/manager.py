@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import date
 from operator import itemgetter
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import structlog
@@ -26,7 +27,7 @@ from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, Name
 from plugins.gateway.core.usage import NANO, Usage
-from plugins.gateway.keys.admission import PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
+from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.teams import NAME, TeamManager, limits_of
 from plugins.gateway.workers import Workers
@@ -60,7 +61,8 @@ class NewKey(KeyLimits):
 class KeyManager:
     """Makes, lists and revokes keys, and keeps their `budgets` and the `ledger`. `run` must be running.
 
-    `book` is where spend is recorded; by default that is Postgres, or else memory.
+    `book` is where spend is recorded; by default that is Postgres, or else memory. The file `stored_mark` exists while
+    Postgres has keys.
     """
 
     def __init__(
@@ -70,6 +72,7 @@ class KeyManager:
         postgres: "Postgres | None",
         workers: Workers,
         book: Book | None = None,
+        stored_mark: Path | None = None,
     ) -> None:
         self.teams = TeamManager(admission, postgres)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
@@ -79,6 +82,7 @@ class KeyManager:
         self._limits = limits
         self._postgres = postgres
         self._workers = workers
+        self._stored_mark = stored_mark
         workers.register("reload_keys", self._reload)
         workers.register("flush_spend", self._flush)
         self._loading = trio.Lock()
@@ -88,6 +92,15 @@ class KeyManager:
     def is_stored(self) -> bool:
         """Whether keys, teams and spend survive a restart."""
         return self._postgres is not None
+
+    def require_loaded(self) -> None:
+        """Raise `ServiceUnavailable` unless the stored keys were loaded in this run."""
+        if self._admission.awaits_stored_keys:
+            raise ServiceUnavailable(NOT_LOADED)
+
+    async def check_loaded(self) -> None:
+        """`require_loaded` as a health check."""
+        self.require_loaded()
 
     def bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None = None) -> None:
         """An upstream has worked for a key. `team` is the one that reserved: the key may have left it since."""
@@ -108,6 +121,7 @@ class KeyManager:
     @asynccontextmanager
     async def changing(self) -> AsyncIterator[None]:
         """Wrap each change of a key or a team in this. Afterwards the change is in effect in all workers."""
+        self.require_loaded()
         # A load that began before the change would undo it in memory.
         async with self._loading:
             yield
@@ -132,6 +146,7 @@ class KeyManager:
             query = "INSERT INTO gateway.keys (name, digest, limits) VALUES (%s, %s, %s) ON CONFLICT DO NOTHING"
             if not await self._postgres.execute(query, (wanted.name, digest, _stored(wanted))):
                 raise HttpProblem(409, f"there is a key named {wanted.name}")
+            self._mark_stored(has_keys=True)
         self._admission.add(key)
         await self._flush(key)
         return text
@@ -227,15 +242,22 @@ class KeyManager:
         }
 
     async def refresh(self) -> None:
-        """Bring keys, teams and spend up to date with all workers, as far as the storage answers."""
+        """Bring keys, teams and spend up to date with all workers, as far as the storage answers.
+
+        Raises:
+            ServiceUnavailable: the stored keys were never loaded, so a list would lack them.
+        """
         await self._workers.call_all("flush_spend")
         await self._reload()
+        self.require_loaded()
 
-    async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+    async def run(
+        self, may_load_later: bool = False, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
+    ) -> None:
         """Load the keys, then serve reservations and follow what other processes change, until cancelled."""
         if isinstance(self._book, PostgresBook):
-            await self._book.open()
-            await self._load()
+            self._admission.awaits_stored_keys = True
+            await (self._reload() if may_load_later else self._load())
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self.budgets.run)
             task_status.started()
@@ -264,10 +286,13 @@ class KeyManager:
     async def _load(self) -> None:
         """Load the keys that other processes created, changed or revoked, and the spend of all."""
         assert self._postgres is not None
+        if self._admission.awaits_stored_keys and isinstance(self._book, PostgresBook):
+            await self._book.open()
         await self.teams.load()
         rows = await self._postgres.fetch_all("SELECT name, digest, limits::text FROM gateway.keys")
         if await self._postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
             self._admission.remember_keys_existed()
+        self._mark_stored(has_keys=bool(rows))
         present = {row[0] for row in rows} | self._admission.configured
         for name, digest, limits in rows:
             known = self._admission.by_name.get(name)
@@ -278,6 +303,16 @@ class KeyManager:
             self._admission.remove(name)
         if isinstance(self._book, PostgresBook):
             await self.budgets.update_spend(self._book.read_spend, self._accounts)
+        self._admission.awaits_stored_keys = False
+
+    def _mark_stored(self, *, has_keys: bool) -> None:
+        mark = self._stored_mark
+        # Without the mark a start is still safe, so a full disk is no reason to fail.
+        with suppress(OSError):
+            if mark is not None and not has_keys:
+                mark.unlink(missing_ok=True)
+            elif mark is not None and not mark.exists():
+                mark.touch()
 
     def _accounts(self) -> list[Key]:
         return [*self._admission.by_name.values(), *self._admission.teams.values()]

@@ -20,6 +20,7 @@ TEXT = shipped_config().read_text()
 LINES = TEXT.splitlines()
 SETTINGS = load_settings(shipped_config(), {})
 BUILT_IN = {plugin.name: plugin.info.config for plugin in take_inventory(SETTINGS, safe_mode=True).loaded}
+MEAN_MORE_WHEN_SET = {("plugins", "gateway", "use_postgres")}
 
 
 def keys_of(model: type[BaseModel], prefix: Keys) -> Iterator[tuple[Keys, Any]]:
@@ -53,7 +54,7 @@ def test_key_stands_in_config_toml_with_a_comment(keys: Keys, default: Any) -> N
     assert is_comment(above), f"{dotted(keys)} has no comment above it"
     assert not re.match(r"# \w+ = ", above), f"{dotted(keys)} has no comment of its own"
     is_off = default is None and "off" not in LINES[place]
-    assert is_comment(LINES[place]) == is_off
+    assert is_comment(LINES[place]) == (is_off or keys in MEAN_MORE_WHEN_SET)
 
 
 def test_config_toml_has_no_key_that_is_not_the_hosts_or_a_plugins() -> None:
