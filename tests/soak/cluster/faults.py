@@ -113,7 +113,9 @@ class Faults:
                 with suppress(*AWAY):
                     # A frozen worker no longer accepts, but it may have an earlier connection.
                     answer = await http.get("/-/plugins.json", headers={"connection": "close"})
-                    return {worker["pid"] for worker in answer.json()["host"]["workers"]}
+                    listed = answer.json()["host"]
+                    if all(plugin["state"] in ("ready", "degraded") for plugin in listed["plugins"]):
+                        return {worker["pid"] for worker in listed["workers"]}
                 return set()
 
             pid = self._lot.choice(sorted(host.children()))
@@ -123,7 +125,7 @@ class Faults:
             with trio.fail_after(PATIENCE_S):
                 while pid in host.children() or len(await workers() - {pid}) < WORKERS:  # noqa: ASYNC110
                     await trio.sleep(0.2)
-        await self._measure("its host lists a new worker")
+        await self._measure("a new worker has started its plugins")
 
     async def _host(self, place: int, freezes: bool) -> None:
         host = self._deployment.hosts[place]

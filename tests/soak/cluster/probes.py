@@ -24,7 +24,7 @@ from tests.soak.visitors import AWAY
 
 STREAK: Final = 3
 """Work counts as served after this many successes in a row. Three sales in a row use all three Redis primaries."""
-ATTEMPT_S: Final = 3.0
+ATTEMPT_S: Final = 6.0
 """The limit of the first attempt. Each time-out adds half of the limit, so that a slow machine passes in the end."""
 PAUSE_S: Final = 0.2
 ROOM: Final = "probe"

@@ -18,7 +18,7 @@ from tests.soak.cluster.report import page_of
 from tests.soak.cluster.run import soak
 from tests.soak.cluster.times import times_of
 
-FAULTS = ("primary", "redis-frozen", "host-killed")
+FAULTS = ("primary", "redis-frozen", "pgbouncer")
 SEED = 1
 
 
