@@ -1,7 +1,8 @@
 """The book of hosts that share a Redis and have no Postgres. `settle.lua` does the work, one account at a time.
 
 A process sends the total that it has charged to an account today, and the script adds what it has not seen of that.
-So a batch counts once, and charges that a failover has lost are added again.
+So a batch counts once, and charges that a failover has lost are added again. That holds for today only: Redis forgets
+a process that was idle for a day, and would take an earlier day's total for lost.
 """
 
 from collections.abc import Callable, Sequence
@@ -33,6 +34,8 @@ class RedisBook:
         self._batch_number = 0
         self._totals: dict[str, tuple[int, int]] = {}
         """The day of each account's last charge, and the nano-dollars that this process charged on that day."""
+        self._confirmed: dict[str, tuple[int, int]] = {}
+        """The same, as far as Redis has answered for them."""
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:
         """See `Book`."""
@@ -54,6 +57,7 @@ class RedisBook:
     async def forget(self, tenant: str) -> None:
         """See `Book`."""
         self._totals.pop(tenant, None)
+        self._confirmed.pop(tenant, None)
         try:
             await self._redis.client.delete(*_keys_of(tenant))
         except FAILURES as error:
@@ -83,10 +87,14 @@ class RedisBook:
         async def call_some() -> None:
             nonlocal reason
             for tenant, claim in remaining:
-                arguments = (self._holder, *self._totals.get(tenant, (0, 0)), int(ALIVE_S), *claim)
+                day, total = self._totals.get(tenant, (0, 0))
+                confirmed_day, confirmed = self._confirmed.get(tenant, (0, 0))
+                closed = confirmed if confirmed_day == day < period_of("day") else 0
+                arguments = (self._holder, day, total, int(ALIVE_S), *claim, closed)
                 try:
                     with trio.move_on_after(self._timeout_s()):
                         replies[tenant] = await self._script(_keys_of(tenant), arguments)
+                        self._confirmed[tenant] = day, total
                 except FAILURES as error:
                     self._redis.failed(error)
                     reason = str(error)

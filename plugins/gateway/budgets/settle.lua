@@ -2,7 +2,7 @@
 -- KEYS: 1 a hash from holder to its hold and its total of a day, 2 to 4 the spend of the day, the month and all time.
 -- ARGV: 1 holder, 2 a day, 3 its total of that day in nano-dollars, 4 seconds that it stays alive. With a claim also:
 --       5 the index of its period in KEYS, 6 since, 7 budget, 8 kept, 9 wanted, 10 last, 11 requests_max,
---       12 kept_requests, 13 wanted_requests, 14 waited_s.
+--       12 kept_requests, 13 wanted_requests, 14 waited_s. The last is always the part of 3 that must not be added again.
 local KEPT_S = {[2] = 2 * 86400, [3] = 40 * 86400}
 local time = redis.call('TIME')
 local me, now, now_ms = ARGV[1], tonumber(time[1]), time[1] * 1000 + math.floor(time[2] / 1000)
@@ -19,6 +19,7 @@ local total = tonumber(string.match(mine, '%d+$'))
 if tonumber(ARGV[2]) > day then
   day, total = tonumber(ARGV[2]), 0
 end
+total = tonumber(ARGV[2]) == day and math.max(total, ARGV[#ARGV]) or total
 local due = tonumber(ARGV[2]) == day and ARGV[3] - total or 0
 if due > 0 then
   total = total + due
@@ -31,7 +32,7 @@ if due > 0 then
 end
 
 local grant, my_wait, must_yield = {}, 0, false
-if ARGV[5] then
+if ARGV[6] then
   local since, budget, kept, wanted, last, requests_max, kept_requests, wanted_requests = unpack(ARGV, 6, 13)
   local spent = tonumber(redis.call('GET', KEYS[tonumber(ARGV[5])]) or 0)
   local others, unsettled, other_requests = 0, 0, 0

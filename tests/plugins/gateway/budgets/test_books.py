@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from host.api import OutcomeUnknown, ServiceUnavailable
+from plugins.gateway.budgets import redis_book
 from plugins.gateway.budgets.books import Batch, Charge, MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import period_of
@@ -218,3 +219,20 @@ async def test_next_run_in_a_seat_ends_the_one_before_at_once(tmp_path, postgres
         with trio.CancelScope(shield=True):
             assert (await spend_in(await open_book("2"), ""))["a"] == 0
             assert (await spend_in(await open_book("1"), ""))["a"] == 1000
+
+
+async def test_a_process_that_redis_forgot_after_an_idle_day_charges_nothing_twice(tmp_path, redis_url, monkeypatch):
+    async with open_house(tmp_path, redis_url=redis_url, use_redis=True) as house:
+        redis, holds = house.gateway.redis, f"{redis_book.PREFIX}{{idle-a}}:holds"
+        idle, other = (RedisBook(redis, lambda: 30) for _ in range(2))
+        await idle.settle(Batch(1, [], [Charge("idle-a", "total", 0, 700)]), [])
+        # Two days pass, and the other process's claim deletes the entry of the idle one.
+        monkeypatch.setattr(redis_book, "period_of", lambda kind: period_of(kind) + (2 if kind == "day" else 0))
+        ((holder, entry),) = (await redis.client.hgetall(holds)).items()
+        day, alive_until, *rest = entry.split()
+        await redis.client.hset(holds, holder, b" ".join([day, b"%d" % (int(alive_until) - 2 * 86400), *rest]))
+        assert (await spend_in(other, "idle-"))["a"] == 700
+        assert not await redis.client.hexists(holds, holder)
+        assert (await spend_in(idle, "idle-"))["a"] == 700
+        await idle.settle(Batch(2, [], [Charge("idle-a", "total", 0, 50)]), [])
+        assert (await spend_in(other, "idle-"))["a"] == 750
