@@ -238,8 +238,10 @@ class PluginRun:
         self._withhold_postgres(None)
 
     def _withhold_postgres(self, cause: Exception | None) -> None:
+        from host.services.postgres.client import withhold
+
         assert self.lent.postgres is not None
-        self.lent.postgres.withhold("" if cause is None else f"the migrations wait for Postgres: {first_line(cause)}")
+        withhold(self.lent.postgres, "" if cause is None else f"the migrations wait for Postgres: {first_line(cause)}")
 
     async def _live(self, ctx: PluginContext, task_status: trio.TaskStatus[None]) -> None:
         call, name = self.plugin.call, self.plugin.name

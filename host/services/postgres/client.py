@@ -189,12 +189,6 @@ class Postgres:
         """Return if the server answers, also when all connections are busy. Raises `ServiceUnavailable` otherwise."""
         await self._pool.require_reachable()
 
-    def withhold(self, reason: str) -> None:
-        """For the host, while no connection is lent: raise `ServiceUnavailable(reason)` in all calls. "" ends this."""
-        for pool in (self._pool, self._session_pool):
-            pool.refusal = reason
-            pool.replace_all()
-
     async def aclose(self) -> None:
         """Close idle connections now and checked-out ones on release; reject waiting callers."""
         self._pool.close()
@@ -220,6 +214,13 @@ class Postgres:
             raise
         self._pool.release(connection)
         return found
+
+
+def withhold(postgres: Postgres, reason: str) -> None:
+    """Make all statements raise `ServiceUnavailable(reason)`; "" ends this. No connection may be lent at the time."""
+    for pool in (postgres._pool, postgres._session_pool):
+        pool.refusal = reason
+        pool.replace_all()
 
 
 def parse_url(conninfo: str, name: str) -> dict[str, Any]:

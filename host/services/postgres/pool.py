@@ -119,7 +119,7 @@ class ConnectionPool:
         self._connect_failures = self._timeouts = self._refused = 0
         self.cancelled_total = 0
         self.refusal = ""
-        """Why no connection is lent for now. See `Postgres.withhold`."""
+        """Why no connection is lent for now. See `client.withhold`."""
 
     def acquire_nowait(self) -> PooledConnection | None:
         """Return the most recently used connection if available without waiting. Enough for most calls."""
