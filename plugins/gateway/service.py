@@ -4,7 +4,7 @@ import os
 import socket
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
@@ -12,7 +12,7 @@ import trio
 from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport
 from plugins.gateway.admin.budget_proof import BudgetProof
 from plugins.gateway.admin.dashboard import Dashboard
-from plugins.gateway.admin.proof import Proof
+from plugins.gateway.admin.proof import ROUTE, Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
 from plugins.gateway.admin.routes import AdminRoutes
@@ -32,7 +32,8 @@ from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.dialects.table import Dialect
-from plugins.gateway.keys.admission import Admission
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.keys.admission import TENANT, Admission
 from plugins.gateway.keys.limits import LocalLimits, SharedLimits
 from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.providers.proxies import proxy_of
@@ -131,7 +132,7 @@ class Gateway:
         )
         self.current = generation(settings, self._shared)
         self._retries_refused_before = 0
-        self.proof = Proof(self.serve_v1, self.simulated.get("proof-primary"), self.keys.require_loaded)
+        self.proof = Proof(self._serve_proof, self.simulated.get("proof-primary"), self.keys.require_loaded)
         connect = connect_directly if self.proxy is None else self.proxy.connect
         opener = SessionOpener(connect, lambda: self.settings.clocks.connect, self.telemetry.upstream_failed)
         self.realtime = Realtime(
@@ -224,6 +225,13 @@ class Gateway:
             Figure("hit, median", hit_p50_ms, "ms", at),
             Figure("from a provider, 99th percentile", self.telemetry.provider_p99_ms(), "ms", at),
         ]
+
+    def _serve_proof(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
+        """The proof's requests need no key, unless the operator has given the name of their route to real providers."""
+        with suppress(ApiError):
+            if self.current.targets.resolve(ROUTE).is_simulated:
+                scope[TENANT] = ""
+        return self.serve_v1(scope, receive, send)
 
     def _book(self, postgres: "Postgres | None") -> Book | None:
         if postgres is not None:

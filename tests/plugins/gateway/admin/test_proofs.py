@@ -15,6 +15,7 @@ from plugins.gateway.budgets.reservations import Budgets, Reservation
 from plugins.gateway.simulated.server import SimulatedProvider, Tally
 from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.kit import House, open_house
+from tests.servers.postgres import free_port
 
 PATIENCE_S = 120
 
@@ -108,3 +109,14 @@ def test_a_stranger_proves_it_on_two_workers_that_need_keys(tmp_path: Path, post
     with host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets) as host:
         for _ in range(2):
             assert_holds(httpx.post(host.url + PATH, json={}, timeout=PATIENCE_S).json())
+
+
+@pytest.mark.parametrize("is_route_real", [False, True])
+async def test_the_failover_proof_needs_no_key_for_simulated_providers(tmp_path: Path, is_route_real: bool) -> None:
+    real = {
+        "providers": {"mine": {"base_url": f"http://127.0.0.1:{free_port()}/v1"}},
+        "models": {"proof": {"targets": ["mine/m"]}},
+    }
+    async with open_house(tmp_path, require_keys=True, **(real if is_route_real else {})) as house:
+        result = (await house.http.post("/api/gateway/proof", json={"rate": 10, "seconds": 1})).json()
+    assert [failure[:3] for failure in result["failures"]] == (["401"] * 10 if is_route_real else [])
