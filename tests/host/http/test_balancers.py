@@ -48,7 +48,9 @@ def quartet_routes(ctx):
     async def app(scope, receive, send):
         if scope["type"] == "websocket":
             async with WebSocket(scope, receive, send) as socket:
-                await socket.send(await socket.receive())
+                # The client closes first, because trio-websocket leaves its socket open if the server does.
+                async for message in socket:
+                    await socket.send(message)
         elif scope["path"] == "/echo/events":
             async with EventStream(scope, receive, send, ctx.draining) as stream:
                 await stream.send("first")
@@ -165,7 +167,8 @@ async def balanced(proxy: str, hosts: list[Host]) -> AsyncIterator[httpx.AsyncCl
     context = ssl.create_default_context(cafile=CERTIFICATE.certfile)
     async with (
         running(command_of(proxy, folder, port, hosts), port, folder),
-        httpx.AsyncClient(verify=context, http2=True, timeout=PATIENCE_S, base_url=f"https://localhost:{port}") as http,
+        # nginx ends a connection after 1,000 requests. Over HTTP/2, httpx then fails the request that is under way.
+        httpx.AsyncClient(verify=context, timeout=PATIENCE_S, base_url=f"https://localhost:{port}") as http,
     ):
         await until_served_by(http, {"a", "b"})
         yield http
@@ -184,7 +187,7 @@ async def until_served_by(http: httpx.AsyncClient, names: set[str], path: str = 
                 return
 
 
-async def check_uploads_and_paths(http2: httpx.AsyncClient) -> None:
+async def check_uploads_and_paths(http1: httpx.AsyncClient) -> None:
     """Bodies of unknown length and encoded paths arrive as they were sent, and visitors cannot reach the check."""
 
     async def pieces() -> AsyncIterator[bytes]:
@@ -192,7 +195,7 @@ async def check_uploads_and_paths(http2: httpx.AsyncClient) -> None:
             yield bytes(100_000)
 
     context = ssl.create_default_context(cafile=CERTIFICATE.certfile)
-    async with httpx.AsyncClient(verify=context, timeout=PATIENCE_S, base_url=http2.base_url) as http1:
+    async with httpx.AsyncClient(verify=context, http2=True, timeout=PATIENCE_S, base_url=http1.base_url) as http2:
         for http in (http1, http2):
             for path in ("/echo", "/v1", "/api/raft"):
                 assert (await http.post(path, content=pieces())).json()["size"] == 3_000_000
@@ -223,8 +226,11 @@ async def test_one_plugins_503_leaves_the_site_and_its_streams_alone(proxy: str,
         await until_served_by(http, {"a"}, "/api/raft/state")
 
         assert (await http.post("/echo/fatal")).status_code == 502
-        assert len((hosts[0].folder / "effects").read_text().split()) == 1, "a POST was sent twice"
-        assert [(await http.post("/echo")).status_code for _ in range(10)] == [200] * 10
+        ended = (hosts[0].folder / "effects").read_text().split()
+        assert len(ended) == 1, "a POST was sent twice"
+        # A POST may still meet a kept connection of the dying host. Only a GET is repeated then.
+        assert [(await http.get("/echo")).status_code for _ in range(10)] == [200] * 10
+        await until_served_by(http, {"a", "b"} - set(ended))
 
 
 async def test_a_host_that_is_away_is_left_out_and_used_again(proxy: str, hosts: list[Host]) -> None:
