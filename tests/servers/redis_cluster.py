@@ -7,9 +7,7 @@ Everything here blocks, and talks to the nodes through redis-py. It needs no pyt
 """
 
 import itertools
-import signal
 import socket
-import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -17,16 +15,14 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any
 
 import redis
-from redis.backoff import NoBackoff
 from redis.crc import REDIS_CLUSTER_HASH_SLOTS as SLOTS
 from redis.crc import key_slot
-from redis.retry import Retry
 
 from host.services.embedded.binaries import find_redis
 from host.services.embedded.owner import server_user
+from tests.servers.redis_process import RedisProcess
 
 PATIENCE_S = 60.0
 # Redis before 7 has no setting for the port of the cluster bus.
@@ -35,29 +31,13 @@ BUS_OFFSET = 10_000
 _FREE_PORTS = range(10_000, 11_000)
 
 
-class Node:
+class Node(RedisProcess):
     """One server. It keeps its identity, but not its data, when it is killed and started again."""
 
     def __init__(self, cluster: "Cluster", port: int) -> None:
-        self.port = port
+        super().__init__(cluster.host, port, cluster.password, uses_tls=cluster.tls is not None, timeout_s=PATIENCE_S)
         self.id = ""
-        self.is_frozen = False
         self._cluster = cluster
-        self._process: subprocess.Popen[bytes] | None = None
-        self._client = redis.Redis(
-            cluster.host,
-            port,
-            password=cluster.password,
-            protocol=2,
-            socket_timeout=PATIENCE_S,
-            retry=Retry(NoBackoff(), 1),
-            ssl=cluster.tls is not None,
-            ssl_cert_reqs="none",
-        )
-        self._client.response_callbacks.clear()
-
-    def __repr__(self) -> str:
-        return f"<Node {self.port}>"
 
     @property
     def url(self) -> str:
@@ -65,22 +45,12 @@ class Node:
         return self._cluster.url_of([self])
 
     @property
-    def is_up(self) -> bool:
-        """Whether it is neither killed nor frozen."""
-        return self._process is not None and not self.is_frozen
-
-    @property
     def is_primary(self) -> bool:
         """What the node says of itself."""
         return bool(self.call("ROLE")[0] == b"master")
 
-    def call(self, *words: Any) -> Any:
-        """Send one command to this node, and return the reply as it comes."""
-        return self._client.execute_command(*words)
-
     def start(self) -> None:
         """Start the server, and wait until it answers."""
-        assert self._process is None, "it is running"
         cluster = self._cluster
         folder = cluster.folder / str(self.port)
         folder.mkdir(exist_ok=True)
@@ -97,35 +67,9 @@ class Node:
             words += ["--port", 0, "--tls-port", self.port, "--tls-cluster", "yes", "--tls-replication", "yes"]
             words += ["--tls-cert-file", certificate, "--tls-key-file", key, "--tls-ca-cert-file", certificate]
             words += ["--tls-auth-clients", "no"]
-        command = [str(word) for word in (cluster.program, *words, *cluster.options)]
-        process = self._process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
-
-        def answers() -> bool:
-            assert process.poll() is None, f"the node on port {self.port} ended: see {folder / 'log'}"
-            return bool(self.call("PING"))
-
-        wait_until(answers, f"the node on port {self.port} answers")
+        self._spawn([str(word) for word in (cluster.program, *words, *cluster.options)])
+        wait_until(lambda: self._answers(folder / "log"), f"the node on port {self.port} answers")
         self.id = self.call("CLUSTER", "MYID").decode()
-
-    def kill(self) -> None:
-        """End the server with SIGKILL, also a frozen one. Does nothing to one that has ended."""
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
-        self._process, self.is_frozen = None, False
-        self._client.connection_pool.disconnect()
-
-    def freeze(self) -> None:
-        """Stop the server with SIGSTOP: its sockets stay open and say nothing."""
-        assert self._process is not None
-        self._process.send_signal(signal.SIGSTOP)
-        self.is_frozen = True
-
-    def thaw(self) -> None:
-        """Let a frozen server go on."""
-        assert self._process is not None
-        self._process.send_signal(signal.SIGCONT)
-        self.is_frozen = False
 
 
 @dataclass(frozen=True)

@@ -9,40 +9,34 @@ Everything here blocks, and talks to the servers through redis-py. It needs no p
 """
 
 import secrets
-import signal
 import socket
-import subprocess
 import tempfile
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any
 from urllib.parse import quote, urlencode
 
 import redis
-from redis.backoff import NoBackoff
-from redis.retry import Retry
 
 from host.services.embedded.binaries import find_redis
 from host.services.embedded.owner import server_user
 from tests.servers.redis_cluster import PATIENCE_S, wait_until
+from tests.servers.redis_process import RedisProcess
 
 NAME = "main"
 # Below the ports that the system hands out to clients, so that a dead server's port stays free.
 _FREE_PORTS = range(11_000, 12_000)
 
 
-class Server:
+class Server(RedisProcess):
     """A data server or a Sentinel. After `kill` and `start` it has its configuration, but no data."""
 
     def __init__(self, site: "_Site", lines: Sequence[str], password: str | None, *, is_sentinel: bool = False) -> None:
-        self.port = site.next_port()
-        self.is_frozen = False
+        super().__init__(site.bind, site.next_port(), password, uses_tls=site.tls is not None, timeout_s=PATIENCE_S)
         self._site = site
         self._password = password
-        self._process: subprocess.Popen[bytes] | None = None
         self._folder = site.folder / str(self.port)
         self._folder.mkdir()
         self._command = [str(site.program), str(self._folder / "conf"), *(["--sentinel"] if is_sentinel else [])]
@@ -54,35 +48,12 @@ class Server:
         if password is not None:
             own.append(f'requirepass "{password}"')
         self.configure(*own, *lines)
-        self._client = redis.Redis(
-            site.bind,
-            self.port,
-            password=password,
-            protocol=2,
-            socket_timeout=PATIENCE_S,
-            retry=Retry(NoBackoff(), 1),
-            ssl=site.tls is not None,
-            ssl_cert_reqs="none",
-        )
-        self._client.response_callbacks.clear()
         site.stack.callback(self.kill)
-
-    def __repr__(self) -> str:
-        return f"<Server {self.port}>"
 
     @property
     def url(self) -> str:
         """The plain URL of this server, for the default user."""
         return self._site.url("", "", self._password, [self], "")
-
-    @property
-    def is_up(self) -> bool:
-        """Whether it is neither killed nor frozen."""
-        return self._process is not None and not self.is_frozen
-
-    def call(self, *words: Any) -> Any:
-        """Send one command as the default user, and return the reply as it comes."""
-        return self._client.execute_command(*words)  # type: ignore[no-untyped-call]
 
     def add_user(self, name: str, rules: str, password: str = "secret") -> str:
         """Create or replace an ACL user with only these rules, and return its plain URL."""
@@ -101,34 +72,8 @@ class Server:
 
     def start(self) -> None:
         """Start the server, and wait until it answers."""
-        assert self._process is None, "it is running"
-        process = self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
-
-        def answers() -> bool:
-            assert process.poll() is None, f"the server on port {self.port} ended: see {self._folder / 'log'}"
-            return bool(self.call("PING"))
-
-        wait_until(answers, f"the server on port {self.port} answers")
-
-    def kill(self) -> None:
-        """End the server with SIGKILL, also a frozen one. Does nothing to one that has ended."""
-        if self._process is not None:
-            self._process.kill()
-            self._process.wait()
-        self._process, self.is_frozen = None, False
-        self._client.connection_pool.disconnect()
-
-    def freeze(self) -> None:
-        """Stop the server with SIGSTOP: its sockets stay open and say nothing."""
-        assert self._process is not None
-        self._process.send_signal(signal.SIGSTOP)
-        self.is_frozen = True
-
-    def thaw(self) -> None:
-        """Let a frozen server go on."""
-        assert self._process is not None
-        self._process.send_signal(signal.SIGCONT)
-        self.is_frozen = False
+        self._spawn(self._command)
+        wait_until(lambda: self._answers(self._folder / "log"), f"the server on port {self.port} answers")
 
 
 @dataclass(frozen=True)
