@@ -120,3 +120,10 @@ def test_obstacle_for_an_optional_plugin_does_not_stop_the_start(tmp_path):
         url = f"redis://127.0.0.1:{group.sentinels[0].port}"
         with host_process({"liveboard": {"required": False}}, redis_url=url, data_dir=tmp_path) as host:
             assert httpx.get(f"{host.url}/readyz").status_code == 200
+
+
+def test_start_goes_on_with_an_obstacle_that_is_not_fatal(postgres_url, tmp_path):
+    with redis_server() as server:
+        url = server.add_user("q", "~* +@all resetchannels")
+        with host_process({"liveboard": {}}, postgres_url=postgres_url, redis_url=url, data_dir=tmp_path) as host:
+            assert httpx.get(f"{host.url}/readyz").status_code == 200
