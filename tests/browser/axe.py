@@ -1,4 +1,4 @@
-"""axe-core over what a page shows: WCAG 2.2, levels A and AA (https://github.com/dequelabs/axe-core)."""
+"""axe-core over what a page shows: WCAG 2.2 A and AA, and the best practices (https://github.com/dequelabs/axe-core)."""
 
 from typing import Any
 
@@ -6,7 +6,8 @@ from playwright.sync_api import Page
 
 from tests.web.node_packages import installed
 
-TAGS = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"]
+ALL_RULES = {"rules": {"target-size": {"enabled": True}}}
+"""Every rule that axe runs by default, and the one of WCAG 2.2 AA that it has to be asked for."""
 COLOUR_RULES = ["color-contrast", "link-in-text-block"]
 """All that a theme can change."""
 SETTLED = """async () => {
@@ -31,8 +32,8 @@ class Axe:
         if not page.evaluate("'axe' in window"):
             page.evaluate(self._script)
         page.evaluate(SETTLED)
-        which = {"type": "rule", "values": COLOUR_RULES} if only_colours else {"type": "tag", "values": TAGS}
-        options = {"runOnly": which, "resultTypes": ["violations"]}
+        which = {"runOnly": COLOUR_RULES} if only_colours else ALL_RULES
+        options = {**which, "resultTypes": ["violations"]}
         found: list[dict[str, Any]] = page.evaluate(
             "async (options) => (await axe.run(document, options)).violations", options
         )

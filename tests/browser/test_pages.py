@@ -175,7 +175,7 @@ def test_a_barrier_would_be_found(browser: Browser, host_url: str, axe: Axe) -> 
     page = context.new_page()
     page.goto("/livez")
     page.evaluate('document.body.innerHTML = \'<p style="color: #bbb">Pale</p><img src="data:,">\'')
-    assert {line.partition(":")[0] for line in axe.violations(page)} >= {"color-contrast", "image-alt"}
+    assert {line.partition(":")[0] for line in axe.violations(page)} >= {"color-contrast", "image-alt", "region"}
     assert {line.partition(":")[0] for line in axe.violations(page, only_colours=True)} == {"color-contrast"}
     context.close()
 
