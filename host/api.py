@@ -92,6 +92,7 @@ if TYPE_CHECKING:
     from host.http.guess_limiter import GuessLimiter as GuessLimiter
     from host.http.serve import serve as serve
     from host.http.template_cache import TemplateCache as TemplateCache
+    from host.http.turns import Turns as Turns
     from host.services.postgres import Postgres as Postgres
     from host.services.redis import Redis as Redis
     from host.services.redis.pubsub import Missed as Missed
@@ -115,6 +116,7 @@ _LATE = {
     "RequestTemplate": ".http.client.request",
     "Timer": ".http.client.clocks",
     "TrioTransport": ".http.client.transport",
+    "Turns": ".http.turns",
     "clock_of": ".http.client.clocks",
     "open_client": ".http.client.transport",
     "TemplateCache": ".http.template_cache",

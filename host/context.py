@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
 import trio
 
 from host.asgi_types import Scope
-from host.errors import HostError, PluginError
+from host.errors import HostError, HttpProblem, PluginError
 from host.siblings import Siblings
 
 if TYPE_CHECKING:
@@ -94,6 +94,14 @@ class PluginContext:
                 where others are let in and no token is configured.
         """
         self.authorize(scope)
+
+    def is_admin(self, scope: Scope) -> bool:
+        """Whether `require_admin` would let the request pass. Everybody else is a visitor."""
+        try:
+            self.authorize(scope)
+        except HttpProblem:
+            return False
+        return True
 
     @contextmanager
     def borrow(self, plugin: str, kind: type[T]) -> Iterator[T]:

@@ -41,16 +41,40 @@ class ClientLimiter:
         Raises:
             HttpProblem: 429 with Retry-After, when it was counted too often.
         """
-        wait_ns = judge(self._limit, self._paid_at_ns.get((thing, client_in(scope)), 0), self._now_ns()).wait_ns
-        if wait_ns:
-            wait_s = -(-wait_ns // SECOND_NS)
-            detail = f"too many {self._what} from your address; try again in {wait_s} s"
-            raise HttpProblem(429, detail, headers={"Retry-After": str(wait_s)})
+        self._allow((thing, client_in(scope)), 1)
 
     def count(self, scope: Scope, thing: Hashable = "") -> None:
         """Note that the client has done it."""
         key = (thing, client_in(scope))
-        self._paid_at_ns[key] = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns
+        self._remember(key, judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns)
+
+    def take(self, scope: Scope, amount: int = 1, thing: Hashable = "") -> None:
+        """Check and count `amount` at once, such as the buyers or bytes of one request. A refusal counts nothing.
+
+        Raises:
+            HttpProblem: 429 with Retry-After; 403 for an amount above the burst, which no waiting allows.
+        """
+        if amount > self._limit.burst:
+            raise HttpProblem(403, f"too many {self._what} at once; the limit is {self._limit.burst:,}")
+        key = (thing, client_in(scope))
+        self._remember(key, self._allow(key, amount))
+
+    def charge(self, scope: Scope, amount: float, thing: Hashable = "") -> None:
+        """Count an amount that is known only afterwards. It may exceed the limit; the client then waits longer."""
+        key = (thing, client_in(scope))
+        begins_ns = max(self._paid_at_ns.get(key, 0), self._now_ns())
+        self._remember(key, begins_ns + round(amount * SECOND_NS / self._limit.per_s))
+
+    def _allow(self, key: Hashable, amount: int) -> int:
+        verdict = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns(), amount)
+        if verdict.wait_ns:
+            wait_s = -(-verdict.wait_ns // SECOND_NS)
+            detail = f"too many {self._what} from your address; try again in {wait_s} s"
+            raise HttpProblem(429, detail, headers={"Retry-After": str(wait_s)})
+        return verdict.paid_at_ns
+
+    def _remember(self, key: Hashable, paid_at_ns: int) -> None:
+        self._paid_at_ns[key] = paid_at_ns
         self._paid_at_ns.move_to_end(key)
         if len(self._paid_at_ns) > _COUNTED_MAX:
             self._paid_at_ns.popitem(last=False)

@@ -66,12 +66,12 @@ class RateLimiterStatistics:
     forgotten_total: int
 
 
-def judge(limit: RateLimit, paid_at_ns: int, now_ns: int) -> Verdict:
-    """Whether a request may pass now. `paid_at_ns` is the client's moment, any that is past for a new one."""
+def judge(limit: RateLimit, paid_at_ns: int, now_ns: int, amount: int = 1) -> Verdict:
+    """Whether `amount` requests may pass now. `paid_at_ns` is the client's moment, any that is past for a new one."""
     interval_ns = max(1, round(SECOND_NS / limit.per_s))
     burst_ns = interval_ns * limit.burst
     begins_ns = max(paid_at_ns, now_ns)
-    after_ns = begins_ns + interval_ns
+    after_ns = begins_ns + interval_ns * amount
     wait_ns = max(0, after_ns - burst_ns - now_ns)
     if wait_ns:
         return Verdict(paid_at_ns, wait_ns, 0, begins_ns - now_ns)
