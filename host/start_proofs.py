@@ -19,6 +19,8 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
 PROOF_TIMEOUT_S: Final = 60.0
 RETRY_PAUSE_S: Final = 1.0
+ATTEMPT_PAUSES_S: Final = (5.0, 15.0, 60.0, 300.0, 900.0, 3600.0)
+"""The pauses before further attempts at a proof that timed out, failed to run or could not decide."""
 _NOT_YET: Final = (429, 503)
 """A visitor runs the same proof, or the system is still starting."""
 
@@ -35,6 +37,7 @@ class StartProofs:
         self._site = site
         self._host_name = allowed_hosts[0].replace("*", "quartet") if allowed_hosts else "localhost"
         self._running: dict[str, trio.Event] = {}
+        self._one_at_a_time = trio.Lock()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if self._running and (ended := self._running.get(scope.get("path", ""))) is not None:
@@ -49,17 +52,37 @@ class StartProofs:
         while link is not None and not link.leads:  # noqa: ASYNC110 (the link has one listener, the membership)
             await trio.sleep(RETRY_PAUSE_S)
         supervisor = self._site.supervisor
-        tried: set[str] = set()
-        while True:
-            changed = supervisor.next_change()
-            for unit in tuple(supervisor.units.values()):
-                card = unit.card
-                if unit.name not in tried and unit.state in UP and card and card.proof_url and card.proves_at_start:
-                    tried.add(unit.name)
-                    await self._prove(unit.name, card)
-            await changed.wait()
+        begun: set[str] = set()
+        async with trio.open_nursery() as nursery:
+            while True:
+                changed = supervisor.next_change()
+                for name in tuple(supervisor.units):
+                    if name not in begun and self._card_to_prove(name) is not None:
+                        begun.add(name)
+                        nursery.start_soon(self._prove, name)
+                await changed.wait()
 
-    async def _prove(self, plugin: str, card: Card) -> None:
+    def _card_to_prove(self, plugin: str) -> Card | None:
+        unit = self._site.supervisor.units.get(plugin)
+        card = unit.card if unit is not None and unit.state in UP else None
+        return card if card is not None and card.proof_url and card.proves_at_start else None
+
+    async def _prove(self, plugin: str) -> None:
+        """Try until the proof gives a verdict. A machine is often busiest just after its start."""
+        for pause_s in (0, *ATTEMPT_PAUSES_S):
+            await trio.sleep(pause_s)
+            await self._wait_for_card(plugin)
+            async with self._one_at_a_time:
+                card = self._card_to_prove(plugin)
+                if card is not None and await self._attempt(plugin, card):
+                    return
+
+    async def _wait_for_card(self, plugin: str) -> None:
+        while self._card_to_prove(plugin) is None:
+            await self._site.supervisor.next_change().wait()
+
+    async def _attempt(self, plugin: str, card: Card) -> bool:
+        """Run the proof once, and return whether it gave a verdict."""
         self._running[card.proof_url] = trio.Event()
         try:
             with trio.fail_after(PROOF_TIMEOUT_S):
@@ -68,10 +91,11 @@ class StartProofs:
             summary = {name: value for name, value in result.items() if not isinstance(value, list | dict)}
         except Exception as error:
             log.warning("the proof for the overview did not run", plugin=plugin, reason=first_line(error))
-        else:
-            self._site.proofs[plugin] = {"measured_at": time.time(), "result": summary}
+            return False
         finally:
             self._running.pop(card.proof_url).set()
+        self._site.proofs[plugin] = {"measured_at": time.time(), "result": summary}
+        return summary.get("verdict") != "unknown"
 
     async def _post(self, card: Card) -> Any:
         async def as_host(scope: Scope, receive: Receive, send: Send) -> None:

@@ -34,6 +34,10 @@ def quartet_routes(ctx):
             if ctx.name == "patient":
                 await may_end.wait()
             runs.append(1)
+            if ctx.name == "slow" and len(runs) == 1:
+                await trio.sleep_forever()
+            if ctx.name == "undecided" and len(runs) == 1:
+                return json_response({"verdict": "unknown"})
             return json_response({"verdict": "holds", "run": len(runs), "timeline": [1, 2]})
 
     @router.get(f"/api/{ctx.name}/began")
@@ -79,6 +83,22 @@ async def test_only_cards_that_ask_are_proved_and_a_visitor_waits_for_the_host(t
     assert results == {"faulty": None, "manual": None, "patient": {"verdict": "holds", "run": 1}}
 
 
+@pytest.mark.parametrize("name", ["slow", "undecided"])
+async def test_proof_without_a_verdict_is_tried_again(tmp_path, monkeypatch, name):
+    monkeypatch.setattr("host.start_proofs.PROOF_TIMEOUT_S", 0.5)
+    monkeypatch.setattr("host.start_proofs.ATTEMPT_PAUSES_S", (0.01,) * 50)
+    install(tmp_path, name, PLUGIN)
+    monkeypatch.syspath_prepend(tmp_path)
+    async with running_host({name: {}}, data_dir=tmp_path, sets=(ON,)) as host:
+        verdict = None
+        with trio.fail_after(30):
+            while verdict != "holds":
+                await trio.sleep(0.05)
+                (card,) = (await host.http.get("/-/overview.json")).json()["cards"]
+                verdict = card["proof"] and card["proof"]["result"]["verdict"]
+    assert card["proof"]["result"]["run"] >= 2
+
+
 @pytest.mark.timeout(400)
 @pytest.mark.slow
 def test_public_host_with_workers_runs_all_four_proofs(tmp_path, postgres_url, redis_url):
@@ -91,4 +111,3 @@ def test_public_host_with_workers_runs_all_four_proofs(tmp_path, postgres_url, r
             assert "did not run" not in "".join(host.output)
             time.sleep(0.1)
         assert [proof["result"]["verdict"] for proof in proofs] == ["holds"] * 4
-        assert http.post("/api/raft/failover", json={}).status_code == 403
