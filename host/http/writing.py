@@ -4,10 +4,10 @@ Only those files of the program are shown that an article names with `cite("path
 an installation without the tests says so where one of them would stand.
 """
 
+import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,13 +15,16 @@ import trio
 
 from host.descriptors import Page
 from host.errors import HttpProblem
-from host.http.excerpts import excerpt
+from host.http.excerpts import excerpt, language_of_excerpt
+from host.http.listings import Line, Listing, coloured, language_of
 from host.workers.whole_host import WholeHost
 
 CITATION: Final = re.compile(r"""\bcite\("([^"]+)"(?:, "([^"]+)")?""")
 """A file that a template cites, and the function or class in it, if any."""
 EXCERPT: Final = re.compile(r"""\bcode\("([^"]+)", "([^"]+)"(?:, "([^"]+)")?\)""")
 """Code that a template shows: its file, its name, and how its first line begins, if not with the definition."""
+RECORDING: Final = re.compile(r'\b(?:figure\(|recordings\[)"([\w-]+)"')
+"""A recorded run that a template shows, in a figure or by itself."""
 _DEFINITION: Final = re.compile(r"\s*(?:async def|def|class|export (?:async )?(?:function|class)) (\w+)")
 
 
@@ -33,6 +36,14 @@ class Article:
     title: str
     summary: str
     voice: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class _Material:
+    """What an article shows from other files. The key of `code` is the file, the name and the start, with spaces."""
+
+    code: Mapping[str, tuple[Line, ...]]
+    recordings: Mapping[str, Any]
 
 
 ARTICLES: Final = (
@@ -78,19 +89,33 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
     folder = web / "writing"
     root = web.parent
     shown = frozenset(path for path, *_ in (*citations(folder), *excerpts(folder)))
+    sources: dict[str, list[dict[str, Any]]] = {}
+    materials: dict[str, _Material] = {}
+    # Files are read and coloured once, in one thread at a time. Requests for the same file wait for that result.
+    preparing = trio.Lock()
 
     def file_of(path: str) -> Path | None:
         # An installed distribution has `quartet_raft` beside the package that holds the rest.
         return next((place / path for place in (root, root.parent) if (place / path).is_file()), None)
 
-    @cache
-    def code(path: str, name: str, start: str) -> str:
+    def code(path: str, name: str, start: str) -> tuple[Line, ...]:
         """The code to show; empty when this installation has it not."""
         file = file_of(path)
+        if file is None:
+            return ()
         try:
-            return "" if file is None else excerpt(file.read_text(encoding="utf-8"), name, start)
+            text = excerpt(file.read_text(encoding="utf-8"), name, start)
         except LookupError:
-            return ""
+            return ()
+        return coloured(text, language_of_excerpt(text))
+
+    def prepare(slug: str) -> None:
+        template = (folder / f"{slug}.html").read_text(encoding="utf-8")
+        files = {name: folder / "recordings" / f"{name}.json" for name in RECORDING.findall(template)}
+        materials[slug] = _Material(
+            {" ".join(each): code(*each) for each in EXCERPT.findall(template)},
+            {name: json.loads(file.read_text(encoding="utf-8")) for name, file in files.items()},
+        )
 
     async def index(params: Mapping[str, str]) -> Mapping[str, Any]:
         return {"articles": ARTICLES}
@@ -102,13 +127,23 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
         file = file_of(path)
         if file is None:
             raise HttpProblem(404, f"{path} is in the repository, and not part of this installation")
-        text = await trio.Path(file).read_text(encoding="utf-8")
-        return {"path": path, "lines": _lines(text)}
+        if path not in sources:
+            async with preparing:
+                if path not in sources:
+                    await trio.to_thread.run_sync(lambda: sources.setdefault(path, _lines(file)))
+        return {"path": path, "lines": sources[path]}
 
     def page_of(number: int, article: Article) -> Page:
         async def context(params: Mapping[str, str]) -> Mapping[str, Any]:
             following = ARTICLES[(number + 1) % len(ARTICLES)]
-            return {"article": article, "following": following, "excerpt": code, **await whole.overview()}
+            if article.slug not in materials:
+                async with preparing:
+                    if article.slug not in materials:
+                        await trio.to_thread.run_sync(prepare, article.slug)
+            material = materials[article.slug]
+            listings = {key: Listing(f"code{at}", lines) for at, (key, lines) in enumerate(material.code.items(), 1)}
+            parts = {"listings": listings, "recordings": material.recordings}
+            return {"article": article, "following": following, **parts, **await whole.overview()}
 
         return Page(f"/writing/{article.slug}", article.title, folder, template=f"{article.slug}.html", context=context)
 
@@ -135,7 +170,13 @@ def excerpts(folder: Path) -> list[tuple[str, str, str]]:
     ]
 
 
-def _lines(text: str) -> list[dict[str, Any]]:
-    """A file's numbered lines. A line that defines a name uses that name as its anchor."""
-    found = [(line, _DEFINITION.match(line)) for line in text.splitlines()]
-    return [{"text": line, "anchor": name[1] if name else ""} for line, name in found]
+def _lines(file: Path) -> list[dict[str, Any]]:
+    """A file's coloured lines. The first line that defines a name uses that name as its anchor."""
+    lines: list[dict[str, Any]] = []
+    anchors: set[str] = set()
+    for line in coloured(file.read_text(encoding="utf-8"), language_of(file.name)):
+        name = _DEFINITION.match(line.text)
+        anchor = name[1] if name and name[1] not in anchors else ""
+        anchors.add(anchor)
+        lines.append({"text": line.text, "anchor": anchor, "html": line.html, "depth": line.depth})
+    return lines

@@ -34,7 +34,7 @@ def test_code_that_is_shown_is_there(path: str, name: str, start: str) -> None:
 
 def test_every_article_opens_with_code() -> None:
     for article in ARTICLES:
-        assert "{% call code(" in (WRITING / f"{article.slug}.html").read_text(encoding="utf-8"), article.slug
+        assert "{% block code %}\n{% call" in (WRITING / f"{article.slug}.html").read_text(encoding="utf-8"), article.slug
 
 
 def test_excerpt_is_a_constants_text_or_a_definition_without_its_docstring() -> None:
@@ -108,7 +108,7 @@ async def test_cited_files_are_shown_by_line_and_no_others(tmp_path: Path) -> No
     async with running_host({}, data_dir=tmp_path) as host:
         page = await host.http.get("/writing/source/plugins/frontrow/seats/claims.py", headers={"accept": "text/html"})
         assert page.status_code == 200
-        assert '<li id="SeatClaims"><code>class SeatClaims:</code></li>' in page.text
+        assert re.search(r'<li id="SeatClaims"><code [^>]*><span class="k">class</span> ', page.text)
         for path in ("host/secret.py", "config.toml", "plugins/frontrow/../../config.toml", "%2e%2e/pyproject.toml"):
             assert (await host.http.get(f"/writing/source/{path}")).status_code == 404
 

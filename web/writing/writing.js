@@ -33,7 +33,7 @@ if (document.querySelector("host-score") !== null) void retryImport(() => import
 
 /** Those that are wanted and not set up yet. @type {Set<HTMLElement>} */
 const waiting = new Set();
-for (const section of document.querySelectorAll("[data-demo]")) {
+for (const section of document.querySelectorAll("[data-demo], [data-figure]")) {
   if (!(section instanceof HTMLElement) || section.querySelector("[data-said]") === null) continue;
   void wanted([section]).then(() => waiting.add(section));
 }
@@ -58,13 +58,26 @@ follow({
 async function begin(section) {
   const said = saidIn(section);
   write(said, "");
-  const demo = DEMOS[section.dataset.demo ?? ""];
+  const demo = section.dataset.figure === undefined ? DEMOS[section.dataset.demo ?? ""] : setUpFigure;
   try {
     await demo?.(section, (words) => write(said, words));
     section.dataset.is = "ready";
   } catch (error) {
     write(said, `The demonstration could not be set up. ${inWords(error)}`);
   }
+}
+
+/**
+ * Runs the default export of the figure's own script, then enables its controls.
+ * @param {HTMLElement} root
+ */
+async function setUpFigure(root) {
+  const [{ Figure }, script] = await Promise.all([
+    retryImport(() => import("./figures/figure.js")),
+    retryImport(() => import(`./figures/${root.dataset.figure}.js`)),
+  ]);
+  await script.default(new Figure(root));
+  one("fieldset", HTMLFieldSetElement, root).disabled = false;
 }
 
 /** @param {HTMLElement} section */
