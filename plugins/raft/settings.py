@@ -25,8 +25,11 @@ class Settings(BaseModel):
         0.5, ge=0.01, le=60, description="How often the lab's own client writes or reads while a page is open."
     )
     idle_heal: Duration = Field(120.0, gt=0, description="Idle time until the lab heals; ten times that if watched.")
-    actions_per_s: float = Field(10.0, gt=0, le=1000, description="Actions per second, for all visitors together.")
-    actions_burst: int = Field(40, ge=1, le=1000, description="Actions allowed in one burst.")
+    visitors_may_break: bool = Field(
+        False, description="Visitors may kill, restart, partition, heal and write. Their faults heal by themselves."
+    )
+    actions_per_s: float = Field(10.0, gt=0, le=1000, description="Actions per second of each visitor.")
+    actions_burst: int = Field(40, ge=1, le=1000, description="Actions of one visitor in one burst.")
     record: Duration = Field(30.0, gt=0, le=300, description="How much of the lab's past can be exported.")
     recordings_kept: int = Field(
         50, ge=1, le=10_000, description="Exported recordings that are always kept; older ones go once all take 1 GB."

@@ -44,6 +44,7 @@ GET /api/liveboard/figures
 GET /api/liveboard/rooms
 GET /api/raft/events
 GET /api/raft/kv/{key}
+GET /api/raft/permissions
 GET /api/raft/recordings
 GET /api/raft/recordings/{id}
 GET /api/raft/recordings/{id}/block

@@ -28,6 +28,7 @@ from plugins.raft.lab.failover import prove_failover
 from plugins.raft.lab.frozen import NotFrozen
 from plugins.raft.lab.lessons import LESSONS
 from plugins.raft.lab.operate import Operator
+from plugins.raft.lab.permissions import Permissions, permissions_of
 from plugins.raft.lab.rate_limit import Bucket
 from plugins.raft.lab.recording import Recording
 from plugins.raft.lab.replay_scene import block_of, replay_document, state_at, steps_between
@@ -118,6 +119,7 @@ OPERATIONS: Final = (
         },
         admin=True,
     ),
+    Operation("GET", f"{API}/permissions", "What you may do to the shared lab", responses={200: Permissions}),
     Operation("GET", f"{API}/topologies", "Scenarios", responses={200: "Topologies"}),
     Operation(
         "POST",
@@ -251,6 +253,7 @@ class LabRoutes:
         """Add all of them to a router."""
         router.add("GET", f"{API}/state", self.state)
         router.add("GET", f"{API}/events", self.events)
+        router.add("GET", f"{API}/permissions", self.permissions)
         router.add("POST", f"{API}/actions", self.act)
         router.add("GET", f"{API}/topologies", self.topologies)
         router.add("POST", FAILOVER, self.failover)
@@ -277,6 +280,11 @@ class LabRoutes:
     async def events(self, request: Request) -> None:
         async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
             await self._cluster.feed.serve(stream)
+
+    async def permissions(self, request: Request) -> Response:
+        is_admin, is_open = self._ctx.is_admin(request.scope), self._cluster.settings.visitors_may_break
+        found = permissions_of(is_admin=is_admin, visitors_may_break=is_open)
+        return json_response(found, headers={"Cache-Control": "no-store"})
 
     async def act(self, request: Request) -> Response:
         self.admit(request)
