@@ -12,6 +12,7 @@ from host.http.administrator import UNGUESSABLE_CHARS
 from host.http.dispatcher import Dispatcher
 from host.http.engine import bind, is_loopback, is_unix
 from host.http.forwarded import TrustedProxies
+from host.http.open_requests import OpenRequests
 from host.http.security import Policy
 from host.path_prefix.app import PathPrefix
 
@@ -31,9 +32,12 @@ def bind_configured(settings: Settings) -> list[socket.socket]:
 
 def with_middleware(app: ASGIApp, dispatcher: Dispatcher, settings: Settings) -> ASGIApp:
     """`app`, which calls the dispatcher, behind the middleware that the configuration asks for."""
+    server = settings.server
+    rates = server.rate_limit
+    if rates.open_requests_max is not None:
+        app = OpenRequests(app, rates.open_requests_max, exempt_loopback=rates.exempt_loopback)
     if settings.log.access != "off":
         app = AccessLog(app, settings.log.access)
-    server = settings.server
     if server.path_prefix:
         app = PathPrefix(app, server.path_prefix, dispatcher.paths)
     if server.trusted_proxies:

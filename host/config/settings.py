@@ -104,6 +104,7 @@ class RateLimitSettings(Section):
     burst_requests: Items = SITE_LIMIT.burst
     clients_max: Items = _RATES.clients_max
     exempt_loopback: bool = _RATES.exempt_loopback
+    open_requests_max: OptionalItems = None
 
     def to_rates(self) -> RateLimits:
         """Convert to the `RateLimits` record used by the dispatcher."""

@@ -313,7 +313,7 @@ class Dispatcher:
             owner.check_open()
         except HttpProblem as problem:
             owner.count(problem.status)
-            await _refuse_websocket(scope, send, problem, request_id)
+            await refuse_websocket(scope, send, problem, request_id)
             return
         await self._run_websocket(entry, scope, receive, send, request_id)
 
@@ -334,7 +334,7 @@ class Dispatcher:
             if state == "open":
                 await send({"type": "websocket.close", "code": code, "reason": reason})
             elif state == "handshake":
-                await _refuse_websocket(scope, send, HttpProblem(status, reason), request_id)
+                await refuse_websocket(scope, send, HttpProblem(status, reason), request_id)
 
         owner.enter_websocket()
         limit = trio.CancelScope()
@@ -348,7 +348,7 @@ class Dispatcher:
                         return
                     problem = problem_from(error)
                     if problem is not None and state == "handshake":
-                        await _refuse_websocket(scope, send, problem, request_id)
+                        await refuse_websocket(scope, send, problem, request_id)
                         return
                     rest = self._report(error, owner, scope, request_id)
                     if rest is not None:
@@ -377,13 +377,13 @@ def _is_quiet(error: BaseException) -> bool:
     return isinstance(error, AnswerAborted | ClientDisconnected)
 
 
-async def _refuse_websocket(scope: Scope, send: Send, problem: HttpProblem, request_id: bytes) -> None:
+async def refuse_websocket(scope: Scope, send: Send, problem: HttpProblem, request_id: bytes = b"") -> None:
     """Refuse a handshake: with the problem where the engine can say it, else with a bare 403."""
     if "websocket.http.response" not in (scope.get("extensions") or {}):
         await send({"type": "websocket.close", "code": 1000})
         return
-    exchange = Answer(_as_websocket(send), request_id)
-    await send_problem(exchange.send, problem)
+    send = _as_websocket(send)
+    await send_problem(Answer(send, request_id).send if request_id else send, problem)
 
 
 def _as_websocket(send: Send) -> Send:

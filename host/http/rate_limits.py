@@ -91,6 +91,12 @@ def client_of(address: str) -> str:
     return str(parsed) if isinstance(parsed, IPv4Address) else f"{IPv6Address(int(parsed) >> 64 << 64)}/64"
 
 
+def is_local(scope: Scope) -> bool:
+    """Whether a program on this machine asks for itself, with no proxy in between."""
+    client = scope.get("client")
+    return (not client or client_of(client[0]) == _HERE) and is_from_this_machine(scope, dict(scope["headers"]))
+
+
 class RateLimiter:
     """The clients' moments. Synchronous; belongs to one dispatcher."""
 
