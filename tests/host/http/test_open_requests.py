@@ -41,5 +41,5 @@ async def test_client_at_the_limit_is_refused_and_others_are_served(tmp_path):
             for _ in range(4):
                 assert (await streams.enter_async_context(host.http.stream("GET", "/-/events"))).status_code == 200
         with trio.fail_after(30):
-            while await status(visitor("2001:db8::4")) != 200:
+            while await status(visitor("2001:db8::4")) != 200:  # noqa: ASYNC110 (the host sends no signal)
                 await trio.sleep(0.01)
