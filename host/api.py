@@ -89,10 +89,12 @@ if TYPE_CHECKING:
     from host.http.client.transport import TrioTransport as TrioTransport
     from host.http.client.transport import open_client as open_client
     from host.http.client_limiter import ClientLimiter as ClientLimiter
+    from host.http.client_limiter import client_in as client_in
     from host.http.guess_limiter import GuessLimiter as GuessLimiter
     from host.http.serve import serve as serve
     from host.http.template_cache import TemplateCache as TemplateCache
     from host.http.turns import Turns as Turns
+    from host.services.embedded.redis import run_embedded_redis as run_embedded_redis
     from host.services.postgres import Postgres as Postgres
     from host.services.redis import Redis as Redis
     from host.services.redis.pubsub import Missed as Missed
@@ -117,8 +119,10 @@ _LATE = {
     "Timer": ".http.client.clocks",
     "TrioTransport": ".http.client.transport",
     "Turns": ".http.turns",
+    "client_in": ".http.client_limiter",
     "clock_of": ".http.client.clocks",
     "open_client": ".http.client.transport",
+    "run_embedded_redis": ".services.embedded.redis",
     "TemplateCache": ".http.template_cache",
     "serve": ".http.serve",
 }

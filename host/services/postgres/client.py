@@ -98,6 +98,19 @@ class Postgres:
         self._pool = self._session_pool = make_pool(defaults | parse_url(conninfo, name))
         if session_conninfo is not None:
             self._session_pool = make_pool(defaults | parse_url(session_conninfo, name))
+        self._make_apart = partial(
+            Postgres,
+            conninfo,
+            name=name,
+            acquire_timeout_s=acquire_timeout_s,
+            response_timeout_s=response_timeout_s,
+            prepare_threshold=prepare_threshold,
+            session_conninfo=session_conninfo,
+        )
+
+    def apart(self, connections_max: int) -> "Postgres":
+        """A new pool to the same server, for work that must not take this pool's connections. The caller closes it."""
+        return self._make_apart(connections_max=connections_max)
 
     async def __aenter__(self) -> Self:
         return self

@@ -108,6 +108,7 @@ class Redis(Commands):
         reconnect_wait_s: float = 1.0,
         connections_max: int = 32,
     ) -> None:
+        self._url = url
         self.address = parse_redis_url(url)
         self.name = name
         self._timeout_s = timeout_s
@@ -130,6 +131,10 @@ class Redis(Commands):
 
     def __repr__(self) -> str:
         return f"<Redis {self.name} at {self.address}, {self._state()[0]}>"
+
+    def apart(self) -> "Redis":
+        """A new client of the same server, for work that must not queue before this one's. The caller starts `run`."""
+        return type(self)(self._url, name=self.name, timeout_s=self._timeout_s)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Keep the connection until cancelled. Ready once the first attempt has succeeded or failed.
