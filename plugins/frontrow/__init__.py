@@ -26,6 +26,7 @@ from host.api import (
 from plugins.frontrow.accounts import commands as account_commands
 from plugins.frontrow.door import routes as door_routes
 from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX
+from plugins.frontrow.figures import routes as figure_routes
 from plugins.frontrow.metrics import metrics
 from plugins.frontrow.office import audit_routes, invoice_routes, operator_routes
 from plugins.frontrow.office import commands as office_commands
@@ -91,6 +92,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         *waiting_room_routes.OPERATIONS,
         *operator_routes.OPERATIONS,
         *comparison_routes.OPERATIONS,
+        *figure_routes.OPERATIONS,
         *run_routes.OPERATIONS[1:],
     )
     yield Mount(

@@ -9,6 +9,7 @@ import trio
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable
 from plugins.frontrow.door.routes import DoorRoutes
 from plugins.frontrow.door.service import open_door
+from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
 from plugins.frontrow.office.service import Office, open_office
 from plugins.frontrow.orders.service import Orders, open_orders
@@ -60,6 +61,7 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
         office = open_office(nursery, ctx, router, seats, sale, orders, tickets.mails)
         outbox = open_outbox(nursery, ctx, router, installation)
         stampede = await open_stampedes(nursery, ctx, router, seats, office)
+        FigureRoutes(ctx, installation.namespace).add_to(router)
         nursery.start_soon(export_totals, ctx, office, outbox)
         yield FrontRow(ctx, router, seats, sale, orders, tickets, door, office, outbox, stampede)
         nursery.cancel_scope.cancel("FrontRow is closed")

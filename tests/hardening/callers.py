@@ -40,6 +40,7 @@ GET /api/frontrow/venues
 GET /api/frontrow/venues/{venue_id}
 GET /api/gateway/events
 GET /api/gateway/stats
+GET /api/liveboard/faults
 GET /api/liveboard/figures
 GET /api/liveboard/rooms
 GET /api/raft/events
@@ -87,12 +88,13 @@ GET /writing/trio-host
 POST /api/frontrow/comparisons
 POST /api/frontrow/events/{event_id}/best-available
 POST /api/frontrow/events/{event_id}/queue
+POST /api/frontrow/figures/claim
+POST /api/frontrow/figures/sale
 POST /api/frontrow/holds
 POST /api/frontrow/invariants
 POST /api/frontrow/stampede
 POST /api/gateway/proof
 POST /api/gateway/proof/budget
-POST /api/liveboard/faults/crash
 POST /api/liveboard/lookups
 POST /api/liveboard/proof
 POST /api/liveboard/rooms
@@ -171,6 +173,7 @@ POST /api/frontrow/orders/{order_id}/payment
 POST /api/frontrow/payments/events
 POST /api/frontrow/payments/stripe
 POST /api/frontrow/quotes
+POST /api/liveboard/rooms/{room}/crash
 POST /api/liveboard/rooms/{room}/images
 POST /api/liveboard/rooms/{room}/links/{link}
 PUT /api/liveboard/rooms/{room}/kept
@@ -195,6 +198,7 @@ DELETE /api/frontrow/events/{event_id}/queue
 DELETE /api/frontrow/subscriptions/{subscription_id}
 DELETE /api/gateway/keys/{name}
 DELETE /api/gateway/teams/{name}
+DELETE /api/liveboard/storage/{room}
 DELETE /api/raft/kv/{key}
 GET /-/admin
 GET /api/frontrow/operations
@@ -207,6 +211,7 @@ GET /api/gateway/spend
 GET /api/gateway/spend.csv
 GET /api/gateway/teams
 GET /api/gateway/usage
+GET /api/liveboard/storage
 PATCH /api/frontrow/events/{event_id}/queue
 PATCH /api/gateway/keys/{name}
 POST /api/frontrow/chaos
@@ -220,6 +225,7 @@ POST /api/gateway/heal
 POST /api/gateway/keys
 POST /api/gateway/providers/lines
 POST /api/gateway/providers/{name}/test
+POST /api/liveboard/faults/crash
 POST /api/gateway/simulated/{name}/fault
 POST /api/raft/actions
 POST /api/raft/failover

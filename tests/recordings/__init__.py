@@ -21,6 +21,8 @@ class Recording:
     name: str
     record: Callable[[], Awaitable[Any]]
     is_deterministic: bool = True
+    needs_servers: bool = False
+    """The system's own tests compare such a recording, on the servers that they share."""
 
     @property
     def file(self) -> Path:
