@@ -16,10 +16,10 @@ const ROW = 40;
 const LINES = /** @type {Record<string, string>} */ ({
   ready: "solid",
   degraded: "dashed",
-  starting: "dotted",
-  configured: "dotted",
+  starting: "pale",
+  configured: "pale",
   discovered: "gap",
-  stopping: "dotted",
+  stopping: "pale",
   backoff: "gap",
   failed: "gap",
   stopped: "gap",
@@ -123,7 +123,7 @@ function legend() {
   const kinds = /** @type {[string, string][]} */ ([
     ["solid", "serving"],
     ["dashed", "degraded"],
-    ["dotted", "starting or stopping"],
+    ["pale", "starting or stopping"],
     ["gap", "down"],
   ]);
   for (const [kind, meaning] of kinds) {

@@ -31,7 +31,7 @@ export class PercentileStrip extends HTMLElement {
     const table = document.createElement("table");
     table.className = "percentiles";
     const head = document.createElement("tr");
-    head.append(cell("th", ""), cell("th", top > 0 ? `0 – ${span(top)}` : "", "percentile-scale"));
+    head.append(cell("td", ""), top > 0 ? cell("th", `0 – ${span(top)}`, "percentile-scale") : cell("td", "", "percentile-scale"));
     for (const [, name] of this.#columns) head.append(cell("th", name, "number"));
     table.append(head, ...rows.map((row) => this.#row(row, top)));
     this.replaceChildren(table);
