@@ -8,7 +8,20 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from host.api import Card, Command, HealthCheck, Metric, Mount, Page, PluginContext, PluginInfo, Service, Task, hookimpl
+from host.api import (
+    Card,
+    Command,
+    HealthCheck,
+    Metric,
+    Mount,
+    Page,
+    PluginContext,
+    PluginInfo,
+    RateLimit,
+    Service,
+    Task,
+    hookimpl,
+)
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.proxies import proxy_of
 
@@ -22,6 +35,8 @@ BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
 PROOF_S_MAX: Final = 120.0
 """A proof runs for a minute at the most, and its last requests somewhat longer."""
+DEMO_LIMIT: Final = RateLimit(per_s=30, burst=600)
+"""The page's steady stream must not use up a visitor's allowance for the rest of the site."""
 
 
 def _services(config: Settings) -> frozenset[Service]:
@@ -87,11 +102,12 @@ def quartet_setup(ctx: PluginContext) -> "Gateway":
 @hookimpl
 def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Page]:
     """The API of OpenAI's clients, and the gateway's own."""
-    from plugins.gateway.admin import budget_proof, provider_routes, spend_routes
+    from plugins.gateway.admin import provider_routes, spend_routes
     from plugins.gateway.admin.routes import BASE, OPERATIONS
     from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
     from plugins.gateway.api.sdk_paths import with_sdk_paths
     from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
+    from plugins.gateway.demo.routes import DEMO, DEMO_OPERATIONS, PROOF, PROOF_OPERATIONS
     from plugins.gateway.request_log.routes import OPERATIONS as LOG_OPERATIONS
 
     slow_s = state.settings.clocks.total + 30
@@ -138,9 +154,10 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
         )
     own = (*OPERATIONS, *LOG_OPERATIONS, *spend_routes.OPERATIONS, *provider_routes.OPERATIONS)
     yield Mount(BASE, state.admin.router, own, request_timeout_s=PROOF_S_MAX)
-    # One worker runs all proofs, so that only one runs at a time.
+    # One worker runs all proofs, one at a time, and keeps all visitors' demo gateways.
+    yield Mount(PROOF, state.demo.router, PROOF_OPERATIONS, request_timeout_s=PROOF_S_MAX, workers="one")
     yield Mount(
-        f"{BASE}/proof", state.admin.router, budget_proof.OPERATIONS, request_timeout_s=PROOF_S_MAX, workers="one"
+        DEMO, state.demo.router, DEMO_OPERATIONS, request_timeout_s=PROOF_S_MAX, rate_limit=DEMO_LIMIT, workers="one"
     )
     yield Page("/gateway", "Gateway", WEB, context=state.admin.page, nav=True)
     yield Page("/gateway/requests", "Requests", WEB, "requests.html", request_context=state.requests.search_page)
@@ -186,9 +203,9 @@ def quartet_card(ctx: PluginContext, state: "Gateway") -> Card:
         hard_thing="Answers while an AI provider is down",
         promise="A provider dies under load. No request fails before its first token; a stream that is cut says so.",
         figures=state.figures,
-        proof_url="/api/gateway/proof",
+        proof_url="/api/gateway/proof" if state.settings.has_demo else "",
         proof_body={"rate": 200, "seconds": 3},
-        proves_at_start=True,
+        proves_at_start=state.settings.has_demo,
     )
 
 

@@ -4,24 +4,22 @@ import os
 import socket
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
 from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport
-from plugins.gateway.admin.budget_proof import BudgetProof
 from plugins.gateway.admin.dashboard import Dashboard
-from plugins.gateway.admin.proof import ROUTE, Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
-from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.admin.routes import AdminRoutes, require_demo
 from plugins.gateway.admin.spend_routes import SpendRoutes
 from plugins.gateway.admin.stats import Stats
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
 from plugins.gateway.api.generation import generation
 from plugins.gateway.api.keyed_routes import KeyedRoutes
-from plugins.gateway.api.response_routes import Responses
+from plugins.gateway.api.response_routes import VISITORS, Responses
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.batch.service import Batches
 from plugins.gateway.budgets.books import Book
@@ -31,9 +29,11 @@ from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.core.dialects.table import Dialect
-from plugins.gateway.core.errors import ApiError
-from plugins.gateway.keys.admission import TENANT, Admission
+from plugins.gateway.core.usage import Usage
+from plugins.gateway.demo.keyless import Keyless
+from plugins.gateway.demo.routes import DemoRoutes
+from plugins.gateway.demo.sandbox import simulated_providers
+from plugins.gateway.keys.admission import Admission
 from plugins.gateway.keys.limits import LocalLimits, SharedLimits
 from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.providers.proxies import proxy_of
@@ -44,7 +44,6 @@ from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.responses.store import ResponseStore
 from plugins.gateway.shared_redis import SharedRedis
-from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.workers import Workers
 
@@ -56,19 +55,10 @@ if TYPE_CHECKING:
 METRICS_INTERVAL_S: Final = 1.0
 IDLE_MAX: Final = 256
 """Connections kept open for the next request."""
-SIMULATED: Final[tuple[tuple[str, Dialect], ...]] = (
-    ("simulated", "openai"),
-    ("simulated-b", "anthropic"),
-    ("simulated-c", "gemini"),
-    ("simulated-d", "bedrock"),
-    # The proof breaks these, so that it never breaks what somebody else is looking at.
-    ("proof-primary", "openai"),
-    ("proof-backup", "anthropic"),
-)
 _FIXED: Final[tuple[Callable[[Settings], Any], ...]] = (
     lambda settings: (settings.use_postgres, settings.use_redis),
     lambda settings: (settings.upstream_connections_max, settings.body_bytes_max, settings.clocks.total),
-    lambda settings: settings.simulated.enabled == "off",
+    lambda settings: (settings.simulated.enabled == "off", settings.demo),
     lambda settings: (settings.traces, settings.cache.semantic, settings.batches),
     lambda settings: settings.tool_servers,
 )
@@ -85,7 +75,7 @@ class Gateway:
         settings: Settings = ctx.config
         workers = Workers(ctx)
         postgres = ctx.postgres if settings.use_postgres else None
-        self.simulated = _simulated(settings)
+        self.simulated = {} if settings.simulated.enabled == "off" else simulated_providers(settings.simulated)
         self.telemetry = Telemetry(ctx.metrics, now_ms)
         mark = ctx.shared_dir / "has-had-keys"
         self.admission = Admission(
@@ -100,7 +90,7 @@ class Gateway:
         relies_on_postgres = "use_postgres" in settings.model_fields_set or stored_mark.exists()
         self.starts_without_postgres = settings.use_postgres and not relies_on_postgres
         self._configure_budgets(settings)
-        self.telemetry.bill = self.keys.bill
+        self.telemetry.bill = self._bill
         most = settings.upstream_connections_max
         self.proxy = proxy_of(os.environ)
         self.transport = TrioTransport(
@@ -132,7 +122,8 @@ class Gateway:
         )
         self.current = generation(settings, self._shared)
         self._retries_refused_before = 0
-        self.proof = Proof(self._serve_proof, self.simulated.get("proof-primary"), self.keys.require_loaded)
+        self.keyless = Keyless(settings, self._shared, workers.below("keyless"), ctx.draining)
+        self.demo = DemoRoutes(ctx, lambda: self.settings)
         connect = connect_directly if self.proxy is None else self.proxy.connect
         opener = SessionOpener(connect, lambda: self.settings.clocks.connect, self.telemetry.upstream_failed)
         self.realtime = Realtime(
@@ -149,12 +140,11 @@ class Gateway:
             self.keyed.add("POST", "/mcp", self.mcp.serve)
         stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current)
         self._dashboard = Dashboard(stats, PublicView(self.simulated), workers)
-        self.admin = AdminRoutes(ctx, self._dashboard, workers, self.store, self.proof, self.keys, self.simulated)
+        self.admin = AdminRoutes(ctx, self._dashboard, workers, self.store, self.keys, self.simulated)
         self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin)
         router, is_admin = self.admin.router, self.admin.is_admin
         self.spend = SpendRoutes(ctx, self.keys, router, is_admin)
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared, router, is_admin)
-        self.budget_proof = BudgetProof(self.proof, self.keys, self._shared, router)
 
     @property
     def settings(self) -> Settings:
@@ -163,6 +153,8 @@ class Gateway:
 
     def serve_v1(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
         """The app of `/v1`: each request goes the ways of the configuration that it begins under."""
+        if not self.admission.needs_keys and self.keyless.serves(scope):
+            return self.keyless(scope, receive, send)
         return self.current.api(scope, receive, send)
 
     def reconfigure(self, settings: Settings) -> bool:
@@ -184,6 +176,7 @@ class Gateway:
         self.request_log.configure(settings.request_log)
         self._retries_refused_before += before.pipeline.retry_budget.refused_count
         self.current = generation(settings, self._shared, before)
+        self.keyless.configure(settings)
         return True
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -205,6 +198,8 @@ class Gateway:
                 nursery.start_soon(self.request_log.run)
             if self.mcp is not None:
                 await nursery.start(self.mcp.run)
+            await nursery.start(self.keyless.sandbox.run)
+            await nursery.start(self.demo.visits.run)
             nursery.start_soon(self._disconnects.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._keep_metrics)
@@ -226,12 +221,13 @@ class Gateway:
             Figure("from a provider, 99th percentile", self.telemetry.provider_p99_ms(), "ms", at),
         ]
 
-    def _serve_proof(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
-        """The proof's requests need no key, unless the operator has given the name of their route to real providers."""
-        with suppress(ApiError):
-            if self.current.targets.resolve(ROUTE).is_simulated:
-                scope[TENANT] = ""
-        return self.serve_v1(scope, receive, send)
+    async def demo_refusal(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """An app for the paths of a demo that is off."""
+        require_demo(self.settings)
+
+    def _bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None) -> None:
+        if tenant != VISITORS:
+            self.keys.bill(tenant, model, usage, cost_nano_usd, team)
 
     def _book(self, postgres: "Postgres | None") -> Book | None:
         if postgres is not None:
@@ -310,19 +306,3 @@ def _mcp(ctx: PluginContext, request_log: RequestLog) -> "McpEndpoint | None":
         request_log=request_log,
         is_leader=lambda: ctx.siblings.is_leader,
     )
-
-
-def _simulated(settings: Settings) -> dict[str, SimulatedProvider]:
-    given = settings.simulated
-    if given.enabled == "off":
-        return {}
-    return {
-        name: SimulatedProvider(
-            name,
-            dialect,
-            first_token_s=given.first_token,
-            token_interval_s=given.token_interval,
-            now_unix_s=time.time,
-        )
-        for name, dialect in SIMULATED
-    }

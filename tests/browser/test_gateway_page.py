@@ -7,7 +7,6 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-import httpx
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
@@ -120,7 +119,7 @@ def test_playground_says_why_a_request_bypassed_the_cache(page: Page) -> None:
 
 def test_playground_names_the_provider_of_a_stream_that_began_with_keep_alives(open_page: Open, host_url: str) -> None:
     page = live(open_page)
-    httpx.post(f"{host_url}/api/gateway/simulated/simulated/fault", json={"kind": "hang", "duration": 5}, timeout=30)
+    page.request.post(f"{host_url}/api/gateway/demo/simulated/simulated/fault", data={"kind": "hang", "duration": 5})
     ask(page, "Worth the wait.")
     expect(answer_state(page)).to_have_attribute("data-state", "done")
     expect(answer_state(page)).to_have_text("Worth the wait.")
@@ -137,7 +136,7 @@ def test_stream_of_requests_goes_on_while_the_primary_dies_and_comes_back(page: 
     expect_count(page, "fellBack", 3)
     heal(page)
     expect(primary(page)).to_have_attribute("data-breaker", "closed")
-    expect(page.get_by_role("log")).to_contain_text("closed → open")
+    expect(page.get_by_role("log")).to_contain_text("healthy → paused")
     page.get_by_role("button", name="Stop the stream").click()
     expect(page.locator("steady-stream [data-note]")).to_contain_text("0 failed")
     assert counted(page, "failed") == 0
@@ -161,7 +160,7 @@ def test_failure_at_the_client_breaks_the_claim(open_page: Open) -> None:
         '{"error": {"message": "nobody could answer", "type": "api_error", "param": null, "code": "upstream_error"}}'
     )
     page.route(
-        "**/v1/chat/completions",
+        "**/demo/chat/completions",
         lambda route: route.fulfill(status=502, body=problem, content_type="application/json"),
     )
     page.get_by_role("button", name=STEADY).click()
@@ -243,7 +242,7 @@ def test_lost_stream_is_told_and_comes_back(open_page: Open) -> None:
 def test_page_says_something_before_its_script_runs(open_page: Open) -> None:
     page = open_page("/gateway", java_script_enabled=False).page
     expect(page.locator(".target").first).to_contain_text("simulated")
-    expect(page.locator(".target").first).to_contain_text("closed")
+    expect(page.locator(".target").first).to_contain_text("healthy")
     expect(page.get_by_role("button", name=PROVE)).to_be_disabled()
     expect(page.locator("#client-code section")).to_have_count(4)
 

@@ -26,6 +26,7 @@ GET /api/frontrow/events/{event_id}/queue
 GET /api/frontrow/events/{event_id}/queue/lottery
 GET /api/frontrow/events/{event_id}/seats
 GET /api/frontrow/events/{event_id}/state
+GET /api/frontrow/faults
 GET /api/frontrow/invariants
 GET /api/frontrow/runs
 GET /api/frontrow/runs/{run_id}
@@ -38,6 +39,8 @@ GET /api/frontrow/shop/logo.png
 GET /api/frontrow/venue-schema
 GET /api/frontrow/venues
 GET /api/frontrow/venues/{venue_id}
+GET /api/gateway/demo/events
+GET /api/gateway/demo/stats
 GET /api/gateway/events
 GET /api/gateway/stats
 GET /api/liveboard/faults
@@ -93,11 +96,15 @@ POST /api/frontrow/figures/sale
 POST /api/frontrow/holds
 POST /api/frontrow/invariants
 POST /api/frontrow/stampede
+POST /api/gateway/demo/chat/completions
+POST /api/gateway/demo/heal
+POST /api/gateway/demo/simulated/{name}/fault
 POST /api/gateway/proof
 POST /api/gateway/proof/budget
 POST /api/liveboard/lookups
 POST /api/liveboard/proof
 POST /api/liveboard/rooms
+POST /api/raft/failover
 POST /api/raft/recordings
 POST /api/raft/recordings/{id}/branch
 POST /api/raft/replays
@@ -228,7 +235,6 @@ POST /api/gateway/providers/{name}/test
 POST /api/liveboard/faults/crash
 POST /api/gateway/simulated/{name}/fault
 POST /api/raft/actions
-POST /api/raft/failover
 POST /api/raft/kv/sessions
 PUT /api/frontrow/events/{event_id}/queue
 PUT /api/frontrow/events/{event_id}/sale

@@ -143,10 +143,10 @@ test("what is heard of in its middle only, or after its end, is no spark", () =>
 });
 
 test("breakers, routes and outcomes are said in words", () => {
-  assert.equal(breakerWords({ breaker: "closed", retry_in_ms: 0 }), "closed");
-  assert.equal(breakerWords({ breaker: "open", retry_in_ms: 2900 }), "open, a probe in 3\u202fs");
-  assert.equal(breakerWords({ breaker: "open", retry_in_ms: 0 }), "open, a probe is next");
-  assert.equal(breakerWords({ breaker: "half_open", retry_in_ms: 0 }), "half open, one probe under way");
+  assert.equal(breakerWords({ breaker: "closed", retry_in_ms: 0 }), "healthy");
+  assert.equal(breakerWords({ breaker: "open", retry_in_ms: 2900 }), "paused, next test in 3\u202fs");
+  assert.equal(breakerWords({ breaker: "open", retry_in_ms: 0 }), "paused, the next request tests it");
+  assert.equal(breakerWords({ breaker: "half_open", retry_in_ms: 0 }), "testing with one request");
   const failed = [{ target: "a/x", cause: "rate_limit" }];
   assert.equal(routeWords({ cache: "miss", provider: "b", attempts: 2 }, failed), "a (rate limit) → b");
   assert.equal(routeWords({ cache: "miss", provider: "b", attempts: 2 }), "b, try 2");
@@ -167,7 +167,6 @@ test("targets keep their order whoever was used last, those of the proof first, 
   assert.deepEqual(normal({ targets: targets.toReversed() }).targets.map(({ id }) => id), status.targets.map(({ id }) => id));
   assert.deepEqual(status.targets.map(({ fault, fault_for_s }) => [fault, fault_for_s]), [["", 0], ["", 0], ["", 0], ["cut", 7]]);
   assert.deepEqual(status.targets.map(isOfProof), [true, true, false, false]);
-  assert.deepEqual(status.simulated, ["simulated-b"]);
 });
 
 test("what bypasses the cache says nothing of how often it hits", () => {
@@ -213,7 +212,7 @@ test("money keeps the digits that it needs", () => {
 test("a status with nothing in it is empty, not an error", () => {
   for (const document of [null, undefined, {}, { targets: "x" }]) {
     const status = normal(document);
-    assert.deepEqual([status.targets, status.latest, status.models, status.simulated, status.hit_rate], [[], [], [], [], null]);
+    assert.deepEqual([status.targets, status.latest, status.models, status.simulatedModels, status.hit_rate], [[], [], [], [], null]);
   }
   assert.deepEqual(stepsOf(null), []);
 });

@@ -1,23 +1,15 @@
-// <break-it>: chooses one of the simulated providers and offers the faults that it can be told to have.
+// <break-it>: chooses one of the demo gateway's providers and offers the faults that it can be told to have.
 
 import { FaultBar } from "/assets/components/fault-bar.js";
 import { FAULTS, faultUrl, HEAL_URL, LASTS_S } from "./faults.js";
+import { announce, DEMO_PROVIDERS } from "./source.js";
 
 export class BreakIt extends HTMLElement {
-  /** @type {string} */
-  #shown = "";
-
-  /** @param {readonly string[]} providers the simulated ones, in the order in which they are tried */
-  offer(providers) {
-    const key = providers.join("\n");
-    if (key === this.#shown) return;
-    this.#shown = key;
-    const group = /** @type {HTMLFieldSetElement} */ (this.querySelector("[data-providers]"));
-    group.hidden = providers.length === 0;
-    /** @type {HTMLElement} */ (this.querySelector("[data-none]")).hidden = providers.length > 0;
-    const legend = group.querySelector("legend");
-    group.replaceChildren(...(legend === null ? [] : [legend]), ...providers.map((name, place) => this.#choice(name, place === 0)));
-    this.#offerFaults(providers[0] ?? "");
+  connectedCallback() {
+    const choices = DEMO_PROVIDERS.map((name, place) => this.#choice(name, place === 0));
+    this.querySelector("[data-providers]")?.append(...choices);
+    this.#offerFaults(DEMO_PROVIDERS[0] ?? "");
+    this.addEventListener("fault", () => announce(this, "demo"));
   }
 
   /**
@@ -39,11 +31,10 @@ export class BreakIt extends HTMLElement {
     return label;
   }
 
-  /** @param {string} provider "" offers nothing */
+  /** @param {string} provider */
   #offerFaults(provider) {
     const bar = this.querySelector("fault-bar");
     if (!(bar instanceof FaultBar)) return;
-    bar.hidden = provider === "";
     const faults = FAULTS.map(({ kind, label, effect }) => ({
       label,
       effect,
@@ -51,7 +42,7 @@ export class BreakIt extends HTMLElement {
       url: faultUrl(provider),
       body: { kind, duration: LASTS_S },
     }));
-    bar.offer(faults, { label: "Heal all", effect: "every simulated provider", lasts: "at\u00a0once", url: HEAL_URL });
+    bar.offer(faults, { label: "Heal all", effect: "every provider of your demo", lasts: "at\u00a0once", url: HEAL_URL });
   }
 }
 

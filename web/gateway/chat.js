@@ -3,8 +3,7 @@
 import { retryAfter_ms } from "../assets/backoff.js";
 import { Problem } from "../assets/fetch.js";
 import { EventParser } from "../assets/sse.js";
-
-const URL_PATH = "/v1/chat/completions";
+import { CHAT } from "./source.js";
 
 /**
  * @typedef {object} Question
@@ -14,6 +13,7 @@ const URL_PATH = "/v1/chat/completions";
  * @property {number | null} [temperature] 0 by default; null leaves it to the provider
  * @property {boolean} [isFresh] the cache may not answer it
  * @property {string} [key] a virtual key, where the gateway wants one
+ * @property {import("./source.js").Source} [source] the real gateway by default
  *
  * @typedef {object} Answer
  * @property {string} text
@@ -44,11 +44,12 @@ const URL_PATH = "/v1/chat/completions";
  * @throws {Problem} when there is no answer, or only a part of one
  * @throws {DOMException} AbortError when `signal` was the cause
  */
-export async function ask({ model, messages, stream, temperature = 0, isFresh = false, key = "" }, { onHead, onText, signal } = {}) {
+export async function ask({ model, messages, stream, temperature = 0, isFresh = false, key = "", source = "real" }, { onHead, onText, signal } = {}) {
   const began = performance.now();
   const response = await send(JSON.stringify({ model, messages, temperature: temperature ?? undefined, stream, ...(stream ? { stream_options: { include_usage: true } } : {}) }), {
     isFresh,
     key,
+    source,
     signal,
   });
   let head = headOf(response.headers);
@@ -206,12 +207,12 @@ async function readEvents(response, reading, onFirstEvent) {
 
 /**
  * @param {string} body
- * @param {{isFresh: boolean, key: string, signal: AbortSignal | undefined}} options
+ * @param {{isFresh: boolean, key: string, source: import("./source.js").Source, signal: AbortSignal | undefined}} options
  * @returns {Promise<Response>}
  */
-async function send(body, { isFresh, key, signal }) {
+async function send(body, { isFresh, key, source, signal }) {
   try {
-    return await fetch(URL_PATH, {
+    return await fetch(CHAT[source], {
       method: "POST",
       body,
       headers: {

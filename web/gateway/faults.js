@@ -1,6 +1,8 @@
 // What a simulated provider can be told to do wrong, in words for a button. Pure.
 
-export const HEAL_URL = "/api/gateway/heal";
+import { API } from "./source.js";
+
+export const HEAL_URL = `${API.demo}/heal`;
 /** A fault heals by itself, for whoever leaves the page without healing it. */
 export const LASTS_S = 20;
 
@@ -19,5 +21,5 @@ export const FAULTS = /** @type {const} */ ([
  * @returns {string} where it is told to fail
  */
 export function faultUrl(provider) {
-  return `/api/gateway/simulated/${encodeURIComponent(provider)}/fault`;
+  return `${API.demo}/simulated/${encodeURIComponent(provider)}/fault`;
 }

@@ -1,4 +1,4 @@
-// The page /gateway: one stream from the gateway feeds lanes, figures, lists and the proof.
+// The page /gateway: one stream, from the real or the demo gateway, feeds lanes, figures, lists and the proof.
 
 import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
@@ -13,35 +13,39 @@ import { retryImport, wanted } from "/assets/wanted.js";
 import { LanePicture } from "./lane-picture.js";
 import { GatewayProof } from "./proof.js";
 import { RequestList, ROWS_MAX } from "./request-list.js";
+import { API } from "./source.js";
 import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js";
 import { TargetList } from "./target-list.js";
-import { bytes, linkWords, money } from "./words.js";
+import { bytes, linkWords, money, STATE_WORDS } from "./words.js";
 
-const API = "/api/gateway";
 const RUNNING = new Set(["ready", "degraded"]);
-/** For so long the proof's providers keep their lanes after it. */
+/** For so long the proof's providers keep the lanes after it. */
 const PROOF_LINGERS_MS = 8000;
 
 const stage = element(".stage", HTMLElement);
 const picture = element("lane-picture", LanePicture);
 const problems = element("main problem-note", ProblemNote);
-const proof = element("gateway-proof", GatewayProof);
+/** Null where the demo is off. */
+const proof = document.querySelector("gateway-proof") === null ? null : element("gateway-proof", GatewayProof);
 const targets = new TargetList(element(".targets", HTMLElement), (rows) => {
   picture.rows = rows;
 });
 const requests = new RequestList(element("#request-list", HTMLElement));
 const moves = element("event-log", EventLog);
 
-/** @type {Map<string, string>} the breakers' states as last heard */
+/** @type {Map<string, import("./status.js").BreakerState>} the breakers' states as last heard */
 const breakers = new Map();
 /** @type {import("./status.js").GatewayRequest[]} newest first */
 let latest = [];
 const tries = new Tries();
-const pace = new Pace();
+let pace = new Pace();
+/** @type {import("./source.js").Source} */
+let source = "real";
 let proofSeen_ms = -Infinity;
-let proofRequests = 0;
+/** @type {number | null} */
+let proofRequests = null;
 let pluginState = "ready";
-/** @type {import("./status.js").Status | null} */
+/** @type {import("./status.js").Status | null} of the real gateway */
 let lastStatus = null;
 /** @type {typeof import("./below.js") | null} null until somebody gets near to it */
 let below = null;
@@ -49,17 +53,27 @@ let below = null;
 let shownProblem = null;
 
 element("[data-base]", HTMLElement).textContent = `${location.origin}/v1`;
-proof.problems = problems;
-proof.enabled = true;
-proof.addEventListener("proving", () => {
-  proofSeen_ms = performance.now();
-  stage.scrollIntoView({ block: "nearest" });
-});
+if (proof !== null) {
+  proof.problems = problems;
+  proof.enabled = true;
+  proof.addEventListener("proving", () => {
+    watch("demo");
+    proofSeen_ms = performance.now();
+    proof.scrollIntoView({ block: "start" });
+  });
+  const sources = element("[data-sources]", HTMLFieldSetElement);
+  sources.disabled = false;
+  sources.addEventListener("change", () => watch(element("[name=source]:checked", HTMLInputElement).value === "demo" ? "demo" : "real"));
+  document.addEventListener("using", (event) => {
+    proofSeen_ms = -Infinity;
+    watch(/** @type {CustomEvent} */ (event).detail);
+  });
+}
 
-const stream = new Stream(`${API}/events`, { onEvent: heard, onState: showLink });
+let stream = new Stream(`${API[source]}/events`, { onEvent: heard, onState: showLink });
 setInterval(() => showLink(stream.state), 1000);
 
-void wanted([".break", "budget-proof", "gateway-playground", "#client-code"].map((selector) => element(selector, HTMLElement))).then(async () => {
+void wanted([...document.querySelectorAll(".break, budget-proof, gateway-playground, #client-code")]).then(async () => {
   below = await retryImport(() => import("./below.js"));
   below.enable(RUNNING.has(pluginState));
   if (lastStatus !== null) below.show(lastStatus);
@@ -72,6 +86,19 @@ follow({
   },
 });
 
+/** @param {import("./source.js").Source} chosen the gateway that lanes, figures and lists show from now on */
+function watch(chosen) {
+  if (chosen === source) return;
+  source = chosen;
+  element(`[name=source][value=${source}]`, HTMLInputElement).checked = true;
+  stream.close();
+  breakers.clear();
+  pace = new Pace();
+  proofRequests = null;
+  showRequests([]);
+  stream = new Stream(`${API[source]}/events`, { onEvent: heard, onState: showLink });
+}
+
 /** @param {import("/assets/sse.js").ServerEvent} event */
 function heard({ type, data }) {
   if (type === "stats") showStatus(normal(JSON.parse(data)));
@@ -80,7 +107,7 @@ function heard({ type, data }) {
     const steps = stepsOf(JSON.parse(data));
     picture.hear(steps);
     tries.hear(steps);
-    proof.hear(steps);
+    proof?.hear(steps);
   }
 }
 
@@ -102,6 +129,7 @@ function showStatus(status) {
   ];
   element("[data-cache]", HTMLElement).textContent = status.cache === null ? "" : `${counted(status.cache.entries, "answer")}, ${bytes(status.cache.bytes)}`;
   showTargets(status.targets);
+  if (source !== "real") return;
   lastStatus = status;
   below?.show(status);
 }
@@ -109,10 +137,10 @@ function showStatus(status) {
 /** @param {readonly import("./status.js").Target[]} all */
 function showTargets(all) {
   const ofProof = all.filter(isOfProof).reduce((sum, target) => sum + target.requests, 0);
-  if (ofProof !== proofRequests) proofSeen_ms = performance.now();
+  if (proofRequests !== null && ofProof !== proofRequests) proofSeen_ms = performance.now();
   proofRequests = ofProof;
-  const isProving = performance.now() - proofSeen_ms < PROOF_LINGERS_MS;
-  const shown = all.filter((target) => isProving || !isOfProof(target));
+  const isProving = source === "demo" && performance.now() - proofSeen_ms < PROOF_LINGERS_MS;
+  const shown = all.filter((target) => isProving === isOfProof(target));
   targets.show(shown);
   element("[data-no-targets]", HTMLElement).hidden = shown.length > 0;
   for (const target of all) noteBreaker(target);
@@ -128,8 +156,9 @@ function showRequests(all) {
 /** Fills in what happened while nothing was heard. */
 async function catchUp() {
   try {
-    const { data } = await requestJson(`${API}/stats`);
-    showRequests(normal(data).latest);
+    const asked = source;
+    const { data } = await requestJson(`${API[asked]}/stats`);
+    if (asked === source) showRequests(normal(data).latest);
   } catch {
     // The stream brings what comes from now on.
   }
@@ -141,7 +170,7 @@ function noteBreaker({ id, breaker, last_failure }) {
   breakers.set(id, breaker);
   if (before === undefined || before === breaker) return;
   const why = breaker === "open" && last_failure !== "" ? ` (${last_failure.replaceAll("_", " ")})` : "";
-  moves.add({ text: `${id}: ${before.replace("_", " ")} → ${breaker.replace("_", " ")}${why}`, voice: "gateway" });
+  moves.add({ text: `${id}: ${STATE_WORDS[before]} → ${STATE_WORDS[breaker]}${why}`, voice: "gateway" });
 }
 
 /** @param {import("/assets/stream.js").StreamState} state */
@@ -164,7 +193,7 @@ function showPlugin(state, reason) {
   const wasDown = !RUNNING.has(pluginState);
   pluginState = state;
   const isUp = RUNNING.has(state);
-  proof.enabled = isUp;
+  if (proof !== null) proof.enabled = isUp;
   below?.enable(isUp);
   if (!isUp) {
     showProblem(new Problem({ kind: "http", status: 503, detail: `The gateway is ${state}${reason === "" ? "" : `: ${reason}`}.` }));

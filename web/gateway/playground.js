@@ -1,10 +1,11 @@
-// <gateway-playground>: asks /v1/chat/completions and shows the answer as it arrives, with who gave it and how fast.
+// <gateway-playground>: asks the real or the demo gateway and shows the answer as it arrives, with who gave it and how fast.
 
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { Problem } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { bypassWords } from "./cache-words.js";
 import { ask } from "./chat.js";
+import { announce, DEMO_MODELS } from "./source.js";
 import { refusalWords } from "./words.js";
 
 const FIRST_QUESTION = "Say in one sentence what happens to a request when its provider fails.";
@@ -30,6 +31,8 @@ export class GatewayPlayground extends HTMLElement {
   #problems = new ProblemNote();
   #stopping = new AbortController();
   #isBuilt = false;
+  /** @type {readonly string[]} the models that the demo gateway answers */
+  #demoModels = [];
 
   connectedCallback() {
     if (this.#isBuilt) return;
@@ -37,21 +40,16 @@ export class GatewayPlayground extends HTMLElement {
     this.#build();
   }
 
-  /** @param {string} model the one to begin with */
-  set model(model) {
-    if (this.#model.value === "" && document.activeElement !== this.#model) this.#model.value = model;
-  }
-
-  /** @param {readonly string[]} names those to offer; others may be typed */
-  set models(names) {
+  /** @param {Pick<import("./status.js").Status, "models" | "simulatedModels">} offered at /v1; others may be typed */
+  offer({ models, simulatedModels }) {
+    const real = models.filter((name) => !simulatedModels.includes(name));
+    this.#demoModels = this.hasAttribute("data-demo") ? DEMO_MODELS.filter((name) => !real.includes(name)) : [];
+    const names = [...new Set([...models, ...this.#demoModels])];
     if (names.join("\n") === [...this.#models.options].map(({ value }) => value).join("\n")) return;
     this.#models.replaceChildren(...names.map((name) => new Option(name, name)));
-  }
-
-  /** @param {boolean} isSimulated nobody but simulated models answers here */
-  set simulated(isSimulated) {
-    this.#hint.hidden = !isSimulated;
-    if (isSimulated && this.#question.value === FIRST_QUESTION) this.#question.value = FIRST_ECHO;
+    if (this.#model.value === "") this.#model.value = names[0] ?? "";
+    this.#hint.hidden = names.length === real.length;
+    if (!real.includes(this.#model.value) && !this.#hint.hidden && this.#question.value === FIRST_QUESTION) this.#question.value = FIRST_ECHO;
   }
 
   /** @param {boolean} isOn */
@@ -140,8 +138,10 @@ export class GatewayPlayground extends HTMLElement {
       isFresh: this.#fresh.input.checked,
       key: this.#key.value.trim(),
     };
+    const source = question.key === "" && this.#demoModels.includes(question.model) ? "demo" : "real";
+    announce(this, source);
     try {
-      const answer = await ask(question, {
+      const answer = await ask({ ...question, source }, {
         signal: mine.signal,
         onHead: (head) => isMine() && this.#show([["Provider", head.provider || "–"], ["Cache", head.cache || "–"]]),
         onText: (text) => isMine() && this.#answer.append(text),

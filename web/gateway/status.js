@@ -48,8 +48,8 @@ const OF_THE_PROOF = "proof-";
  * @property {Record<"hit" | "miss" | "first_token", {p50_ms: number | null, p99_ms: number | null}>} latency of the last minute
  * @property {{entries: number, bytes: number} | null} cache
  * @property {string[]} models
+ * @property {string[]} simulatedModels those of `models` that are known to need no real provider
  * @property {Target[]} targets
- * @property {string[]} simulated names of the simulated providers that can be broken by hand
  * @property {GatewayRequest[]} latest newest first
  */
 
@@ -74,8 +74,10 @@ export function normal(document) {
     latency: { hit: latency("hit"), miss: latency("miss"), first_token: latency("first_token") },
     cache: document?.cache ?? null,
     models: list(document?.models).map((model) => String(model.id)),
+    simulatedModels: list(document?.models)
+      .filter((model) => model.simulated === true)
+      .map((model) => String(model.id)),
     targets: list(document?.targets).map((target) => targetOf(target, faults.get(target.provider))).sort(inOrder),
-    simulated: simulated.map((each) => String(each.name)).filter((name) => !name.startsWith(OF_THE_PROOF)),
     latest: requestsOf(document?.latest),
   };
 }

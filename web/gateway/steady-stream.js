@@ -1,8 +1,9 @@
-// <steady-stream>: this browser as a client that asks the gateway at a steady rate, and counts.
+// <steady-stream>: this browser as a client that asks its demo gateway at a steady rate, and counts.
 
 import "/assets/components/verdict-mark.js";
 import { count, counted } from "/assets/format.js";
 import { ask } from "./chat.js";
+import { announce, DEMO_PROVIDERS } from "./source.js";
 import { faultOf, questionFor, SteadyClient, verdictOf } from "./steady.js";
 
 const EVERY_MS = 200;
@@ -10,12 +11,6 @@ const EVERY_MS = 200;
 /** @typedef {import("/assets/components/verdict-mark.js").VerdictMark} VerdictMark */
 
 export class SteadyStream extends HTMLElement {
-  /** What is asked for; the page sets it. */
-  model = "";
-  /** The provider that is asked first, "" when that is not known. */
-  first = "";
-  /** Nobody but simulated providers answers; otherwise nothing is sent, for it would cost money. */
-  simulated = false;
   /** @type {SteadyClient | null} */
   #client = null;
   /** @type {ReturnType<typeof setInterval> | undefined} */
@@ -44,7 +39,7 @@ export class SteadyStream extends HTMLElement {
   }
 
   start() {
-    if (!this.simulated) return this.#note("Real providers answer here. A steady stream would spend your money, so this page sends none.");
+    announce(this, "demo");
     const session = Math.random().toString(36).slice(2, 8);
     const isStreamed = /** @type {HTMLInputElement} */ (this.querySelector("[data-streamed]")).checked;
     this.#stopping = new AbortController();
@@ -52,11 +47,11 @@ export class SteadyStream extends HTMLElement {
     const client = new SteadyClient(
       async (number) => {
         const question = questionFor(number, session);
-        const answer = await ask({ model: this.model, messages: [{ role: "user", content: question }], stream: isStreamed }, { signal });
+        const answer = await ask({ source: "demo", model: "demo", messages: [{ role: "user", content: question }], stream: isStreamed }, { signal });
         const fault = faultOf(answer, question);
         if (fault !== "") throw new Error(fault);
         if (answer.cache === "hit") return { from: "cache", isFallback: false };
-        return { from: answer.provider, isFallback: Number(answer.attempts) > 1 || (this.first !== "" && answer.provider !== this.first) };
+        return { from: answer.provider, isFallback: Number(answer.attempts) > 1 || answer.provider !== DEMO_PROVIDERS[0] };
       },
       () => this.#change(),
     );

@@ -10,16 +10,19 @@ const NARROW_SPACE = "\u202f";
  * @typedef {import("./status.js").Failed} Failed
  */
 
+/** The API has the breaker's own terms, in which "closed" is the good state. */
+export const STATE_WORDS = { closed: "healthy", open: "paused", half_open: "testing" };
+
 /**
  * What the breaker of a target does, in words.
  * @param {Pick<Target, "breaker" | "retry_in_ms">} target
  * @returns {string}
  */
 export function breakerWords({ breaker, retry_in_ms }) {
-  if (breaker === "half_open") return "half open, one probe under way";
-  if (breaker !== "open") return "closed";
-  if (retry_in_ms <= 0) return "open, a probe is next";
-  return `open, a probe in ${seconds(retry_in_ms)}`;
+  if (breaker === "half_open") return `${STATE_WORDS.half_open} with one request`;
+  if (breaker !== "open") return STATE_WORDS.closed;
+  if (retry_in_ms <= 0) return `${STATE_WORDS.open}, the next request tests it`;
+  return `${STATE_WORDS.open}, next test in ${seconds(retry_in_ms)}`;
 }
 
 /**

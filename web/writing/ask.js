@@ -4,7 +4,7 @@ import { html, one } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
 
-const URL_PATH = "/v1/chat/completions";
+const URL_PATH = "/api/gateway/demo/chat/completions";
 const TIMEOUT_MS = 60_000;
 
 /**
@@ -20,9 +20,9 @@ export async function ask(section, say) {
     rows.replaceChildren();
     say("Asking …");
     try {
-      const alone = `What does a gateway keep? (${crypto.randomUUID()})`;
+      const alone = `What does a gateway keep? (${mark()})`;
       rows.append(row("first", await answerTo(alone)), row("again", await answerTo(alone)));
-      const together = `And when two ask at once? (${crypto.randomUUID()})`;
+      const together = `And when two ask at once? (${mark()})`;
       const both = await Promise.all([answerTo(together), answerTo(together)]);
       rows.append(...both.map((answer) => row("at once", answer)));
       say("");
@@ -33,6 +33,11 @@ export async function ask(section, say) {
       button.disabled = false;
     }
   });
+}
+
+/** Makes a question new. `crypto.randomUUID` is missing on a site without HTTPS. */
+function mark() {
+  return Math.random().toString(36).slice(2);
 }
 
 /** @param {string} content */

@@ -1,20 +1,18 @@
 """The failover proof: kills a provider under steady load and counts what the clients see.
 
-The requests go through the app that serves `/v1` and bypass the cache. The first of two simulated providers resets
+The requests go through a demo gateway and bypass the cache. The first of two simulated providers resets
 its connections and later returns. No request may fail. A stream that had already begun must end with an error event.
 """
 
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Annotated, Any, Final
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import ASGIApp, HttpProblem
+from host.api import ASGIApp
 from plugins.gateway.admin.inner_client import InnerClient
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
@@ -48,55 +46,28 @@ class _Tally:
 
 
 class Proof:
-    """Runs the proof, one at a time. `require_keys_loaded` raises while the gateway would refuse its requests."""
+    """Runs the proof against `api`, whose route `ROUTE` begins with `primary`. One run at a time may use `primary`."""
 
-    def __init__(
-        self, api: ASGIApp, primary: SimulatedProvider | None, require_keys_loaded: Callable[[], None] = lambda: None
-    ) -> None:
-        self._require_keys_loaded = require_keys_loaded
+    def __init__(self, api: ASGIApp, primary: SimulatedProvider) -> None:
         self.latest: dict[str, Any] | None = None
         self._api = api
         self._primary = primary
-        self._turn = trio.Semaphore(1, max_value=1)
-
-    @contextmanager
-    def turn(self) -> Iterator[None]:
-        """Keep all other proofs from starting.
-
-        Raises:
-            HttpProblem: 429 while another runs, 409 when the simulated providers are switched off.
-            ServiceUnavailable: the stored keys are not loaded yet.
-        """
-        if self._primary is None:
-            raise HttpProblem(409, "the simulated providers are off: set plugins.gateway.simulated.enabled")
-        self._require_keys_loaded()
-        try:
-            self._turn.acquire_nowait()
-        except trio.WouldBlock:
-            raise HttpProblem(429, "a proof is already running", headers={"Retry-After": "5"}) from None
-        try:
-            yield
-        finally:
-            self._turn.release()
 
     async def run(self, request: ProofRequest) -> dict[str, Any]:
-        """Run it and return its result. Raises like `turn`."""
-        with self.turn():
-            primary = self._primary
-            assert primary is not None, "there is no turn without the simulated providers"
-            began = trio.current_time()
-            tally = _Tally()
+        """Run it and return its result."""
+        primary = self._primary
+        began = trio.current_time()
+        tally = _Tally()
+        primary.heal()
+        try:
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._kill_and_heal, primary, request.seconds)
+                for number in range(round(request.rate * request.seconds)):
+                    await trio.sleep_until(began + number / request.rate)
+                    nursery.start_soon(self._ask, number, tally)
+        finally:
             primary.heal()
-            try:
-                async with trio.open_nursery() as nursery:
-                    nursery.start_soon(self._kill_and_heal, primary, request.seconds)
-                    for number in range(round(request.rate * request.seconds)):
-                        await trio.sleep_until(began + number / request.rate)
-                        nursery.start_soon(self._ask, number, tally)
-            finally:
-                primary.heal()
-            elapsed_ms = (trio.current_time() - began) * 1000
-        self.latest = _result(request, tally, elapsed_ms)
+        self.latest = _result(request, tally, (trio.current_time() - began) * 1000)
         return self.latest
 
     async def _kill_and_heal(self, primary: SimulatedProvider, seconds: float) -> None:

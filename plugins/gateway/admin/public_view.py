@@ -8,7 +8,7 @@ from collections.abc import Collection
 from hashlib import blake2s
 from typing import Any, Final
 
-_PUBLIC_NAMES: Final = ("", "demo", "proof", "proof-budget/story")
+_PUBLIC_NAMES: Final = ("", "demo", "proof")
 
 
 class PublicView:

@@ -6,9 +6,8 @@ from typing import Any, Final
 from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, changed
-from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.cache.store import Store
-from plugins.gateway.config.settings import TeamSettings
+from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyManager, NewKey
 from plugins.gateway.keys.teams import NAME
 from plugins.gateway.simulated.faults import Fault
@@ -16,11 +15,10 @@ from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.workers import Workers
 
 BASE: Final = "/api/gateway"
-_OFF: Final = "The simulated providers are off"
 NOT_STORED: Final = (
     "Storage is switched off, so a restart deletes this {}. Set plugins.gateway.use_postgres = true to keep it."
 )
-_NO_PROVIDER: Final = "No such simulated provider"
+NO_PROVIDER: Final = "No such simulated provider"
 
 OPERATIONS: Final = (
     Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The current figures"}),
@@ -32,17 +30,10 @@ OPERATIONS: Final = (
     ),
     Operation(
         "POST",
-        f"{BASE}/proof",
-        "Kill a provider in the middle of traffic and count the errors that clients see",
-        request=ProofRequest,
-        responses={200: "The result, with its verdict", 409: _OFF, 429: "Another proof is under way"},
-    ),
-    Operation(
-        "POST",
         f"{BASE}/simulated/{{name}}/fault",
         "Give a simulated provider a fault",
         request=Fault,
-        responses={200: "The fault", 404: _NO_PROVIDER},
+        responses={200: "The fault", 404: NO_PROVIDER},
         admin=True,
     ),
     Operation("POST", f"{BASE}/heal", "Make all simulated providers healthy", responses={200: "Healed"}, admin=True),
@@ -91,6 +82,12 @@ OPERATIONS: Final = (
 )
 
 
+def require_demo(settings: Settings) -> None:
+    """Raise `HttpProblem` 404 if the gateway runs for real work only."""
+    if not settings.demo:
+        raise HttpProblem(404, "the demo is off: plugins.gateway.demo is false")
+
+
 class AdminRoutes:
     """The handlers, over one run of the gateway."""
 
@@ -100,7 +97,6 @@ class AdminRoutes:
         dashboard: Dashboard,
         workers: Workers,
         store: Store,
-        proof: Proof,
         keys: KeyManager,
         simulated: dict[str, SimulatedProvider],
     ) -> None:
@@ -108,7 +104,6 @@ class AdminRoutes:
         self._dashboard = dashboard
         self._workers = workers
         self._store = store
-        self._proof = proof
         self._keys = keys
         self._simulated = simulated
         workers.register("set_fault", self._set_fault)
@@ -117,7 +112,6 @@ class AdminRoutes:
         add = self.router.add
         add("GET", f"{BASE}/stats", self.stats)
         add("GET", f"{BASE}/events", self.events)
-        add("POST", f"{BASE}/proof", self.prove)
         add("POST", f"{BASE}/simulated/{{name}}/fault", self.set_fault)
         add("POST", f"{BASE}/heal", self.heal)
         add("POST", f"{BASE}/cache/clear", self.clear_cache)
@@ -137,7 +131,7 @@ class AdminRoutes:
 
     async def page(self, params: Mapping[str, str]) -> Mapping[str, Any]:
         """The page's initial data, shown before its script runs."""
-        return {"gateway": await self._dashboard.document()}
+        return {"gateway": await self._dashboard.document(), "has_demo": self._ctx.config.has_demo}
 
     async def keys_page(self, request: Request) -> Mapping[str, Any]:
         """The data for the keys and teams page."""
@@ -160,22 +154,15 @@ class AdminRoutes:
 
     def is_admin(self, request: Request) -> bool:
         """Whether an administrator asks."""
-        try:
-            self._ctx.require_admin(request.scope)
-        except HttpProblem:
-            return False
-        return True
-
-    async def prove(self, request: Request) -> Response:
-        """Run the proof."""
-        return json_response(await self._proof.run(await request.json(ProofRequest)))
+        return self._ctx.is_admin(request.scope)
 
     async def set_fault(self, request: Request) -> Response:
         """Give a simulated provider a fault."""
+        require_demo(self._ctx.config)
         self._ctx.require_admin(request.scope)
         provider = self._simulated.get(request.params["name"])
         if provider is None:
-            raise HttpProblem(404, _NO_PROVIDER)
+            raise HttpProblem(404, NO_PROVIDER)
         fault = await request.json(Fault)
         await self._workers.call_all("set_fault", [provider.name], fault.model_dump())
         self._ctx.log.info("a simulated provider was told to fail", provider=provider.name, fault=fault.kind)
@@ -183,6 +170,7 @@ class AdminRoutes:
 
     async def heal(self, request: Request) -> Response:
         """Make all simulated providers healthy."""
+        require_demo(self._ctx.config)
         self._ctx.require_admin(request.scope)
         await self._workers.call_all("set_fault", list(self._simulated), {"kind": "none"})
         return json_response({"healed": sorted(self._simulated)})

@@ -75,7 +75,7 @@ class Stats:
             "simulated": [_simulated(provider) for provider in self._simulated.values()],
             "faults": DESCRIPTIONS,
             "models": [
-                {"id": offer.name, "owned_by": offer.owner}
+                {"id": offer.name, "owned_by": offer.owner, "simulated": offer.is_simulated}
                 for offer in current.targets.offers(current.api.found_models)
                 if with_real_models or offer.is_simulated
             ][:MODELS_SHOWN],

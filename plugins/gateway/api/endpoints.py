@@ -32,6 +32,7 @@ from plugins.gateway.api.parsed_request import (
     variant_of,
 )
 from plugins.gateway.api.response_routes import PATH as RESPONSES
+from plugins.gateway.api.response_routes import VISITORS
 from plugins.gateway.api.sending import send_error, send_whole
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.cache.semantic import Probe, SemanticCache, question_of
@@ -53,7 +54,7 @@ MODELS: Final = "/v1/models"
 MEMO_MAX: Final = 20_000
 """Requests whose meaning is remembered by the digest of their bytes: some hundred bytes each."""
 VISITOR_STORED_BYTES_MAX: Final = 64 * 1024
-"""Anybody may use the simulated models of a gateway without keys, and responses are stored for weeks."""
+"""Anybody may use the simulated models of a gateway without keys, and their responses are kept in memory."""
 SHADOWS_MAX: Final = 64
 _WRITTEN_TO: Final = ("conversation", "thread", "container")
 """Members that name state at a provider. A shadow would write into it."""
@@ -84,6 +85,7 @@ class Api:
         self._provider_models = ProviderModels(shared.transport, targets.providers)
         self._responses = shared.responses
         self._read_file = shared.read_file
+        self._check_body = shared.check_body
         self._memo: OrderedDict[bytes, ParsedRequest] = OrderedDict()
         self._shadows = 0
 
@@ -134,7 +136,10 @@ class Api:
             telemetry.in_flight -= 1
             if endpoint:
                 telemetry.finished(record := exchange.record())
-                self._request_log.append(record, exchange.headers, exchange.raw, capture)
+                if exchange.is_stranger:
+                    self._request_log.append_of_stranger(record, scope)
+                else:
+                    self._request_log.append(record, exchange.headers, exchange.raw, capture)
                 if self._spans is not None:
                     self._spans.finished(exchange)
 
@@ -171,6 +176,7 @@ class Api:
             raise ApiError(415, "unsupported_media_type", "send the request as application/json")
         key = self._admission.identify(headers, exchange.scope.get(TENANT))
         exchange.key, exchange.team = key.tenant, key.team_name
+        exchange.is_stranger = key.tenant == VISITORS
         bytes_max = self._settings.body_bytes_max
         exchange.raw = raw = decoded(await read_body(exchange.receive, bytes_max), headers, bytes_max)
         now = now_ms()
@@ -202,6 +208,8 @@ class Api:
     ) -> None:
         headers = exchange.headers
         exchange.model = requested_model(exchange.endpoint, body, headers)
+        if self._check_body is not None:
+            self._check_body(exchange, body)
         route = self._targets.resolve(exchange.model)
         self._admission.check(key, exchange.model, route, exchange.scope, headers)
         self._admission.check_fallbacks(key, body)

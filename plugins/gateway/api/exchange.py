@@ -25,6 +25,8 @@ class Exchange:
 
     status = attempts = 0
     stream = has_begun = has_early_head = False
+    is_stranger = True
+    """Until the request has shown a valid key, or has proved to be the administrator's."""
     cache = "bypass"
     error = model = provider = upstream_model = key = team = bypass_reason = ""
     raw = b""

@@ -1,11 +1,12 @@
 """The parts that survive a reload of the configuration."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from host.api import TrioTransport
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
+from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.file_references import ReadFile
 from plugins.gateway.api.response_routes import Responses
 from plugins.gateway.cache.semantic import SemanticCache
@@ -36,3 +37,5 @@ class SharedState:
     read_file: ReadFile
     semantic: SemanticCache | None = None
     spans: "Spans | None" = None
+    check_body: Callable[[Exchange, dict[str, Any]], None] | None = None
+    """Raises `ApiError` to refuse a parsed request before it is routed."""

@@ -167,6 +167,7 @@ class Settings(Part):
 
     providers: dict[Name, ProviderSettings] = {}
     providers_from_environment: bool = True
+    demo: bool = True
     models: dict[ModelName, Group] = {}
     virtual_keys: dict[Name, KeySettings] = {}
     teams: dict[Name, TeamSettings] = {}
@@ -188,6 +189,11 @@ class Settings(Part):
     batches: BatchSettings = BatchSettings()
     stored_responses: StoredResponsesSettings = StoredResponsesSettings()
     traces: TracesSettings = TracesSettings()
+
+    @property
+    def has_demo(self) -> bool:
+        """Whether the proofs and the page's buttons work. They need simulated providers."""
+        return self.demo and self.simulated.enabled != "off"
 
     @model_validator(mode="before")
     @classmethod

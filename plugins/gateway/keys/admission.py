@@ -109,22 +109,23 @@ class Key:
 class Admission:
     """The keys of one run. Synchronous: nothing here waits for anything.
 
-    `mark` is a file that says of later runs that there has been a key.
+    `mark` is a file that says of later runs that there has been a key. `open_tenant` names requests without a key.
     """
 
     def __init__(
         self,
         keys: Mapping[str, KeySettings],
         authorize: Callable[[Scope], None],
-        mark: Path,
+        mark: Path | None,
         require_keys: RequireKeys = "auto",
         teams: Mapping[str, TeamSettings] | None = None,
+        open_tenant: str = "",
     ) -> None:
         self._authorize = authorize
         self._mark = mark
-        self._has_had_keys = mark.exists()
+        self._has_had_keys = mark is not None and mark.exists()
         self._require_keys = require_keys
-        self._open = Key("", is_open=True)
+        self._open = Key(open_tenant, is_open=True)
         self._by_digest: dict[bytes, Key] = {}
         self.by_name: dict[str, Key] = {}
         self.temporary: dict[str, Key] = {}
@@ -145,7 +146,8 @@ class Admission:
         """There is a key, or there was one."""
         if not self._has_had_keys:
             self._has_had_keys = True
-            self._mark.touch()
+            if self._mark is not None:
+                self._mark.touch()
 
     def configure(
         self, keys: Mapping[str, KeySettings], require_keys: RequireKeys, teams: Mapping[str, TeamSettings]
@@ -239,7 +241,7 @@ class Admission:
         """
         if key.is_open:
             if not route.is_simulated:
-                self._check_spender(scope, headers)
+                self.check_spender(scope, headers)
             return
         if not key.may_use(name, route.name):
             message = f"This key may not use the model {name[:200]!r}"
@@ -262,12 +264,13 @@ class Admission:
     def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
         """Whether an open gateway lets this request reach real providers."""
         try:
-            self._check_spender(scope, headers)
+            self.check_spender(scope, headers)
         except ApiError:
             return False
         return True
 
-    def _check_spender(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
+    def check_spender(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
+        """Like `may_spend`, but raises `ApiError` 401 or 403."""
         if TENANT in scope:
             return
         if _is_foreign_page(headers):

@@ -141,7 +141,7 @@ class Targets:
                 self.providers[name] = provider_of(name, given, found.get(name), environment)
         self.has_real_providers = bool(self.providers)
         mode = settings.simulated.enabled
-        self.offers_simulated = mode == "on" or (mode == "auto" and not self.has_real_providers)
+        self.offers_simulated = bool(simulated) and (mode == "on" or (mode == "auto" and not self.has_real_providers))
         for each in simulated:
             self.providers[each.name] = Provider(each.name, each.dialect, "", simulated=each, known_as=each.like)
         self._groups: dict[str, GroupSettings] = dict(settings.models)

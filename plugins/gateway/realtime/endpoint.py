@@ -76,7 +76,10 @@ class Realtime:
             record = exchange.record()
             # Sessions last as long as people talk: they are counted, and kept out of the figures of latency.
             self._telemetry.requests["realtime", "bypass", record.status] += 1
-            self._request_log.append(record, {}, b"", None)
+            if exchange.is_stranger:
+                self._request_log.append_of_stranger(record, scope)
+            else:
+                self._request_log.append(record, {}, b"", None)
 
     async def _serve(self, exchange: Exchange) -> None:
         scope = exchange.scope
@@ -84,6 +87,10 @@ class Realtime:
         headers = _with_key(exchange.headers, offered)
         key = self._admission.identify(headers)
         exchange.key, exchange.team = key.tenant, key.team_name
+        if key.is_open:
+            # No simulated model has sessions, and a visitor's names must not push real targets out.
+            self._admission.check_spender(scope, headers)
+        exchange.is_stranger = False
         if key.has_limits:
             await self._limits.charge(key, now_ms())
         query = dict(parse_qsl(scope["query_string"].decode("latin-1"), keep_blank_values=True))

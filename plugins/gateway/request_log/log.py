@@ -3,15 +3,17 @@
 Logging a request appends it to a queue. The queue is written once per second, so a kill loses at most that second.
 """
 
+import heapq
 import time
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
 import structlog
 import trio
 
-from host.api import Message, OutcomeUnknown, Send, ServiceUnavailable
+from host.api import ClientLimiter, HttpProblem, Message, OutcomeUnknown, RateLimit, Scope, Send, ServiceUnavailable
 from plugins.gateway.config.settings import RequestLogSettings
 from plugins.gateway.request_log.entries import Logged, Noted, Search
 from plugins.gateway.request_log.table import delete_old, fetch_one, fetch_some, insert_rows
@@ -26,7 +28,13 @@ UNWRITTEN_MAX: Final = 50_000
 """Requests that wait for Postgres; then the oldest are lost."""
 BODIES_BYTES_MAX: Final = 32 * 2**20
 """Prompts and answers in memory; then the oldest requests go."""
+STRANGERS_KEPT: Final = 500
+"""Requests without a valid key wait or stay in memory apart from the others, so that they push none of those out."""
+ROWS_OF_A_STRANGER: Final = RateLimit(per_s=1 / 60, burst=100)
+ROWS_OF_ALL_STRANGERS: Final = RateLimit(per_s=1 / 10, burst=1000)
+"""About 60,000 rows per week in Postgres, for each worker. Further requests are only counted in the metrics."""
 _TEXTS: Final = (b"application/json", b"text/")
+_NUMBER: Final = attrgetter("number")
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
@@ -67,6 +75,9 @@ class RequestLog:
         self._postgres = postgres
         self._noted: deque[Noted] = deque()
         """All that are kept in memory, or those that are not in Postgres yet."""
+        self._of_strangers: deque[Noted] = deque(maxlen=STRANGERS_KEPT)
+        self._rows_of_one = ClientLimiter(ROWS_OF_A_STRANGER)
+        self._rows_of_all = ClientLimiter(ROWS_OF_ALL_STRANGERS)
         self._writing = trio.Lock()
         self._number = 0
         self._bodies_bytes = 0
@@ -101,6 +112,19 @@ class RequestLog:
         while len(self._noted) > most or self._bodies_bytes > BODIES_BYTES_MAX:
             self._bodies_bytes -= self._noted.popleft().size_bytes
 
+    def append_of_stranger(self, record: Record, scope: Scope) -> None:
+        """A request without a valid key has ended. Only some of these are logged, and never their bodies."""
+        if not self._settings.enabled:
+            return
+        if self._postgres is not None:
+            try:
+                self._rows_of_one.take(scope)
+                self._rows_of_all.take({})
+            except HttpProblem:
+                return
+        self._number += 1
+        self._of_strangers.append(Noted(self._number, record, None, None))
+
     async def search(self, search: Search) -> list[Logged]:
         """The newest requests that fit, the newest first.
 
@@ -112,7 +136,7 @@ class RequestLog:
             return await fetch_some(self._postgres, search)
         self._forget_old()
         found: list[Logged] = []
-        for noted in reversed(self._noted):
+        for noted in self._newest_first():
             if search.finds(logged := noted.logged()):
                 found.append(logged)
                 if len(found) == search.limit:
@@ -124,7 +148,7 @@ class RequestLog:
         if self._postgres is not None:
             return await fetch_one(self._postgres, number)
         self._forget_old()
-        return next((noted.logged() for noted in self._noted if noted.number == number), None)
+        return next((noted.logged() for noted in self._newest_first() if noted.number == number), None)
 
     async def run(self) -> None:
         """Write pending entries and delete old ones until cancelled, then flush once more."""
@@ -153,9 +177,11 @@ class RequestLog:
             await self._write_noted()
 
     async def _write_noted(self) -> None:
-        if not self._noted or self._postgres is None:
+        if not (self._noted or self._of_strangers) or self._postgres is None:
             return
-        taken, self._noted, self._bodies_bytes = self._noted, deque(), 0
+        taken = deque(heapq.merge(self._noted, self._of_strangers, key=_NUMBER)) if self._of_strangers else self._noted
+        self._noted, self._bodies_bytes = deque(), 0
+        self._of_strangers.clear()
         try:
             await insert_rows(self._postgres, map(Noted.row, taken))
         except (ServiceUnavailable, trio.Cancelled):
@@ -164,8 +190,13 @@ class RequestLog:
             self._bodies_bytes += sum(noted.size_bytes for noted in taken)
             raise
 
+    def _newest_first(self) -> Iterator[Noted]:
+        return heapq.merge(reversed(self._noted), reversed(self._of_strangers), key=_NUMBER, reverse=True)
+
     def _forget_old(self) -> None:
         oldest = time.time() - self._settings.kept
+        while self._of_strangers and self._of_strangers[0].record.at < oldest:
+            self._of_strangers.popleft()
         while self._noted and self._noted[0].record.at < oldest:
             self._bodies_bytes -= self._noted.popleft().size_bytes
 

@@ -117,7 +117,8 @@ class Telemetry:
             self._seconds[cache] += seconds
             if record.first_token_us:
                 self.first_tokens.observe(record.first_token_us, now)
-                self._exported["first_token_seconds"].observe(record.first_token_us / 1e6)
+                if self._exported:
+                    self._exported["first_token_seconds"].observe(record.first_token_us / 1e6)
             if record.attempts > 1:
                 self.totals["fallbacks_total"] += 1
         elif status == 499:

@@ -35,8 +35,9 @@ export async function set(place, tell) {
     begin: () =>
       new Promise((resolve) => {
         picture.clear();
-        stream = new Stream("/api/gateway/events", { onEvent: heard, onState: ({ name }) => name !== "connecting" && resolve() });
+        stream = new Stream("/api/gateway/demo/events", { onEvent: heard, onState: ({ name }) => name !== "connecting" && resolve() });
       }),
+    stop: () => stream?.close(),
     show: () => {
       stream?.close();
       rows[0]?.element.removeAttribute("data-down");

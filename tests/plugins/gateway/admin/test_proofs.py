@@ -5,17 +5,14 @@ from typing import Any
 
 import httpx
 import pytest
-import trio
 
 from host.api import Receive, Scope, Send
 from host.testing import host_process
-from plugins.gateway.admin.budget_proof import PATH, Seen, result_of
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.budgets.reservations import Budgets, Reservation
+from plugins.gateway.demo.budget_proof import PATH, Seen, result_of
 from plugins.gateway.simulated.server import SimulatedProvider, Tally
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.kit import House, open_house
-from tests.servers.postgres import free_port
 
 PATIENCE_S = 120
 
@@ -51,7 +48,7 @@ async def test_the_proof_fails_without_reservations(tmp_path: Path, monkeypatch:
         return Reservation([], lambda: None)
 
     monkeypatch.setattr(Budgets, "reserve", reserve_nothing)
-    async with open_house(tmp_path, upstream_connections_max=200) as house:
+    async with open_house(tmp_path) as house:
         result = await prove(house)
     assert result["verdict"] == "broke"
     assert result["overspend_requests"] == result["provider"]["requests"] - 50 > 1
@@ -77,17 +74,6 @@ def test_the_verdict_goes_by_the_providers_count(
     assert result_of(Seen(answered, refused), billed * 10**6, tally)["verdict"] == verdict
 
 
-async def test_one_proof_runs_at_a_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.gateway.admin.budget_proof.FIRST_TOKEN_S", 600)
-    async with open_house(tmp_path) as house, trio.open_nursery() as nursery:
-        with house.gateway.proof.turn():
-            assert (await house.http.post(PATH, json={})).status_code == 429
-        nursery.start_soon(house.gateway.budget_proof.run)
-        await until(lambda: house.gateway.telemetry.in_flight > 0)
-        assert (await house.http.post("/api/gateway/proof", json={})).status_code == 429
-        nursery.cancel_scope.cancel()
-
-
 async def test_a_stream_that_fails_after_keep_alives_fails_the_failover_proof() -> None:
     async def app(scope: Scope, receive: Receive, send: Send) -> None:
         await send({"type": "http.response.start", "status": 200, "headers": []})
@@ -109,14 +95,3 @@ def test_a_stranger_proves_it_on_two_workers_that_need_keys(tmp_path: Path, post
     with host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets) as host:
         for _ in range(2):
             assert_holds(httpx.post(host.url + PATH, json={}, timeout=PATIENCE_S).json())
-
-
-@pytest.mark.parametrize("is_route_real", [False, True])
-async def test_the_failover_proof_needs_no_key_for_simulated_providers(tmp_path: Path, is_route_real: bool) -> None:
-    real = {
-        "providers": {"mine": {"base_url": f"http://127.0.0.1:{free_port()}/v1"}},
-        "models": {"proof": {"targets": ["mine/m"]}},
-    }
-    async with open_house(tmp_path, require_keys=True, **(real if is_route_real else {})) as house:
-        result = (await house.http.post("/api/gateway/proof", json={"rate": 10, "seconds": 1})).json()
-    assert [failure[:3] for failure in result["failures"]] == (["401"] * 10 if is_route_real else [])

@@ -124,8 +124,7 @@ async def test_a_new_host_refuses_everybody_until_it_knows_the_stored_keys(
             assert_not_loaded(await host.http.get("/v1/realtime?model=m", headers=shown(key) | UPGRADE))
             for path in ("/v1/models", "/v1/files", "/v1/batches", "/v1/responses/resp_1"):
                 assert_not_loaded(await host.http.get(path, headers=shown(key)))
-        for path in ("/api/gateway/proof", "/api/gateway/proof/budget"):
-            assert_not_loaded(await host.http.post(path, json={}))
+        assert (await host.http.post("/api/gateway/proof", json={"rate": 10, "seconds": 1})).status_code == 200
         await reached(host, "degraded")
         await trio.to_thread.run_sync(server.start)
         while (answer := await chat(host, "")).status_code != 401:
