@@ -21,7 +21,7 @@ from host.api import (
     WebSocketPolicy,
     hookimpl,
 )
-from plugins.liveboard import commands, faults, owners, room_routes
+from plugins.liveboard import administration, commands, faults, owners, room_routes
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.pages import pages
 from plugins.liveboard.service import Liveboard
@@ -90,7 +90,7 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
     yield Mount(
         "/api/liveboard",
         state.router,
-        (*room_routes.OPERATIONS, *owners.OPERATIONS, *faults.OPERATIONS),
+        (*room_routes.OPERATIONS, *owners.OPERATIONS, *faults.OPERATIONS, *administration.OPERATIONS),
         content_types=("application/json", *IMAGE_TYPES),
         body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max),
         request_timeout_s=PROOF_TIMEOUT_S,
@@ -121,9 +121,9 @@ def quartet_card(ctx: PluginContext, state: Liveboard) -> Card:
         hard_thing="The same drawing on every screen",
         promise="Every screen shows the same picture and the same digest, whatever order things arrived in.",
         figures=state.figures,
-        proof_url="/api/liveboard/proof",
+        proof_url="/api/liveboard/proof" if state.settings.demo else "",
         proof_body={"seed": 0, "seeds": 50},
-        proves_at_start=True,
+        proves_at_start=state.settings.demo,
     )
 
 

@@ -21,6 +21,7 @@ from plugins.liveboard.core.opset import Entry, light_entry
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.store import Store
 from plugins.liveboard.time_slices import TimeSlices
+from plugins.liveboard.usage import OPERATION_ROW_BYTES
 
 
 @dataclass(slots=True)
@@ -45,6 +46,11 @@ class CommitCounts:
     known: int = 0
 
 
+def disk_bytes(entry: Entry) -> int:
+    """What an operation counts towards the storage limit."""
+    return len(entry.data) + OPERATION_ROW_BYTES
+
+
 class RevisionRegressed(Exception):
     """The database has fewer revisions than this host: it was restored from an older state."""
 
@@ -66,7 +72,7 @@ class Committer:
     counts: CommitCounts = field(default_factory=CommitCounts)
     waiting: deque[Offered] = field(default_factory=deque)
     failing_since: float | None = None
-    _is_saving: bool = False
+    _saving: Sequence[Offered] = ()
     _wanted: trio.Event = field(default_factory=trio.Event)
     _room_made: trio.Event = field(default_factory=trio.Event)
     # Held while revisions are written or fetched: the log grows in one place at a time.
@@ -75,7 +81,12 @@ class Committer:
     @property
     def is_busy(self) -> bool:
         """Whether something waits to be saved."""
-        return self._is_saving or bool(self.waiting)
+        return bool(self._saving or self.waiting)
+
+    @property
+    def uncommitted_bytes(self) -> int:
+        """The disk space that the waiting operations will take."""
+        return sum(disk_bytes(each.entry) for each in (*self._saving, *self.waiting))
 
     async def offer(self, offered: Sequence[Offered]) -> None:
         """Put operations in line, in order; waits while the line is full. What is in line when it is cancelled
@@ -96,9 +107,9 @@ class Committer:
                 batch = [self.waiting.popleft() for _ in range(min(len(self.waiting), self._batch_max))]
                 self._room_made.set()
                 self._room_made = trio.Event()
-                self._is_saving = True
+                self._saving = batch
                 await self._save(batch)
-                self._is_saving = False
+                self._saving = ()
                 await trio.sleep_until(started + self.settings.commit_interval * self.interval_factor())
 
     async def catch_up(self, rev: int | None = None) -> None:

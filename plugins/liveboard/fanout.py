@@ -148,6 +148,7 @@ class Subscriber:
     spawn: Spawn
     on_end: Callable[[], None]
     version: int = PROTOCOL_VERSION
+    visitor: str = ""
     rev: int | None = None
     controls: deque[WebSocketFrame] = field(default_factory=deque)
     sending_since: float | None = None
@@ -242,7 +243,7 @@ class Subscriber:
                     self.sending_since = None
                     self._note_sent(frame)
                     # A socket that takes everything would have the whole board made into frames at once.
-                    await self.fanout.slices.take()
+                    await self.fanout.slices.take(self.visitor)
             except (OSError, ClientDisconnected):
                 # The client left; its session reads that, too.
                 self.end()

@@ -1,6 +1,11 @@
-"""The memory budget of all open boards. It applies when a board opens and while it grows."""
+"""The memory budget of all open boards. It applies when a board opens and while it grows.
 
-from collections.abc import Mapping
+The boards that one visitor is connected to may take half of it. Idle boards count for nobody, since they can be closed.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, Final
 
 from host.api import HttpProblem
@@ -25,6 +30,32 @@ class Memory:
         # By so much boards may grow before they are counted again.
         self._uncounted = 0
         self._is_full = False
+        # By visitor: the connections to each room.
+        self._held: dict[str, Counter[Room]] = {}
+
+    @contextmanager
+    def hold(self, room: Room, visitor: str) -> Iterator[None]:
+        """Count a board for a visitor during the block. The first board may have any size.
+
+        Raises:
+            HttpProblem: 429, the visitor's boards would take more than the share.
+        """
+        if not visitor:
+            yield
+            return
+        held = self._held.setdefault(visitor, Counter())
+        if held and room not in held and not self._fits_share(visitor, room.memory_bytes):
+            text = "the boards that your address has open take its share of the memory; close one"
+            raise HttpProblem(429, text, headers={"Retry-After": "10"})
+        held[room] += 1
+        try:
+            yield
+        finally:
+            held[room] -= 1
+            if not held[room]:
+                del held[room]
+            if not held:
+                del self._held[visitor]
 
     def reserve(self, row: RoomRow) -> None:
         """Take the memory of one more board, until `release`. Raises `HttpProblem` 503 when there is too little."""
@@ -38,9 +69,11 @@ class Memory:
         """The board is open, and counted as it is; or it did not open."""
         del self._reserved[room]
 
-    def grow(self, operations: int, operation_bytes: int) -> bool:
+    def grow(self, operations: int, operation_bytes: int, visitor: str = "") -> bool:
         """Whether boards may grow by these operations now."""
         needed = memory_bytes(operations, operation_bytes)
+        if visitor and not self._fits_share(visitor, needed):
+            return False
         if needed > self._uncounted:
             free = self._make_space(needed)
             if free < needed:
@@ -52,6 +85,9 @@ class Memory:
         self._is_full = False
         self._uncounted -= needed
         return True
+
+    def _fits_share(self, visitor: str, needed: int) -> bool:
+        return needed + sum(room.memory_bytes for room in self._held.get(visitor, ())) <= self._bytes_max // 2
 
     def _make_space(self, needed: int) -> int:
         """Return the free space, after closing idle boards if that would free enough."""

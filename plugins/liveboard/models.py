@@ -5,6 +5,8 @@ from typing import Any, Literal
 from pydantic import BaseModel, ConfigDict, Field
 
 PROOF_SEEDS_MAX = 500
+VISITOR_SEEDS_MAX = 100
+"""About a second of work, and twice what the overview asks for."""
 LOOKUPS_MAX = 100
 
 

@@ -12,12 +12,14 @@ from plugins.liveboard.settings import Settings
 from plugins.liveboard.store import LINKS, RoomRow
 
 _CHOSEN_KEY: Final = re.compile(r"[0-9a-f]{32}")
+KEPT_SHARES: Final = 4
+"""One visitor may keep a quarter of `kept_rooms_max`."""
 _OWNER: Final = {403: "This needs the owner key, and the room's password.", 404: "The room does not exist."}
 OPERATIONS: Final = (
     Operation(
         "DELETE",
         "/api/liveboard/rooms/{room}",
-        "Delete a room with its history and images, and disconnect its clients.",
+        "Delete a room with its history and images, and disconnect its clients. The admin token may replace the key.",
         responses={204: "Deleted.", **_OWNER},
     ),
     Operation(
@@ -36,7 +38,7 @@ OPERATIONS: Final = (
         "PUT",
         "/api/liveboard/rooms/{room}/kept",
         "Keep a room from expiring.",
-        responses={200: "Kept.", **_OWNER, 409: "The host has reached kept_rooms_max."},
+        responses={200: "Kept.", **_OWNER, 409: "The host has reached kept_rooms_max, or the address its share."},
     ),
     Operation(
         "DELETE",
@@ -69,10 +71,10 @@ class OwnerRoutes:
         router.add("POST", "/api/liveboard/lookups", self.look_up)
 
     async def delete(self, request: Request) -> Response:
-        row = await self._owned(request)
-        await self._rooms.store.delete_room(row.id)
-        await self._rooms.changed(row.id)
-        return Response(204, b"", [])
+        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
+        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
+            await self._owned(request)
+        return await delete_room(self._rooms, request.params["room"])
 
     async def renew(self, request: Request) -> Response:
         row = await self._owned(request)
@@ -92,9 +94,11 @@ class OwnerRoutes:
         row = await self._owned(request)
         settings = self._rooms.settings
         limit = min(settings.kept_rooms_max, settings.rooms_max // 2)
-        changed = await self._rooms.store.keep_room(row.id, request.method == "PUT", limit)
+        visitor, share = self._rooms.visitors.name(request.scope), max(1, limit // KEPT_SHARES)
+        changed = await self._rooms.store.keep_room(row.id, request.method == "PUT", limit, visitor, share)
         if changed is None:
-            raise HttpProblem(409, f"this host keeps at most {limit} boards; open the board regularly instead")
+            most = f"{limit} boards" + (f", and {share} for one address" if visitor else "")
+            raise HttpProblem(409, f"this host keeps at most {most}; open the board regularly instead")
         await self._rooms.changed(row.id)
         return json_response(expiry_of(changed, settings))
 
@@ -127,6 +131,16 @@ class OwnerRoutes:
         return row
 
 
+async def delete_room(rooms: Rooms, name: str) -> Response:
+    """Delete a room for a caller who may. Raises `HttpProblem` 404."""
+    if not access.ROOM_NAME.fullmatch(name) or not await rooms.store.rows([name]):
+        raise HttpProblem(404, "there is no such room")
+    await rooms.store.delete_room(name)
+    await rooms.changed(name)
+    return Response(204, b"", [])
+
+
 def expiry_of(row: RoomRow, settings: Settings) -> dict[str, Any]:
     """When the room expires unless somebody opens it, in Unix seconds; None for a kept room."""
-    return {"kept": row.kept, "expires_at": None if row.kept else row.used_at + settings.room_ttl}
+    ttl_s = min(settings.room_ttl, settings.demo_ttl) if row.demo and settings.demo else settings.room_ttl
+    return {"kept": row.kept, "expires_at": None if row.kept else row.used_at + ttl_s}

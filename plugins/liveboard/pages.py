@@ -23,17 +23,18 @@ def pages(settings: Settings) -> Iterator[Mount | Page]:
     """The pages hold no board data. The socket checks keys and passwords, also for an embedded board."""
 
     async def context(params: Mapping[str, str], *, two_screens: bool = False) -> dict[str, bool]:
-        return {"two_screens": two_screens, "embeddable": bool(settings.embed_origins)}
+        demo = settings.demo
+        return {"demo": demo, "two_screens": two_screens and demo, "embeddable": bool(settings.embed_origins)}
 
     yield Page("/liveboard", "Liveboard", WEB, context=partial(context, two_screens=True), nav=True)
     yield Page("/liveboard/{room}", "Liveboard", WEB, context=context)
     if settings.embed_origins:
-        yield _embedded(settings.embed_origins)
+        yield _embedded(settings.embed_origins, settings.demo)
 
 
-def _embedded(origins: tuple[str, ...]) -> Mount:
+def _embedded(origins: tuple[str, ...], demo: bool) -> Mount:
     templates = Environment(loader=FileSystemLoader(WEB.parent), autoescape=True)
-    html = templates.get_template("liveboard/index.html").render(embedded=True)
+    html = templates.get_template("liveboard/index.html").render(embedded=True, demo=demo)
     policy = "default-src 'self'; base-uri 'none'; form-action 'self'; object-src 'none'; frame-ancestors "
     headers = {"content-security-policy": policy + " ".join(origins), "cache-control": "no-cache"}
 

@@ -2,7 +2,7 @@
 
 Each guess costs a hash of about 30 ms and 16 MiB. Failures are counted per board and client, for all workers together.
 Clients with the edit link have a separate count, so strangers cannot lock the owner out. A correct password is cached
-as a keyed digest, so loading images needs no further hashing.
+as a keyed digest, so loading images needs no further hashing. A visitor hashes one password at a time.
 """
 
 import hmac
@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from host.api import GuessLimiter, HttpProblem, Request
+from host.api import GuessLimiter, HttpProblem, Request, Scope
 from plugins.liveboard import access
 from plugins.liveboard.core.frames import EDIT
 from plugins.liveboard.store import RoomRow
+from plugins.liveboard.visitors import Visitors
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -30,16 +31,18 @@ REMEMBERED_MAX: Final = 1000
 class Passwords:
     """The passwords of all boards on this host."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: "Postgres", visitors: Visitors) -> None:
+        self._visitors = visitors
         self._guesses = GuessLimiter(postgres, "liveboard.guesses")
         self._hashing = trio.CapacityLimiter(HASHES_AT_ONCE)
         self._key = secrets.token_bytes(32)
         self._right: OrderedDict[bytes, None] = OrderedDict()
 
-    async def hash(self, password: str) -> bytes:
-        """Hash a password for storage. Raises `HttpProblem` 503 if too many requests are waiting."""
-        self._check_room()
-        return await trio.to_thread.run_sync(access.hash_password, password, limiter=self._hashing)
+    async def hash(self, password: str, scope: Scope) -> bytes:
+        """Hash a password for storage. Raises `HttpProblem` 429 or 503 if there are too many."""
+        async with self._visitors.line(scope, "hash"):
+            self._check_room(scope)
+            return await trio.to_thread.run_sync(access.hash_password, password, limiter=self._hashing)
 
     async def opens(self, row: RoomRow, shown: str, key: str, request: Request) -> bool:
         """Whether the client of a request, which shows this password and this key, may enter.
@@ -53,21 +56,24 @@ class Passwords:
         if not shown:
             return False
         thing = f"{row.id} {access.is_link_key(row, EDIT, key)}"
-        return await self._guesses.attempt(request.scope, thing, partial(self._is_right, shown, row.password))
+        is_right = partial(self._is_right, shown, row.password, request.scope)
+        return await self._guesses.attempt(request.scope, thing, is_right)
 
-    async def _is_right(self, shown: str, kept: bytes) -> bool:
+    async def _is_right(self, shown: str, kept: bytes, scope: Scope) -> bool:
         digest = hmac.digest(self._key, kept + shown.encode(), "sha256")
         if digest in self._right:
             self._right.move_to_end(digest)
             return True
-        self._check_room()
-        if not await trio.to_thread.run_sync(access.is_password, shown, kept, limiter=self._hashing):
-            return False
+        async with self._visitors.line(scope, "hash"):
+            self._check_room(scope)
+            if not await trio.to_thread.run_sync(access.is_password, shown, kept, limiter=self._hashing):
+                return False
         self._right[digest] = None
         if len(self._right) > REMEMBERED_MAX:
             self._right.popitem(last=False)
         return True
 
-    def _check_room(self) -> None:
+    def _check_room(self, scope: Scope) -> None:
+        self._visitors.hashes.take(scope)
         if self._hashing.statistics().tasks_waiting >= HASHES_WAITING_MAX:
             raise HttpProblem(503, "too many passwords are being checked", headers={"Retry-After": "1"})

@@ -140,10 +140,19 @@ class Room:
             subscriber.bye(goodbye)
         self.scope.cancel(reason=text)
 
+    def crash(self) -> None:
+        """Drop the sockets without a goodbye, and forget the board and what waits to be saved."""
+        self.is_closed = True
+        for subscriber in self.fanout.subscribers:
+            subscriber.end()
+        self.scope.cancel(reason="the demo board was crashed")
+
     def adopt(self, row: RoomRow) -> None:
         """Take a newer copy of the room's row: obey its floor, and disconnect clients whose link was revoked."""
         if row.version <= self.row.version:
             return
+        if row.crashes > self.row.crashes:
+            self.crash()
         self._take_row(row, self.row.floor)
         for session in list(self.sessions):
             session.check_access()

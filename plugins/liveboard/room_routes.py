@@ -9,20 +9,23 @@ from typing import Any, Final
 
 import trio
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, ServiceUnavailable, Turns, json_response
 from plugins.liveboard import access
 from plugins.liveboard.certificates import certified, public_key, signed
 from plugins.liveboard.core.frames import EDIT, VIEW
 from plugins.liveboard.core.operations import IMAGE_TYPES
+from plugins.liveboard.demo import is_demo, require_demo
 from plugins.liveboard.images import image_type
-from plugins.liveboard.models import ProofAnswer, ProofRequest, RoomAnswer, RoomRequest
+from plugins.liveboard.models import VISITOR_SEEDS_MAX, ProofAnswer, ProofRequest, RoomAnswer, RoomRequest
 from plugins.liveboard.owners import OwnerRoutes, expiry_of
 from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.room import Room
 from plugins.liveboard.rooms import NoRoom, RoomEnded, Rooms
 from plugins.liveboard.simulation.soak import play
-from plugins.liveboard.store import LINKS, RoomRow
+from plugins.liveboard.storage import WHY_FULL, Storage
+from plugins.liveboard.store import LINKS, LOAD_ROWS, RoomRow
 from plugins.liveboard.titles import RENAME, renamer
+from plugins.liveboard.usage import IMAGE_ROW_BYTES
 from plugins.liveboard.viewers import without_deleted
 
 ROOMS_LISTED_MAX: Final = 200
@@ -52,7 +55,11 @@ OPERATIONS: Final = (
         "/api/liveboard/rooms",
         "Make a room and get its links.",
         request=RoomRequest,
-        responses={201: RoomAnswer, 503: "The host has reached rooms_max."},
+        responses={
+            201: RoomAnswer,
+            429: "The address has made too many rooms.",
+            503: "The host has reached rooms_max.",
+        },
     ),
     Operation(
         "GET",
@@ -86,7 +93,7 @@ OPERATIONS: Final = (
         responses={
             201: "Kept.",
             **_ENTRY,
-            413: "Too large, or too many.",
+            413: "Too large, too many, or the storage or the address's share of it is full.",
             415: "The file does not match its content type.",
         },
     ),
@@ -99,7 +106,12 @@ OPERATIONS: Final = (
         "/api/liveboard/proof",
         "Run the network simulation for some seeds.",
         request=ProofRequest,
-        responses={200: ProofAnswer},
+        responses={
+            200: ProofAnswer,
+            403: f"More than {VISITOR_SEEDS_MAX} seeds need the admin token.",
+            404: "The host runs without the demo.",
+            429: "This address has a proof running, or has used its share of time.",
+        },
     ),
 )
 
@@ -108,13 +120,21 @@ class RoomRoutes:
     """The handlers. A key is shown in the header `x-liveboard-key`, a room's password in `x-liveboard-password`."""
 
     def __init__(
-        self, rooms: Rooms, passwords: Passwords, threads: trio.CapacityLimiter, figures: Callable[[], dict[str, Any]]
+        self,
+        rooms: Rooms,
+        storage: Storage,
+        passwords: Passwords,
+        threads: trio.CapacityLimiter,
+        figures: Callable[[], dict[str, Any]],
     ) -> None:
         self.rooms = rooms
         self.passwords = passwords
         self.threads = threads
         self._figures = figures
-        self._playing = trio.Lock()
+        self._storage = storage
+        self._proofs = Turns("proofs", rooms.visitors.is_admin)
+        # One image at a time is counted and stored, so that simultaneous uploads cannot pass a limit together.
+        self._storing = trio.Lock()
 
     def add_to(self, router: Router) -> None:
         router.get("/api/liveboard/rooms")(self.list_rooms)
@@ -141,19 +161,21 @@ class RoomRoutes:
 
     async def create(self, request: Request) -> Response:
         wish: RoomRequest = await request.json(RoomRequest)
-        self.rooms.admit_new(request.scope)
-        password = await self.passwords.hash(wish.password) if wish.password else None
         name = access.new_room_name()
-        row = await self.rooms.store.create_room(
-            name,
-            wish.title or name,
-            wish.access,
-            wish.others,
-            secrets.token_bytes(32),
-            password,
-            self.rooms.settings.rooms_max,
-            "owner",
-        )
+        async with self.rooms.visitors.line(request.scope, "open"):
+            visitor = await self.rooms.admit_new(request.scope)
+            password = await self.passwords.hash(wish.password, request.scope) if wish.password else None
+            row = await self.rooms.store.create_room(
+                name,
+                wish.title or name,
+                wish.access,
+                wish.others,
+                secrets.token_bytes(32),
+                password,
+                self.rooms.settings.rooms_max,
+                "owner",
+                visitor,
+            )
         if row is None:
             raise HttpProblem(503, "the host has reached its limit of rooms")
         keys = {f"{link}_key": access.key_of(row, link) for link in LINKS}
@@ -166,8 +188,11 @@ class RoomRoutes:
         await room.settle()
         log = room.log
         role = access.role_name(row, request.headers.get("x-liveboard-key", ""))
+        demo = is_demo(row, self.rooms.settings)
         return json_response(
             {
+                "demo": demo,
+                "may_crash": demo and role != "view" and self.rooms.settings.crash_interval > 0,
                 # Who may draw may let others draw, or look.
                 **access.links_for(row, role),
                 **expiry_of(row, self.rooms.settings),
@@ -203,6 +228,8 @@ class RoomRoutes:
         """
         row = await self._admit(request)
         room = await self._open(request)
+        visitor = self.rooms.visitors.name(request.scope)
+        self.rooms.visitors.reads.take(request.scope, room.log.rev)
         await room.settle()
         log = room.log
         # All in one step: the board may grow while its operations are written out.
@@ -213,6 +240,7 @@ class RoomRoutes:
         await request.send({"type": "http.response.start", "status": 200, "headers": headers})
         parts, size = [json.dumps(head)[:-1], ', "operations": ['], 0
         for at in range(1, head["rev"] + 1):
+            await self.rooms.slices.take(visitor)
             data = log.data(at) if redaction is None else without_deleted(log, at, redaction)
             operation = {**certified(data, log.board.leaf(at)), "receipt": log.receipt_of(at).hex()}
             parts.append(("," if at > 1 else "") + json.dumps(operation))
@@ -228,11 +256,12 @@ class RoomRoutes:
         rev = _revision(request)
         if rev < 0:
             raise HttpProblem(404, "a revision is a number from 0 on")
+        self.rooms.visitors.reads.take(request.scope, LOAD_ROWS)
         found = await self.rooms.store.archived_after(row.id, rev)
         return json_response({"operations": [{"rev": at, "bytes": data.hex()} for at, data in found]})
 
     async def put_image(self, request: Request) -> Response:
-        room = await self._enter(request, role=EDIT)
+        row = await self._admit(request, role=EDIT)
         settings, counts = self.rooms.settings, self.rooms.image_counts
         data = await request.body(settings.image_bytes_max)
         kind = image_type(data)
@@ -240,21 +269,41 @@ class RoomRoutes:
             counts["images_refused"] += 1
             raise HttpProblem(415, f"it is none of {', '.join(IMAGE_TYPES)}, or not the one it says")
         sha256 = hashlib.sha256(data).digest()
-        if not await self.rooms.store.put_image(room.id, sha256, kind, data, settings.images_bytes_max):
+        async with self.rooms.visitors.line(request.scope, "upload"), self._storing:
+            refusal = await self._store_image(row, self.rooms.visitors.name(request.scope), sha256, kind, data)
+        if refusal:
             counts["images_refused"] += 1
-            raise HttpProblem(413, f"the images of a room may take {settings.images_bytes_max} bytes")
+            raise HttpProblem(413, refusal)
         counts["images_kept"] += 1
         counts["image_bytes"] += len(data)
-        url = f"/api/liveboard/rooms/{room.id}/images/{sha256.hex()}"
+        url = f"/api/liveboard/rooms/{row.id}/images/{sha256.hex()}"
         return json_response({"sha256": sha256.hex(), "bytes": len(data), "type": kind, "url": url}, status=201)
 
+    async def _store_image(self, row: RoomRow, visitor: str, sha256: bytes, kind: str, data: bytes) -> str:
+        """Store an image unless the board has it. Returns why there is no space, or nothing."""
+        store, bytes_max = self.rooms.store, self.rooms.settings.images_bytes_max
+        if await store.has_image(row.id, sha256):
+            return ""
+        size = len(data) + IMAGE_ROW_BYTES
+        if (full := await self._storage.take(row, visitor, size)) is not None:
+            return WHY_FULL[full]
+        try:
+            if await store.put_image(row.id, sha256, kind, data, bytes_max):
+                await self._storage.save()
+                return ""
+        except ServiceUnavailable:
+            self._storage.refund(row, visitor, size)
+            raise
+        self._storage.refund(row, visitor, size)
+        return f"the images of a room may take {bytes_max} bytes"
+
     async def image(self, request: Request) -> Response:
-        room = await self._enter(request)
+        row = await self._admit(request)
         try:
             sha256 = bytes.fromhex(request.params["sha256"])
         except ValueError:
             raise HttpProblem(404, "there is no such image") from None
-        found = await self.rooms.store.image(room.id, sha256)
+        found = await self.rooms.store.image(row.id, sha256)
         if found is None:
             raise HttpProblem(404, "there is no such image")
         return Response(200, found[1], [(b"content-type", found[0].encode()), *_IMAGE_HEADERS])
@@ -263,11 +312,17 @@ class RoomRoutes:
         return json_response(self._figures())
 
     async def proof(self, request: Request) -> Response:
+        require_demo(self.rooms.settings)
         wish: ProofRequest = await request.json(ProofRequest)
-        # One at a time: it takes a processor.
-        async with self._playing:
+        if wish.seeds > VISITOR_SEEDS_MAX and not self.rooms.visitors.is_admin(request.scope):
+            raise HttpProblem(403, f"a visitor may run {VISITOR_SEEDS_MAX} seeds at once; more need the admin token")
+        async with self._proofs.take(request.scope):
             answer = await trio.to_thread.run_sync(play, wish.seed, wish.seeds, limiter=self.threads)
         return json_response(answer)
+
+    async def admit_editor(self, request: Request) -> RoomRow:
+        """The current row of a request that may draw in its room. Raises `HttpProblem`."""
+        return await self._admit(request, EDIT)
 
     async def _enter(self, request: Request, role: int = VIEW) -> Room:
         await self._admit(request, role)

@@ -10,21 +10,25 @@ from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, Final
+from weakref import WeakValueDictionary
 
 import trio
 from redis.exceptions import RedisError
 
-from host.api import ClientLimiter, OutcomeUnknown, RateLimit, Redis, Scope, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, Redis, Scope, ServiceUnavailable
 from plugins.liveboard.access import ROOM_NAME
 from plugins.liveboard.commits import RevisionRegressed
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.frames import ByeReason
+from plugins.liveboard.demo import wants_demo
 from plugins.liveboard.fanout import Goodbye
 from plugins.liveboard.memory import Memory
 from plugins.liveboard.room import REV, Room
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.store import RoomRow, Store
+from plugins.liveboard.store import LOBBY, RoomRow, Store
 from plugins.liveboard.time_slices import TimeSlices
+from plugins.liveboard.visitors import NEW_ROOMS as NEW_ROOMS
+from plugins.liveboard.visitors import Visitors
 
 CHANNEL: Final = "liveboard:"
 HOST_BYTES: Final = 8
@@ -34,9 +38,6 @@ HINTS_MAX: Final = 4096
 """Hints that wait to be published; more are dropped, being hints."""
 PUBLISH_TOGETHER: Final = 64
 """The most hints per round trip. With one per round trip, a busy worker would fall ever further behind."""
-NEW_ROOMS: Final = RateLimit(per_s=1 / 60, burst=300)
-"""Per-client room creation limit: enough for a school on one address, but too low to use up all rooms within
-minutes."""
 DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
 _NO_HINTS: Final = (*DOWN, RedisError)
 """Redis is down, or our user has no right to the channel."""
@@ -64,8 +65,11 @@ class RoomEnded(NoRoom):
 class Rooms:
     """All open rooms. `run` holds their tasks."""
 
-    def __init__(self, store: Store, redis: Redis, settings: Settings, logger: Any) -> None:
+    def __init__(
+        self, store: Store, redis: Redis, settings: Settings, logger: Any, visitors: Visitors | None = None
+    ) -> None:
         self.store = store
+        self.visitors = visitors or Visitors(lambda scope: True)
         self.settings = settings
         self.open: dict[str, Room] = {}
         self.host = secrets.token_bytes(HOST_BYTES)
@@ -73,13 +77,12 @@ class Rooms:
         self.hints_dropped = 0
         self.image_counts = Counter(images_kept=0, image_bytes=0, images_refused=0)
         self._past: Counter[str] = Counter()
-        self._made = ClientLimiter(NEW_ROOMS, "new boards")
         self._redis = redis
         self._logger = logger
         self.slices = TimeSlices()
         self.memory = Memory(self.open, settings.memory_bytes_max, logger)
         self._nursery: trio.Nursery | None = None
-        self._opening: dict[str, trio.Lock] = {}
+        self._opening: WeakValueDictionary[str, trio.Lock] = WeakValueDictionary()
         self._hints, self._hints_out = trio.open_memory_channel[tuple[str, bytes]](HINTS_MAX)
         self._pubsub: Any = None
 
@@ -108,14 +111,10 @@ class Rooms:
         room = self.open.get(name)
         if room is not None and not room.is_closed:
             return room
-        lock = self._opening.setdefault(name, trio.Lock())
-        try:
-            async with lock:
-                room = self.open.get(name)
-                return room if room is not None and not room.is_closed else await self._load(name, scope, may_create)
-        finally:
-            if not lock.statistics().tasks_waiting:
-                self._opening.pop(name, None)
+        # One board at a time for a visitor, because a board takes its memory while it loads.
+        async with self.visitors.line(scope, "open"), self._opening.setdefault(name, trio.Lock()):
+            room = self.open.get(name)
+            return room if room is not None and not room.is_closed else await self._load(name, scope, may_create)
 
     async def current_row(self, name: str) -> RoomRow | None:
         """The room's row as the database has it now, marked as used; while that is away, the copy of an open room.
@@ -171,10 +170,23 @@ class Rooms:
         """The counters of all rooms since startup."""
         return sum((room.tally() for room in self.open.values()), self._past + self.image_counts)
 
-    def admit_new(self, scope: Scope) -> None:
-        """Rate-limit room creation so that no client uses up `rooms_max`. Raises `HttpProblem` 429."""
-        self._made.check(scope)
-        self._made.count(scope)
+    def uncommitted_bytes(self) -> int:
+        """The disk space that this host's unsaved operations will take."""
+        return sum(room.committer.uncommitted_bytes for room in self.open.values())
+
+    async def admit_new(self, scope: Scope) -> str:
+        """Let a client make a room, and return its name as a visitor. Hold its line "open" until the room is made.
+
+        Raises:
+            HttpProblem: 429, it has made too many lately, or has its share of `rooms_max`.
+        """
+        self.visitors.new_rooms.take(scope)
+        visitor = self.visitors.name(scope)
+        share = min(self.settings.visitor_rooms_max, max(1, self.settings.rooms_max // 2))
+        if visitor and await self.store.usage.rooms_made_by(visitor) >= share:
+            text = f"your address has made {share} boards, which is its share (visitor_rooms_max); delete one"
+            raise HttpProblem(429, text, headers={"Retry-After": "60"})
+        return visitor
 
     async def _load(self, name: str, scope: Scope, may_create: bool) -> Room:
         row = await self.store.room(name)
@@ -182,12 +194,14 @@ class Rooms:
             ending = (await self.store.endings([name])).get(name)
             if ending or not may_create:
                 raise RoomEnded(ending)
-            self.admit_new(scope)
-            secret = secrets.token_bytes(32)
-            row = await self.store.create_room(name, name, "open", True, secret, None, self.settings.rooms_max)
+            visitor = "" if name == LOBBY else await self.admit_new(scope)
+            secret, rooms_max = secrets.token_bytes(32), self.settings.rooms_max
+            demo = wants_demo(name, scope, self.settings)
+            row = await self.store.create_room(name, name, "open", True, secret, None, rooms_max, None, visitor, demo)
         if row is None:
             raise RoomsFull(name)
         self._check_running()
+        self.visitors.reads.take(scope, row.rev)
         self.memory.reserve(row)
         room = Room(row, self.store, self.settings, self.publish, self.host, self._logger, self.slices)
         assert self._nursery is not None, "rooms are opened while they are run"

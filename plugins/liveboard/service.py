@@ -8,19 +8,25 @@ from typing import Any, Final
 import trio
 
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable
+from plugins.liveboard.administration import Administration
+from plugins.liveboard.demo import LIFE_TTLS
+from plugins.liveboard.entrance import WebSocketHandler
 from plugins.liveboard.faults import Faults
 from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.room_routes import RoomRoutes
 from plugins.liveboard.rooms import Rooms
-from plugins.liveboard.session import WebSocketHandler
 from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage import Storage
 from plugins.liveboard.store import Store
+from plugins.liveboard.visitors import Visitors
 
 COUNTS_INTERVAL_S: Final = 1.0
 LAST_COUNTS_S: Final = 2.0
 """How long the last counts may take to be added when the plugin stops."""
 EXPIRE_INTERVAL_S: Final = 3600.0
-"""How often a host marks its open rooms as used and deletes expired ones; at least four times per `room_ttl`."""
+"""How often a host marks its open rooms as used and deletes expired ones; at least four times per time to live."""
+UNUSED_SITE_S: Final = 3600.0
+"""How long the site of a page that never drew stays in the database."""
 TOTALS: Final = {
     "saved": "saved",
     "relayed": "relayed",
@@ -38,10 +44,12 @@ class Liveboard:
         self.ctx = ctx
         self.settings: Settings = ctx.config
         self.store = Store(ctx.postgres)
-        self.rooms = Rooms(self.store, ctx.redis, self.settings, ctx.log)
-        passwords = Passwords(ctx.postgres)
-        self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
-        self.faults = Faults(self.settings, ctx.siblings)
+        self.rooms = Rooms(self.store, ctx.redis, self.settings, ctx.log, Visitors(ctx.is_admin))
+        self.storage = Storage(self.store.usage, self.settings, self.rooms.uncommitted_bytes)
+        passwords = Passwords(ctx.postgres, self.rooms.visitors)
+        self.handler = WebSocketHandler(self.rooms, self.storage, passwords)
+        routes = RoomRoutes(self.rooms, self.storage, passwords, ctx.threads, self.figures_document)
+        self.faults = Faults(ctx, self.rooms, routes.admit_editor)
         ctx.siblings.answer(self._on_worker_message)
         self.router = Router()
         self.totals: dict[str, int] = {}
@@ -49,7 +57,8 @@ class Liveboard:
         self._exported: Counter[str] = Counter()
         # Counted, and not in the database yet.
         self._fresh: Counter[str] = Counter()
-        RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document).add_to(self.router)
+        routes.add_to(self.router)
+        Administration(self.rooms, self.storage, ctx.require_admin).add_to(self.router)
         self.faults.add_to(self.router)
         self.router.websocket("/api/liveboard/rooms/{room}/socket")(self.handler.serve)
 
@@ -129,6 +138,7 @@ class Liveboard:
         metrics["rooms"].set(len(self.rooms.open))
         metrics["clients"].set(self._clients())
         metrics["uncommitted"].set(sum(len(room.committer.waiting) for room in self.rooms.open.values()))
+        await self.storage.save()
         adding, self._fresh = self._fresh, Counter()
         try:
             if any(adding.values()) or not self.totals:
@@ -143,11 +153,16 @@ class Liveboard:
             pass
 
     async def _expire(self) -> None:
+        settings = self.settings
         while True:
             try:
                 expired = await self.store.expire(self.settings.room_ttl, list(self.rooms.open))
                 if expired:
                     self.ctx.log.info("rooms that nobody used were deleted", rooms=len(expired))
+                if settings.demo:
+                    await self.store.expire_demos(settings.demo_ttl, LIFE_TTLS * settings.demo_ttl)
+                # Connected sites are marked as seen once per `compact_interval`.
+                await self.store.usage.forget_unused_sites(max(UNUSED_SITE_S, 2 * settings.compact_interval))
             except DOWN as error:
                 self.ctx.log.warning("rooms were not looked through", error=str(error))
-            await trio.sleep(min(EXPIRE_INTERVAL_S, self.settings.room_ttl / 4))
+            await trio.sleep(min(EXPIRE_INTERVAL_S, settings.room_ttl / 4, settings.demo_ttl / 4))

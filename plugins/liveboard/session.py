@@ -7,10 +7,7 @@ from typing import Any, Final
 import trio
 
 from host.api import (
-    ClientDisconnected,
-    HttpProblem,
     OutcomeUnknown,
-    Request,
     ServiceUnavailable,
     WebSocket,
     WebSocketClosed,
@@ -18,7 +15,7 @@ from host.api import (
 from plugins.liveboard import access
 from plugins.liveboard.authors import Author
 from plugins.liveboard.buckets import Bucket
-from plugins.liveboard.commits import Offered
+from plugins.liveboard.commits import Offered, disk_bytes
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.core.admission import Refused
 from plugins.liveboard.core.errors import CodecError, Refusal
@@ -28,132 +25,40 @@ from plugins.liveboard.core.properties import StandIn
 from plugins.liveboard.core.redaction import Redaction
 from plugins.liveboard.core.versions import sorted_versions
 from plugins.liveboard.fanout import Goodbye, Subscriber
-from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.presence import Present
-from plugins.liveboard.room import CLOSE_BASE, Room
-from plugins.liveboard.rooms import DOWN, NoRoom, RoomEnded, Rooms, RoomsFull
+from plugins.liveboard.room import Room
+from plugins.liveboard.rooms import DOWN, Rooms
+from plugins.liveboard.storage import Full, Storage
 from plugins.liveboard.viewers import viewer_frames
 
-SUBPROTOCOL: Final = "liveboard.v1"
 SITES_MAX: Final = 64
 """The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
-BYE_S: Final = 5.0
-"""How long the goodbye may take to be sent."""
 
 
-class WebSocketHandler:
-    """Where clients come in: the handler of the WebSocket."""
-
-    def __init__(self, rooms: Rooms, passwords: Passwords, logger: Any) -> None:
-        self.rooms = rooms
-        self.passwords = passwords
-        self.logger = logger
-        self.settings = rooms.settings
-
-    async def serve(self, request: Request) -> None:
-        """Serve one client until either side leaves. A cancellation closes the socket without a goodbye."""
-        offered = request.scope.get("subprotocols") or ()
-        chosen = SUBPROTOCOL if SUBPROTOCOL in offered else None
-        with trio.CancelScope() as scope:
-            try:
-                async with WebSocket(request.scope, request.receive, request.send, subprotocol=chosen) as socket:
-                    try:
-                        await self._serve(request, socket)
-                    except Goodbye as goodbye:
-                        scope.deadline = trio.current_time() + BYE_S
-                        await socket.send(goodbye.frame)
-                        await socket.close(CLOSE_BASE + goodbye.reason)
-                    # Not every engine closes by itself what takes nothing.
-                    scope.deadline = trio.current_time() + BYE_S
-            except (OSError, ClientDisconnected, WebSocketClosed):
-                # The client left while something was being sent to it, or before it said who it is.
-                pass
-
-    async def _serve(self, request: Request, socket: WebSocket) -> None:
-        hello = await self._hello(socket)
-        found, role = await self._enter(request, hello)
-        await Session(self, found, hello, role, socket).run()
-
-    async def _hello(self, socket: WebSocket) -> f.Hello:
-        with trio.move_on_after(self.settings.hello_timeout):
-            hello = read(await next_message(socket, self.settings.frame_bytes_max))
-            if not isinstance(hello, f.Hello):
-                raise Goodbye(f.ByeReason.PROTOCOL, "the first frame is not a hello")
-            if hello.version not in f.VERSIONS:
-                raise Goodbye(f.ByeReason.PROTOCOL, f"this server speaks version {f.PROTOCOL_VERSION}")
-            return hello
-        raise Goodbye(f.ByeReason.SILENT, "nothing was said")
-
-    async def _enter(self, request: Request, hello: f.Hello) -> tuple[Room, int]:
-        """Return the room and the client's role in it."""
-        if self.rooms.is_leaving:
-            raise Goodbye(f.ByeReason.RESTART, "the server restarts", 1000)
-        try:
-            room = await self._open(request, hello)
-            role = access.role_of(room.row, hello.key)
-            if role is None:
-                raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
-            await self._check_password(room, request, hello)
-            _check_space(room)
-            if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token):
-                raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
-        except DOWN as error:
-            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
-        except RoomEnded as ended:
-            raise Goodbye(f.ByeReason.NO_ROOM, str(ended)) from None
-        except NoRoom:
-            raise Goodbye(f.ByeReason.NO_ROOM, "A board's name has only a-z, digits and hyphens.") from None
-        except RoomsFull:
-            raise Goodbye(f.ByeReason.FULL, "the host has reached its limit of rooms") from None
-        return room, role
-
-    async def _open(self, request: Request, hello: f.Hello) -> Room:
-        name = request.params["room"]
-        if name in self.rooms.open:
-            await self.rooms.current_row(name)
-        try:
-            # A key belongs to a board that existed. A new, open one would give its holder more rights.
-            return await self.rooms.get(name, request.scope, may_create=not hello.key)
-        except HttpProblem as problem:
-            raise Goodbye(f.ByeReason.FULL, problem.detail, _wait_ms(problem)) from None
-
-    async def _check_password(self, room: Room, request: Request, hello: f.Hello) -> None:
-        try:
-            if await self.passwords.opens(room.row, hello.password, hello.key, request):
-                return
-            text = "Wrong password." if hello.password else "This needs a password."
-        except HttpProblem as problem:
-            if problem.status == 503:
-                raise Goodbye(f.ByeReason.UNAVAILABLE, problem.detail, _wait_ms(problem)) from None
-            text = f"Too many wrong passwords. Try again in {_wait_ms(problem) // 1000} s."
-        # Never to come back by itself: it would be with the same password.
-        raise Goodbye(f.ByeReason.PASSWORD, text)
-
-
-def _check_space(room: Room) -> None:
+def check_space(room: Room) -> None:
     if len(room.fanout.subscribers) >= room.settings.clients_per_room_max:
         raise Goodbye(f.ByeReason.FULL, "the room is full", 5000)
-
-
-def _wait_ms(problem: HttpProblem) -> int:
-    return int(problem.headers["Retry-After"]) * 1000
 
 
 class Session:
     """A client that is in its room, read by the task of its connection."""
 
-    def __init__(self, handler: WebSocketHandler, room: Room, hello: f.Hello, role: int, socket: WebSocket) -> None:
-        settings = handler.settings
+    def __init__(
+        self, rooms: Rooms, storage: Storage, room: Room, hello: f.Hello, role: int, socket: WebSocket
+    ) -> None:
+        settings = rooms.settings
         now = trio.current_time()
-        self.rooms = handler.rooms
+        self.rooms = rooms
+        self._storage = storage
+        self._visitor = rooms.visitors.name(socket.scope)
         self.settings = settings
         self.room = room
         self.hello = hello
         self.role = role
         self._scope = trio.CancelScope()
-        self.subscriber = Subscriber(room.fanout, socket, handler.rooms.start_soon, self._end, hello.version)
+        self.subscriber = Subscriber(room.fanout, socket, rooms.start_soon, self._end, hello.version, self._visitor)
         self.sites = {hello.site}
-        self._author = Author(room, handler.rooms.store, self.sites)
+        self._author = Author(room, rooms.store, self.sites)
         self._may_change_others = access.may_change_others(room.row, hello.key)
         self._socket = socket
         self._operations = Bucket(settings.operations_per_s, settings.operations_burst, now)
@@ -161,6 +66,8 @@ class Session:
         self._present: Present
         # While a client that was told to resync says what it has.
         self._awaits_known = False
+        # By site: the first operation that found no space, and why. Later ones would only be refused for a gap.
+        self._postponed: dict[bytes, tuple[int, Full]] = {}
         # What this client must not get; None for an editor.
         self._redaction: Redaction | None = None
 
@@ -173,7 +80,7 @@ class Session:
         if room.is_closed:
             raise Goodbye(f.ByeReason.RESTART, "the room has just closed", 100)
         # The room may have filled, or the link been renewed, while this client waited to enter.
-        _check_space(room)
+        check_space(room)
         if access.role_of(room.row, hello.key) is None:
             raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
         for other in [each for each in room.sessions if hello.site in each.sites and each.role <= self.role]:
@@ -269,7 +176,7 @@ class Session:
             except WebSocketClosed:
                 return
             self.room.presence.hear(self._present, trio.current_time())
-            await self.rooms.slices.take()
+            await self.rooms.slices.take(self._visitor)
             await self._take(read(data))
 
     async def _take(self, frame: Any) -> None:
@@ -283,7 +190,7 @@ class Session:
             case f.Offer(operations):
                 await self._offer([(data, None) for data in operations])
             case f.Restore(operations):
-                await self._offer([(data, receipt) for receipt, data in operations])
+                await self._offer([(data, receipt) for receipt, data in operations], is_restore=True)
             case f.Ping(number):
                 self.subscriber.control(f.encode_frame(f.Pong(number)))
             case f.Report(rev, digest):
@@ -300,18 +207,16 @@ class Session:
             case _:
                 raise Goodbye(f.ByeReason.PROTOCOL, f"a {type(frame).__name__} is not expected now")
 
-    async def _offer(self, operations: list[tuple[bytes, bytes | None]]) -> None:
+    async def _offer(self, operations: list[tuple[bytes, bytes | None]], *, is_restore: bool = False) -> None:
         """Put operations in line to be saved; a client that is too fast, or ahead of the database, waits here."""
         offered: list[Offered] = []
-        has_memory = self.rooms.memory.grow(len(operations), sum(len(data) for data, _ in operations))
         for data, receipt in operations:
-            await self.rooms.slices.take()
+            await self.rooms.slices.take(self._visitor)
             try:
                 entry = entry_of(data)
             except CodecError as error:
                 raise Goodbye(f.ByeReason.PROTOCOL, f"an operation is malformed: {error}"[:250]) from None
-            # Memory comes back: the client keeps the operation, and offers it again.
-            refusal = self._refusal(entry, receipt) if has_memory else Refusal.RATE
+            refusal = self._refusal(entry, receipt)
             if refusal is not None:
                 self._refused(entry, Refused(refusal))
                 continue
@@ -322,9 +227,47 @@ class Session:
         except DOWN:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         wait_s = self._operations.take(len(operations), trio.current_time())
-        await self.room.committer.offer(offered)
+        await self.room.committer.offer(await self._with_space(offered, is_restore=is_restore))
         if wait_s:
             await trio.sleep(wait_s)
+
+    async def _with_space(self, offered: list[Offered], *, is_restore: bool) -> list[Offered]:
+        """Those that have space in memory and on disk. The client keeps the others, and offers them again."""
+        saved = self.room.log.board.versions
+        fresh: list[Offered] = []
+        old: list[Offered] = []
+        for each in offered:
+            (fresh if each.entry.operation.seq > saved.get(each.entry.operation.site, 0) else old).append(each)
+        if not fresh:
+            return offered
+        site, seq = fresh[0].entry.operation.id
+        first, full = self._postponed.get(site, (seq, Full.MEMORY))
+        # What the server once acknowledged is taken back even when the disk limit is reached.
+        why = full if saved.get(site, 0) < first < seq else await self._take_space(fresh, counts=not is_restore)
+        if why is None:
+            self._postponed.pop(site, None)
+            return offered
+        self._postponed[site] = (min(first, seq), why)
+        for each in fresh:
+            self._refused(each.entry, Refused(Refusal.RATE, int(why)))
+        return old
+
+    async def _take_space(self, fresh: list[Offered], *, counts: bool) -> Full | None:
+        if not self.rooms.memory.grow(len(fresh), sum(len(each.entry.data) for each in fresh), self._visitor):
+            return Full.MEMORY
+        if not counts:
+            return None
+        for each in fresh:
+            each.known, each.refused = self._refund_known, self._refund_refused
+        return await self._storage.take(self.room.row, self._visitor, sum(disk_bytes(each.entry) for each in fresh))
+
+    def _refund_known(self, entry: Entry) -> None:
+        self._storage.refund(self.room.row, self._visitor, disk_bytes(entry))
+        self._known(entry)
+
+    def _refund_refused(self, entry: Entry, refused: Refused) -> None:
+        self._storage.refund(self.room.row, self._visitor, disk_bytes(entry))
+        self._refused(entry, refused)
 
     def _refusal(self, entry: Entry, receipt: bytes | None) -> Refusal | None:
         if self.role != f.EDIT:
@@ -354,6 +297,7 @@ class Session:
     async def _claim(self, site: bytes, token: bytes) -> None:
         if len(self.sites) >= SITES_MAX:
             raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed")
+        self.rooms.visitors.claims.take(self._socket.scope)
         try:
             is_ours = self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True)
         except (ServiceUnavailable, OutcomeUnknown):

@@ -22,6 +22,12 @@ class Settings(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
+    demo: bool = Field(
+        True, description="Offer demo boards, the proof and the fault buttons. Turn it off for real work."
+    )
+    demo_ttl: Duration = Field(
+        3600.0, gt=0, description="The host deletes a demo board that nobody has opened for this long."
+    )
     embed_origins: tuple[Annotated[str, AfterValidator(_origin)], ...] = Field(
         (), description='Sites that may show boards in an iframe, such as "https://wiki.example.com".'
     )
@@ -31,6 +37,15 @@ class Settings(BaseModel):
     )
     kept_rooms_max: int = Field(
         1000, ge=0, description="The most rooms that owners may keep from expiring, and at most half of rooms_max."
+    )
+    storage_bytes_max: Size = Field(
+        8 * 2**30, ge=1024, description="Disk space for all boards. Above it, boards still open but cannot grow."
+    )
+    visitor_bytes_max: Size = Field(
+        512 * 2**20, ge=1024, description="What one address may store, and at most half of storage_bytes_max."
+    )
+    visitor_rooms_max: int = Field(
+        1000, ge=1, description="The most existing rooms made by one address, and at most half of rooms_max."
     )
     room_idle: Duration = Field(
         60.0, gt=0, description="How long a board stays in memory after its last client has left."
@@ -97,7 +112,9 @@ class Settings(BaseModel):
     )
     compact_interval: Duration = Field(600.0, gt=0, description="How often the host compacts open boards.")
     crash_interval: Duration = Field(
-        20.0, ge=0, description="How long the plugin must run before a visitor may crash it as a proof. 0 forbids it."
+        20.0,
+        ge=0,
+        description="The pause between crashes of the plugin, or of demo boards by one visitor. 0 forbids both.",
     )
     site_ttl: Duration = Field(
         7 * 86_400.0, gt=0, description="The host retires a site that has not connected for this long."

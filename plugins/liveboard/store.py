@@ -6,6 +6,7 @@ from typing import Final
 
 from host.api import Postgres
 from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.usage import IMAGE_ROW_BYTES, Usage
 
 LOAD_ROWS: Final = 1000
 """Operations read at a time while a board is loaded."""
@@ -14,6 +15,8 @@ ARCHIVE_PAGE_BYTES: Final = 512 * 1024
 ENDED_ROOMS_MAX: Final = 1_000_000
 """The names of so many deleted and expired rooms stay blocked, the latest ones."""
 LINKS: Final = ("owner", "edit", "view")
+LOBBY: Final = "lobby"
+"""The board behind /liveboard. Its name is never blocked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +40,8 @@ class RoomRow:
     version: int = 0
     used_at: float = 0.0
     chosen_owner_key: str | None = None
+    demo: bool = False
+    crashes: int = 0
 
     def renewals(self, link: str) -> int:
         """How often one of `LINKS` was renewed."""
@@ -44,7 +49,7 @@ class RoomRow:
 
 
 _ROOM_COLUMNS: Final = """id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
-    edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key"""
+    edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes"""
 
 
 class Store:
@@ -52,6 +57,7 @@ class Store:
 
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
+        self.usage = Usage(postgres)
 
     async def room(self, room: str) -> RoomRow | None:
         """A room, marked as used now; None when there is none."""
@@ -70,23 +76,15 @@ class Store:
         password: bytes | None,
         rooms_max: int,
         owned_by: str | None = None,
+        made_by: str = "",
+        demo: bool = False,
     ) -> RoomRow | None:
         """Make a room, or find the one of that name; None when there are too many."""
         row = await self._postgres.fetch_one(
-            f"""INSERT INTO liveboard.rooms AS r (id, title, access, others, secret, password, owned_by)
-                SELECT %(room)s, %(title)s, %(access)s, %(others)s, %(secret)s, %(password)s, %(owned_by)s
-                WHERE (SELECT count(*) FROM liveboard.rooms) < %(rooms_max)s
+            f"""INSERT INTO liveboard.rooms AS r (id, title, access, others, secret, password, owned_by, made_by, demo)
+                SELECT %s, %s, %s, %s, %s, %s, %s, %s, %s WHERE (SELECT count(*) FROM liveboard.rooms) < %s
                 ON CONFLICT (id) DO UPDATE SET used_at = now() RETURNING {_ROOM_COLUMNS}""",
-            {
-                "room": room,
-                "title": title,
-                "access": access,
-                "others": others,
-                "secret": secret,
-                "password": password,
-                "rooms_max": rooms_max,
-                "owned_by": owned_by,
-            },
+            (room, title, access, others, secret, password, owned_by, made_by, demo, rooms_max),
         )
         return None if row is None else _room_of(row)
 
@@ -104,8 +102,27 @@ class Store:
         """Delete a room with all that belongs to it, and block its name."""
         await self._postgres.execute(
             """WITH gone AS (DELETE FROM liveboard.rooms WHERE id = %s RETURNING id)
-               INSERT INTO liveboard.ended_rooms (id, ending) SELECT id, 'deleted' FROM gone ON CONFLICT DO NOTHING""",
-            (room,),
+               INSERT INTO liveboard.ended_rooms (id, ending) SELECT id, 'deleted' FROM gone WHERE id <> %s
+               ON CONFLICT DO NOTHING""",
+            (room, LOBBY),
+        )
+
+    async def count_crash(self, room: str) -> None:
+        """Ask every host that has the room open to drop it."""
+        query = "UPDATE liveboard.rooms SET crashes = crashes + 1, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (room,))
+
+    async def end_demo(self, room: str) -> None:
+        """Make a demo board a real one."""
+        query = "UPDATE liveboard.rooms SET demo = false, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (room,))
+
+    async def expire_demos(self, ttl_s: float, life_s: float) -> None:
+        """Delete the demo boards not used for `ttl_s`, and a lobby older than `life_s`. Their names are free again."""
+        await self._postgres.execute(
+            """DELETE FROM liveboard.rooms WHERE demo AND (used_at < now() - make_interval(secs => %s)
+                   OR id = %s AND created_at < now() - make_interval(secs => %s))""",
+            (ttl_s, LOBBY, life_s),
         )
 
     async def renew_link(self, row: RoomRow, link: str, owner_key: str | None = None) -> RoomRow | None:
@@ -127,17 +144,22 @@ class Store:
         )
         return None if found is None else _room_of(found)
 
-    async def keep_room(self, room: str, is_kept: bool, kept_max: int) -> RoomRow | None:
-        """Keep a room from expiring, or end that; None when `kept_max` others are kept."""
+    async def keep_room(
+        self, room: str, is_kept: bool, kept_max: int, visitor: str = "", share: int = 0
+    ) -> RoomRow | None:
+        """Keep a room from expiring, or end that; None when `kept_max` are kept, or `share` by this visitor."""
         async with self._postgres.transaction() as connection:
             # Two requests must not both count the last free place.
             await connection.execute("SELECT pg_advisory_xact_lock(hashtext('liveboard.kept'))")
             cursor = await connection.execute(
-                f"""UPDATE liveboard.rooms SET kept = %(kept)s, used_at = now(), version = version + 1
-                    WHERE id = %(room)s
-                        AND (kept OR NOT %(kept)s OR (SELECT count(*) FROM liveboard.rooms WHERE kept) < %(kept_max)s)
+                f"""UPDATE liveboard.rooms SET kept = %(kept)s, used_at = now(), version = version + 1,
+                        kept_by = CASE WHEN kept THEN kept_by ELSE %(visitor)s END
+                    WHERE id = %(room)s AND (kept OR NOT %(kept)s OR (
+                        SELECT count(*) < %(kept_max)s
+                            AND (%(visitor)s = '' OR count(*) FILTER (WHERE kept_by = %(visitor)s) < %(share)s)
+                        FROM liveboard.rooms WHERE kept))
                     RETURNING {_ROOM_COLUMNS}""",
-                {"room": room, "kept": is_kept, "kept_max": kept_max},
+                {"room": room, "kept": is_kept, "kept_max": kept_max, "visitor": visitor, "share": share},
             )
             row = await cursor.fetchone()
         return None if row is None else _room_of(row)
@@ -157,8 +179,8 @@ class Store:
         use."""
         rows = await self._postgres.fetch_all(
             """SELECT id, title, rev, extract(epoch FROM used_at)::float8 FROM liveboard.rooms
-               WHERE access = 'open' AND password IS NULL ORDER BY used_at DESC LIMIT %s""",
-            (limit,),
+               WHERE access = 'open' AND password IS NULL AND (NOT demo OR id = %s) ORDER BY used_at DESC LIMIT %s""",
+            (LOBBY, limit),
         )
         return [(row[0], row[1], row[2], row[3]) for row in rows]
 
@@ -332,23 +354,21 @@ class Store:
     async def put_image(self, room: str, sha256: bytes, type: str, data: bytes, bytes_max: int) -> bool:
         """Keep an image; False when the room's images would be more than `bytes_max` together."""
         kept = await self._postgres.fetch_value(
-            """WITH kept AS (
+            f"""WITH kept AS (
                    INSERT INTO liveboard.images (room, sha256, type, data)
                    SELECT id, %(sha256)s, %(type)s, %(data)s FROM liveboard.rooms WHERE id = %(room)s
                    AND %(size)s + (SELECT coalesce(sum(octet_length(data)), 0) FROM liveboard.images
                                    WHERE room = %(room)s AND sha256 <> %(sha256)s) <= %(bytes_max)s FOR KEY SHARE
                    ON CONFLICT DO NOTHING RETURNING 1
-               ) SELECT count(*) FROM kept""",
-            {
-                "room": room,
-                "sha256": sha256,
-                "type": type,
-                "data": data,
-                "size": len(data),
-                "bytes_max": bytes_max,
-            },
+               ) UPDATE liveboard.rooms SET image_bytes = image_bytes + %(size)s + {IMAGE_ROW_BYTES}
+               WHERE id = %(room)s AND EXISTS (SELECT FROM kept) RETURNING 1""",
+            {"room": room, "sha256": sha256, "type": type, "data": data, "size": len(data), "bytes_max": bytes_max},
         )
-        return bool(kept) or await self.image(room, sha256) is not None
+        return bool(kept) or await self.has_image(room, sha256)
+
+    async def has_image(self, room: str, sha256: bytes) -> bool:
+        query = "SELECT true FROM liveboard.images WHERE room = %s AND sha256 = %s"
+        return bool(await self._postgres.fetch_value(query, (room, sha256)))
 
     async def image(self, room: str, sha256: bytes) -> tuple[str, bytes] | None:
         """An image's type and file."""

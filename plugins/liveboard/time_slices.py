@@ -6,6 +6,7 @@ of work. Together they get `SLICE_S` per round of the loop.
 
 from time import perf_counter
 from typing import Final
+from weakref import WeakValueDictionary
 
 import trio
 
@@ -21,9 +22,21 @@ class TimeSlices:
         self._ends = 0.0
         # First come, first served; each who waits gets it in a round of its own.
         self._line = trio.Lock()
+        self._lines: WeakValueDictionary[str, trio.Lock] = WeakValueDictionary()
 
-    async def take(self) -> None:
-        """Go on at once while there is time in this round, and wait for a later one when there is none."""
-        if perf_counter() >= self._ends:
-            async with self._line:
-                self._ends = perf_counter() + self._turn_s
+    async def take(self, visitor: str = "") -> None:
+        """Go on at once while there is time in this round, and wait for a later one when there is none.
+
+        All tasks of one visitor share one place in the line, so a thousand sockets delay others as much as one.
+        """
+        if perf_counter() < self._ends:
+            return
+        if visitor:
+            async with self._lines.setdefault(visitor, trio.Lock()):
+                await self._wait()
+        else:
+            await self._wait()
+
+    async def _wait(self) -> None:
+        async with self._line:
+            self._ends = perf_counter() + self._turn_s

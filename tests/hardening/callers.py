@@ -99,6 +99,9 @@ POST /api/frontrow/stampede
 POST /api/gateway/demo/chat/completions
 POST /api/gateway/demo/heal
 POST /api/gateway/demo/simulated/{name}/fault
+POST /api/gateway/figures/breaker
+POST /api/gateway/figures/retries
+POST /api/gateway/figures/stream
 POST /api/gateway/proof
 POST /api/gateway/proof/budget
 POST /api/liveboard/lookups

@@ -1,6 +1,6 @@
 // A plugin is killed under the eyes of the reader: it comes back by itself, and the others stay where they were.
 
-import { one } from "/assets/dom.js";
+import { html, one } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { counted, span } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
@@ -18,6 +18,8 @@ const UP = new Set(["ready", "degraded"]);
  */
 export async function crash(section, say) {
   const button = one("button", HTMLButtonElement, section);
+  const { data: allowed } = await requestJson("/api/liveboard/faults");
+  if (!allowed.may_crash_service) return explainRefusal(button, allowed.may_crash_board);
   button.disabled = false;
   button.addEventListener("click", async () => {
     button.disabled = true;
@@ -40,6 +42,20 @@ export async function crash(section, say) {
       button.disabled = false;
     }
   });
+}
+
+/**
+ * Puts the reason in the button's place.
+ * @param {HTMLButtonElement} button
+ * @param {boolean} mayCrashBoard
+ */
+function explainRefusal(button, mayCrashBoard) {
+  if (!mayCrashBoard) return button.replaceWith("This host’s configuration does not allow the crash.");
+  button.replaceWith(
+    "Only an administrator may do this, because it disconnects every team’s board. You can crash one board instead: ",
+    html("a", { href: "/liveboard" }, "open the demo board"),
+    ", then press Proof and Kill the server.",
+  );
 }
 
 /** @returns {Promise<PluginState[]>} */

@@ -43,6 +43,7 @@ export class Board extends EventTarget {
   /** Who this page says it is; `password` is of the room. @type {Person} */
   person;
   #reportTimer = 0;
+  #againTimer = 0;
   #author;
   #viewing;
 
@@ -196,10 +197,7 @@ export class Board extends EventTarget {
     else if (frame.type === "reports") {
       for (const { person, rev, digest } of frame.reports) this.reports.set(person, { rev, digest });
     }
-    if (["people", "moves", "reports"].includes(frame.type)) {
-      this.#tell(frame.type === "moves" ? "moves" : "people");
-      return;
-    }
+    if (["people", "moves", "reports"].includes(frame.type)) return this.#tell(frame.type === "moves" ? "moves" : "people");
     if (frame.type === "pong") return;
     const effects = this.replica.receive(frame);
     if (this.role === 0 && effects.arrived.some((operation) => this.#viewing.isRevival(operation))) {
@@ -214,7 +212,7 @@ export class Board extends EventTarget {
     }
     for (const each of effects.send) this.#send(each);
     if (frame.type === "committed") this.#came(effects.arrived);
-    if (frame.type === "refused" && frame.reason === 11) setTimeout(() => this.#offerAll(), AGAIN_MS);
+    if (frame.type === "refused" && frame.reason === 11) this.#againTimer ||= setTimeout(() => ((this.#againTimer = 0), this.#offerAll()), AGAIN_MS);
     if (frame.type === "synced") {
       for (const key of this.#viewing.synced()) effects.changed.add(key);
       this.link.settled();

@@ -15,7 +15,6 @@ export const BYE = { noAccess: 2, siteTaken: 7, noRoom: 11 };
 /** What goodbyes mean to a person, by their reason. */
 const GOODBYES = /** @type {Record<number, string>} */ ({
   3: "This board has a password.",
-  4: "This board is full. Try again later.",
 });
 
 /** @typedef {{type: string, [field: string]: any}} Frame */

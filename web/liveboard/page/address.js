@@ -10,7 +10,8 @@ export function placeOf({ pathname, hash, search, origin }) {
   const room = pathname.split("/liveboard/")[1]?.split("/").at(-1) || OPEN_ROOM;
   const key = new URLSearchParams(hash.slice(1)).get("key") ?? "";
   const seed = Number.parseInt(new URLSearchParams(search).get("seed") ?? "", 10);
-  return { room, key, seed: Number.isFinite(seed) ? seed : null, socket: `${origin.replace(/^http/, "ws")}/api/liveboard/rooms/${room}/socket` };
+  const demo = new URLSearchParams(search).has("demo") ? "?demo" : "";
+  return { room, key, seed: Number.isFinite(seed) ? seed : null, socket: `${origin.replace(/^http/, "ws")}/api/liveboard/rooms/${room}/socket${demo}` };
 }
 
 /** @param {string} link @returns {string} its key, or "" */

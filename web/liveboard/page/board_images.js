@@ -67,8 +67,8 @@ export class BoardImages {
         const box = { x: Math.round(x - w / 2 + shift), y: Math.round(y - h / 2 + shift), width: w, height: h };
         keys.push(this.#editor.board.do({ kind: "image", type: /** @type {ImageType} */ (type), sha256, fileBytes: bytes, ...box }));
       } catch (error) {
-        const { headline } = explain(error);
-        this.#editor.say(error instanceof DOMException ? "The browser cannot read this image." : headline);
+        const { headline, detail } = explain(error);
+        this.#editor.say(error instanceof DOMException ? "The browser cannot read this image." : `${headline}. ${detail}`);
       }
     }
     if (!keys.length) return;

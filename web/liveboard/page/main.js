@@ -24,6 +24,8 @@ const SAID_MS_A_LETTER = 40;
 const KEEP_AFTER_MS = 3000;
 /** A save takes milliseconds. After this time the status also counts the waiting changes. */
 const STALLED_MS = 3000;
+/** Reasons of refusals. */
+const [WRONG_SITE, NO_SPACE] = [2, 11];
 const COLOURS = [0x2468cf, 0x0c8577, 0x7247d6, 0xb97300, 0xc2417c];
 
 const frame = /** @type {HTMLElement} */ (document.querySelector(".board"));
@@ -31,7 +33,7 @@ const above = /** @type {HTMLCanvasElement} */ (byId("above"));
 
 const hasTwoScreens = () => "twoScreens" in document.documentElement.dataset;
 const place = placeOf(location);
-const isDemo = place.room === "lobby" || new URLSearchParams(location.search).has("demo");
+const isDemo = "offersDemo" in frame.dataset && (place.room === "lobby" || new URLSearchParams(location.search).has("demo"));
 frame.toggleAttribute("data-demo", isDemo);
 const chance = crypto.getRandomValues(new Uint16Array(2));
 const name = recall("liveboard-name") || `Guest ${1000 + (Number(chance[0]) % 9000)}`;
@@ -59,7 +61,7 @@ const toolbar = new Toolbar(frame, editor);
 /** @type {import("./commands.js").App} */
 const app = { ...screen, toolbar, editing, meeting, place, follow: () => people.stop() };
 const commands = commandsOf(app);
-let [sayTimer, stallTimer, isWatchingText] = [0, 0, false];
+let [sayTimer, stallTimer, isWatchingText, isPostponed] = [0, 0, false, false];
 const status = { state: "connecting", isDemo, isViewer: false, waiting: 0, isWriting: false, isStalled: false, isRefused: false };
 
 /** What is typed before its script is there goes into the field, and not to the keys of the tools. */
@@ -238,7 +240,21 @@ board.addEventListener("bye", async (event) => {
   const { passwordFor } = await panel(import("../panels/password.js"));
   passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
 });
-board.addEventListener("saved", () => (status.isRefused = false));
+board.addEventListener("saved", () => {
+  status.isRefused = false;
+  if (isPostponed) trouble("");
+  isPostponed = false;
+});
+board.link.addEventListener("frame", async (event) => {
+  const { type, reason, detail, site, seq } = /** @type {CustomEvent} */ (event).detail;
+  if (type !== "refused") return;
+  // The server does not take back what it once saved: the demo board has started anew, and so does this page.
+  if (isDemo && reason === WRONG_SITE && board.replica.saved.get({ site, seq })) location.reload();
+  if (reason !== NO_SPACE) return;
+  isPostponed = true;
+  const { noSpace } = await import("./no_space.js");
+  if (isPostponed) trouble(noSpace(detail, Boolean(board.outbox?.isKept)));
+});
 board.addEventListener("lost", (event) => {
   status.isRefused = true;
   const reasons = new Set(/** @type {CustomEvent} */ (event).detail.map((/** @type {{reason: string}} */ each) => each.reason));

@@ -20,7 +20,7 @@ export async function showRooms(here) {
     event.preventDefault();
     const access = new FormData(form).get("access");
     const wish = { title: fieldById("room-title").value.trim(), access, others: fieldById("room-others").checked, password: fieldById("room-password").value };
-    void make(wish).catch((error) => (byId("rooms-note").textContent = explain(error).headline));
+    void make(wish).catch((error) => (byId("rooms-note").textContent = inWords(error)));
   };
   try {
     const { data } = await requestJson("/api/liveboard/rooms");
@@ -37,7 +37,7 @@ export async function makeRoom(editor, wish) {
   try {
     await make(wish);
   } catch (error) {
-    editor.say(explain(error).headline);
+    editor.say(inWords(error));
   }
 }
 
@@ -55,6 +55,12 @@ export async function renameRoom(editor, room, title) {
 
 /** The links into this board. @param {EditorState} editor @param {string} _room that of the editor's board */
 export const showSharing = (editor, _room) => openSharing(editor.board);
+
+/** @param {unknown} error */
+function inWords(error) {
+  const { headline, detail } = explain(error);
+  return `${headline}. ${detail}`;
+}
 
 /** @param {object} wish */
 async function make(wish) {

@@ -3,7 +3,7 @@
 import { explain, requestJson } from "/assets/fetch.js";
 import { Board } from "../client/board.js";
 import { byId, fieldById } from "../page/elements.js";
-import { seeded } from "../page/address.js";
+import { headersOf, seeded } from "../page/address.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Stroke} Stroke */
@@ -39,7 +39,7 @@ export function setUpFaults(editor, place) {
     note("Healed.");
   });
   byId("draw-both").addEventListener("click", () => void drawBoth(editor, place, Number(seedField.value) || 0, note));
-  byId("kill").addEventListener("click", () => void kill(note));
+  byId("kill").addEventListener("click", () => void kill(editor.board, note));
   const seedField = fieldById("seed");
   seedField.value = String(place.seed ?? Number(crypto.getRandomValues(new Uint32Array(1))[0]) % 10_000);
   link.chance = seeded(Number(seedField.value));
@@ -55,14 +55,16 @@ export function setUpFaults(editor, place) {
   });
 }
 
-/** @param {(words: string) => void} note */
-async function kill(note) {
+/** @param {Board} board @param {(words: string) => void} note */
+async function kill(board, note) {
   try {
-    await requestJson("/api/liveboard/faults/crash", { method: "POST", body: {} });
-    note("Killed. The host restarts Liveboard and everybody reconnects. Saved changes are in the database.");
+    await requestJson(`/api/liveboard/rooms/${board.room}/crash`, { method: "POST", body: {}, headers: headersOf(board.person) });
+    note("Killed. The server dropped this board’s memory, sockets and unsaved changes. Screens reconnect and send those changes again.");
   } catch (error) {
-    note(explain(error).headline);
+    const { headline, detail, next } = explain(error);
+    note(`${headline}. ${detail} ${next}`);
   }
+  byId("break-note").scrollIntoView({ block: "nearest" });
 }
 
 /**

@@ -41,7 +41,7 @@ class Proof {
     });
     this.#load = async () => {
       const [{ setUpFaults }, { certificates }] = await Promise.all([import("./faults.js"), import("./certificates.js")]);
-      setUpFaults(editor, place);
+      if (document.getElementById("faults")) setUpFaults(editor, place);
       certificates(editor, place.room);
     };
     for (const type of ["change", "people"]) this.#board.addEventListener(type, () => this.draw());
@@ -91,6 +91,7 @@ class Proof {
     try {
       const headers = headersOf(this.#board.person);
       const { data } = await requestJson(`/api/liveboard/rooms/${this.#room}`, { headers });
+      document.getElementById("kill")?.toggleAttribute("hidden", !data.may_crash);
       let server = { rev: data.rev, digest: data.digest };
       if (data.rev > replica.rev && Object.values(link.faults).every((on) => !on)) {
         server = (await requestJson(`/api/liveboard/rooms/${this.#room}/digests/${replica.rev}`, { headers })).data;
