@@ -79,12 +79,13 @@ def operations(prefix: str, *, admin: bool) -> tuple[Operation, ...]:
 
 
 class KvRoutes:
-    """The handlers, under a prefix. `admit` is called before anything that changes the store."""
+    """The handlers, under a prefix. `admit` is called before anything that changes the store, `count` before a read."""
 
-    def __init__(self, store: Store, prefix: str, admit: Any = None) -> None:
+    def __init__(self, store: Store, prefix: str, admit: Any = None, count: Any = None) -> None:
         self._store = store
         self._prefix = prefix
         self._admit = admit
+        self._count = count
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
@@ -98,6 +99,8 @@ class KvRoutes:
         return json_response({"session": await self._store.register(_node_of(request))}, 201)
 
     async def get(self, request: Request) -> Response:
+        if self._count is not None:
+            self._count(request.scope)
         key = self.key_of(request)
         is_stale = request.query.get("stale", "") not in ("", "0")
         return answer_of(key, await self._store.read(key, _node_of(request), is_stale=is_stale))

@@ -6,17 +6,18 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Figure, PluginContext, Router
+from host.api import Figure, PluginContext, RateLimit, Router
 from plugins.raft.kv_routes import KvRoutes
-from plugins.raft.lab.archive import Archive
 from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.cluster import Cluster
 from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.operate import Operator
-from plugins.raft.lab.rate_limit import Bucket
 from plugins.raft.lab.routes import API, LabRoutes
 from plugins.raft.lab.rule_routes import RuleRoutes
+from plugins.raft.lab.shares import Shares
 from plugins.raft.lab.topologies import Player
+from plugins.raft.lab.visitors import Visitors
+from plugins.raft.lab.workshop import Workshop
 from plugins.raft.settings import Settings
 
 KEEP_INTERVAL_S: Final = 1.0
@@ -35,13 +36,14 @@ class RaftLab:
         self.store = LabStore(self.cluster, settings.request_timeout)
         self.operator = Operator(self.cluster, self.store, settings.request_timeout)
         self.player = Player(self.cluster, self.operator)
-        archive = Archive(ctx.data_dir / "recordings", settings.recordings_kept)
-        bucket = Bucket(settings.actions_per_s, settings.actions_burst)
-        self.routes = LabRoutes(ctx, self.cluster, self.operator, self.store, self.player, archive, bucket)
+        shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst))
+        self.visitors = Visitors(ctx, self.operator, self.store, shares)
+        self.workshop = Workshop(ctx.data_dir / "recordings", settings.recordings_kept, shares)
+        self.routes = LabRoutes(ctx, self.operator, self.player, shares, self.visitors, self.workshop)
         self.router = Router()
         self.routes.add_to(self.router)
-        KvRoutes(self.store, f"{API}/kv", self.routes.admit).add_to(self.router)
-        RuleRoutes(f"{API}/rules", bucket.take, self.routes.computing).add_to(self.router)
+        KvRoutes(self.store, f"{API}/kv", self.routes.admit, shares.take).add_to(self.router)
+        RuleRoutes(f"{API}/rules", shares, self.workshop).add_to(self.router)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run the lab until cancelled."""
@@ -50,6 +52,8 @@ class RaftLab:
             await nursery.start(self.cluster.run)
             nursery.start_soon(self.store.run_probe, self.settings.probe_interval)
             nursery.start_soon(self._keep)
+            nursery.start_soon(self.visitors.run)
+            nursery.start_soon(self.workshop.run)
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:
@@ -91,7 +95,9 @@ class RaftLab:
         # What somebody looks at stays as it is, but not for ever: the lab is everybody's.
         patience_s = self.settings.idle_heal * (WATCHED_PATIENCE if cluster.feed.viewers else 1)
         heals_in_s = operator.last_touch_s + patience_s - trio.current_time()
-        cluster.heals_at_us = cluster.now_us() + round(heals_in_s * 1_000_000)
+        visitors_at_s = self.visitors.faults.heals_at_s
+        next_in_s = heals_in_s if visitors_at_s is None else min(heals_in_s, visitors_at_s - trio.current_time())
+        cluster.heals_at_us = cluster.now_us() + round(next_in_s * 1_000_000)
         if heals_in_s <= 0:
             await operator.restore()
             cluster.heals_at_us = None

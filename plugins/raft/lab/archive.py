@@ -25,25 +25,17 @@ class Archive:
     def keep(self, recording: Recording) -> dict[str, Any]:
         """Save a recording, replay it and return the result."""
         data = encode_recording(recording)
-        replay = Replay(decode_recording(data))
-        is_same = replay.run()
-        name = recording.hash.hex()[:16]
+        summary = summary_of(data, recording.hash.hex()[:16])
+        self.store(summary["id"], data)
+        return summary
+
+    def store(self, name: str, data: bytes) -> None:
+        """Save the file of a recording."""
         self._folder.mkdir(parents=True, exist_ok=True)
         temporary = self._folder / f"{name}.new"
         temporary.write_bytes(data)
         temporary.rename(self._folder / f"{name}.raft")
         self._tidy()
-        return {
-            "id": name,
-            "url": f"/raft-lab?recording={name}",
-            "file_url": f"/api/raft/recordings/{name}/file",
-            "steps": len(recording.steps),
-            "seconds": round((recording.end_us - recording.segment.start_us) / 1e6, 1),
-            "bytes": len(data),
-            "hash": recording.hash.hex(),
-            "replayed_hash": replay.hash.hex(),
-            "verified": is_same,
-        }
 
     def read(self, name: str) -> bytes:
         """The file of a recording. Raises HttpProblem 404."""
@@ -63,16 +55,7 @@ class Archive:
 
     def latest(self) -> list[dict[str, Any]]:
         """List the recordings, newest first."""
-        now = time.time()
-        return [
-            {
-                "id": path.stem,
-                "url": f"/raft-lab?recording={path.stem}",
-                "bytes": path.stat().st_size,
-                "age_s": round(now - path.stat().st_mtime),
-            }
-            for path in self._paths()
-        ]
+        return [listed(path.stem, path.stat().st_size, path.stat().st_mtime) for path in self._paths()]
 
     def _paths(self) -> list[Path]:
         return sorted(self._folder.glob("*.raft"), key=lambda path: path.stat().st_mtime, reverse=True)
@@ -84,6 +67,29 @@ class Archive:
             size += path.stat().st_size
             if place >= self._kept and size > BYTES_MAX:
                 path.unlink(missing_ok=True)
+
+
+def summary_of(data: bytes, name: str) -> dict[str, Any]:
+    """Replay the file of a recording, and describe it. Computes, and blocks. Raises NotFrozen."""
+    recording = decode_recording(data)
+    replay = Replay(recording)
+    is_same = replay.run()
+    return {
+        "id": name,
+        "url": f"/raft-lab?recording={name}",
+        "file_url": f"/api/raft/recordings/{name}/file",
+        "steps": len(recording.steps),
+        "seconds": round((recording.end_us - recording.segment.start_us) / 1e6, 1),
+        "bytes": len(data),
+        "hash": recording.hash.hex(),
+        "replayed_hash": replay.hash.hex(),
+        "verified": is_same,
+    }
+
+
+def listed(name: str, size: int, used_at: float) -> dict[str, Any]:
+    """A recording's line in the list; `used_at` is in Unix seconds."""
+    return {"id": name, "url": f"/raft-lab?recording={name}", "bytes": size, "age_s": round(time.time() - used_at)}
 
 
 def parsed(data: bytes) -> Recording:

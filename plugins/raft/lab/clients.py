@@ -17,6 +17,7 @@ from quartet_raft.runner import NodeRunner, NodeStopped
 PROBE_TIMEOUT_S: Final = 1.0
 PROBE_KEY: Final = b"heartbeat"
 PROOF_KEY: Final = b"failover"
+VISITORS_PREFIX: Final = "guest-"
 STORE_KEYS_MAX: Final = 2000
 """An entry has at most 4 KiB, so this keeps the store and each of its snapshots near 8 MiB at most."""
 

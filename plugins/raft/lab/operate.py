@@ -8,7 +8,7 @@ import trio
 from host.api import HttpProblem, OutcomeUnknown
 from plugins.raft import kv_client
 from plugins.raft.lab import actions
-from plugins.raft.lab.clients import LabStore
+from plugins.raft.lab.clients import VISITORS_PREFIX, LabStore
 from plugins.raft.lab.cluster import NODES_MAX, Cluster
 from plugins.raft.lab.lab_node import LabNode
 from plugins.raft.lab.narrate import LabEvent
@@ -19,7 +19,7 @@ from quartet_raft.runner import NodeStopped
 
 Result = dict[str, Any]
 KEYS_MAX: Final = 200
-"""Keys in the lab's store; a new one beyond is refused."""
+"""Keys in the lab's store; a new one beyond is refused. Visitors' keys have a limit of their own."""
 
 
 class Operator:
@@ -111,6 +111,13 @@ class Operator:
         if not await self.cluster.start(number):
             raise HttpProblem(409, f"n{number} does not start: {lab_node.reason}")
         return self._say("heal", number, f"n{number} started from its disk")
+
+    async def revive(self, number: int) -> None:
+        """Start a node unless it runs or was removed. A cancellation waits until that is done."""
+        with trio.CancelScope(shield=True):
+            async with self._turn:
+                if number in self.cluster.nodes:
+                    await self.cluster.start(number)
 
     # --- Members
 
@@ -299,7 +306,8 @@ class Operator:
         node = None if action.node is None else self._number(action.node)
         store = self.cluster.store()
         values = store.machine.values if store is not None else {}  # type: ignore[attr-defined]
-        if len(values) >= KEYS_MAX and action.key.encode() not in values:
+        is_new = action.key.encode() not in values and not action.key.startswith(VISITORS_PREFIX)
+        if is_new and sum(not key.startswith(VISITORS_PREFIX.encode()) for key in values) >= KEYS_MAX:
             raise HttpProblem(409, f"the lab's store has {KEYS_MAX} keys: use one of them")
         operation = Operation("put", action.key.encode(), action.value.encode())
         answer = await self._store.write(operation, None, node)

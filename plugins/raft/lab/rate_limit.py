@@ -1,4 +1,4 @@
-"""The rate limit that all visitors of the lab share."""
+"""A token bucket, kept for programs that import it. The lab itself counts per visitor, in `shares`."""
 
 import time
 

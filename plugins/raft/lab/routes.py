@@ -1,39 +1,26 @@
 """The lab over HTTP, under /api/raft."""
 
-from collections.abc import Mapping
-from typing import Any, Final
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Final, Literal
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import (
-    ClientLimiter,
-    EventStream,
-    HttpProblem,
-    Operation,
-    PluginContext,
-    RateLimit,
-    Request,
-    Response,
-    Router,
-    json_response,
-)
-from plugins.raft.lab import actions
-from plugins.raft.lab.archive import FILE_BYTES_MAX, Archive, parsed
-from plugins.raft.lab.branch import Impossible, branch_of
+from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from plugins.raft.lab import actions, jobs
+from plugins.raft.lab.archive import parsed
 from plugins.raft.lab.branch_request import BranchRequest
-from plugins.raft.lab.clients import LabStore
-from plugins.raft.lab.cluster import Cluster
-from plugins.raft.lab.failover import prove_failover
-from plugins.raft.lab.frozen import NotFrozen
 from plugins.raft.lab.lessons import LESSONS
 from plugins.raft.lab.operate import Operator
-from plugins.raft.lab.permissions import Permissions, permissions_of
-from plugins.raft.lab.rate_limit import Bucket
-from plugins.raft.lab.recording import Recording
-from plugins.raft.lab.replay_scene import block_of, replay_document, state_at, steps_between
+from plugins.raft.lab.permissions import VISITORS_ACTIONS, Permissions, permissions_of
+from plugins.raft.lab.replay_scene import block_of, steps_between
 from plugins.raft.lab.runs import recording_of
+from plugins.raft.lab.shares import Shares
 from plugins.raft.lab.topologies import TOPOLOGIES, Player
+from plugins.raft.lab.visitors import Visitors
+from plugins.raft.lab.workshop import REPLAYS_OF_A_CLIENT as REPLAYS_OF_A_CLIENT
+from plugins.raft.lab.workshop import Workshop
 from plugins.raft.sim.link import LinkError, decode_link
 
 API: Final = "/api/raft"
@@ -45,8 +32,6 @@ RUN_MS_MAX: Final = 20_000
 """Longer runs compute for seconds."""
 BRANCH_COST: Final = 5
 """Actions that a branch counts as: it computes for a good part of a second."""
-REPLAYS_OF_A_CLIENT: Final = RateLimit(per_s=1, burst=200)
-"""Each computes for up to a second, and a page that steps through a recording asks for one a step."""
 
 
 class RecordRequest(BaseModel):
@@ -67,9 +52,11 @@ class RunRequest(BaseModel):
 
 
 class FailoverResult(BaseModel):
-    """The result of killing the leader."""
+    """The result of killing the leader. A cluster of the proof's own is gone by then, so it comes with its replay."""
 
     verdict: str
+    cluster: Literal["shared", "own"] = "shared"
+    replay: dict[str, Any] | None = None
     failover_ms: float
     old_leader: int
     new_leader: int
@@ -92,7 +79,7 @@ class _StateQuery(BaseModel):
     step: int = Field(0, ge=0)
 
 
-_BUSY: Final = "Too many requests to the shared lab (Retry-After)"
+_BUSY: Final = "Your share of the lab is used up for now (Retry-After)"
 _NO_RECORDING: Final = "No such recording, or it is older than those that are kept"
 _BAD_RECORDING: Final = "Not a recording of this version of the lab"
 _DOWN: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
@@ -207,7 +194,6 @@ FAILOVER_OPERATION: Final = Operation(
         429: _BUSY,
         503: _DOWN,
     },
-    admin=True,
 )
 REPLAY_OPERATION: Final = Operation(
     "POST",
@@ -224,29 +210,30 @@ REPLAY_OPERATION: Final = Operation(
 )
 
 
+def operations(*, visitors_may_break: bool) -> tuple[Operation, ...]:
+    """`OPERATIONS`, with the actions for everybody if visitors may break the lab."""
+    return tuple(replace(one, admin=False) if visitors_may_break else one for one in OPERATIONS)
+
+
 class LabRoutes:
     """The handlers."""
 
     def __init__(
         self,
         ctx: PluginContext,
-        cluster: Cluster,
         operator: Operator,
-        store: LabStore,
         player: Player,
-        archive: Archive,
-        bucket: Bucket,
+        shares: Shares,
+        visitors: Visitors,
+        workshop: Workshop,
     ) -> None:
         self._ctx = ctx
-        self._cluster = cluster
+        self._cluster = operator.cluster
         self._operator = operator
-        self._store = store
         self._player = player
-        self._archive = archive
-        self._bucket = bucket
-        # Replays are hundreds of milliseconds of computing; more than one at a time would starve the loop.
-        self.computing = trio.CapacityLimiter(1)
-        self._replays = ClientLimiter(REPLAYS_OF_A_CLIENT, "replays")
+        self._shares = shares
+        self._visitors = visitors
+        self._workshop = workshop
         self.nursery: trio.Nursery | None = None
 
     def add_to(self, router: Router) -> None:
@@ -269,9 +256,8 @@ class LabRoutes:
         router.add("POST", REPLAYS, self.replay_file)
 
     def admit(self, request: Request) -> None:
-        """Let a request in that changes the lab. Raises HttpProblem 401, 403 or 429."""
+        """Let an administrator's request in that changes the lab. Raises HttpProblem 401, 403 or 429."""
         self._ctx.require_admin(request.scope)
-        self._bucket.take()
         self._operator.touch()
 
     async def state(self, request: Request) -> Response:
@@ -287,8 +273,14 @@ class LabRoutes:
         return json_response(found, headers={"Cache-Control": "no-store"})
 
     async def act(self, request: Request) -> Response:
-        self.admit(request)
+        scope = request.scope
+        if not self._cluster.settings.visitors_may_break:
+            self._ctx.require_admin(scope)
+        self._shares.take(scope)
         wish = (await request.json(actions.Wish, 16 * 1024)).root
+        if wish.action in VISITORS_ACTIONS and (visitor := self._shares.visitor(scope)) is not None:
+            return json_response(await self._visitors.act(scope, visitor, wish))
+        self.admit(request)
         if isinstance(wish, actions.PlayTopology):
             assert self.nursery is not None
             return json_response(await self._player.play(wish.name, self.nursery))
@@ -299,99 +291,71 @@ class LabRoutes:
         return json_response([{name: getattr(topology, name) for name in fields} for topology in TOPOLOGIES])
 
     async def failover(self, request: Request) -> Response:
-        self.admit(request)
-        return json_response(await prove_failover(self._cluster, self._operator, self._store))
+        self._shares.take(request.scope)
+        return json_response(await self._visitors.prove(request.scope))
 
     async def record(self, request: Request) -> Response:
-        self._bucket.take()
+        self._shares.take(request.scope)
         wish = await request.json(RecordRequest)
         recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds)
-        found = await self._in_thread(self._archive.keep, recording)
-        return json_response(found, 201, {"Location": f"{API}/recordings/{found['id']}"})
+        return await self._workshop.keep(request.scope, jobs.make, recording)
 
     async def recordings(self, request: Request) -> Response:
-        return json_response(await self._in_thread(self._archive.latest))
+        return json_response(await self._workshop.latest(request.scope))
 
     async def replay(self, request: Request) -> Response:
-        name = request.params["id"]
-        recording = await self._load(request)
-        return json_response({"id": name, **await self._in_thread(replay_document, recording)})
+        return await self._show(request, jobs.replay, request.params["id"])
 
     async def steps(self, request: Request) -> Response:
         query = request.query_as(_StepsQuery)
-        recording = await self._load(request)
-        return json_response(await self._in_thread(steps_between, recording, query.first, query.limit))
+        return await self._show(request, steps_between, query.first, query.limit)
 
     async def block(self, request: Request) -> Response:
         query = request.query_as(_StepsQuery)
-        recording = await self._load(request)
-        return json_response(await self._in_thread(block_of, recording, query.first, query.limit))
+        return await self._show(request, block_of, query.first, query.limit)
 
     async def run(self, request: Request) -> Response:
         """Make a recording of a run of the simulation, or of a lesson: the same wish gives the same recording."""
-        self._bucket.take()
+        self._shares.take(request.scope)
         wish = await request.json(RunRequest, 16 * 1024)
         if wish.lesson:
             if wish.lesson not in LESSONS:
                 raise HttpProblem(422, f"there is no lesson {wish.lesson[:40]!r}; there are {', '.join(LESSONS)}")
-            recording = await self._in_thread(LESSONS[wish.lesson])
-        else:
-            try:
-                plan = decode_link(wish.link)
-            except LinkError as error:
-                raise HttpProblem(422, str(error)) from None
-            if plan.is_wide:
-                raise HttpProblem(422, "the page cannot show a wide run: use `quartet raft sim --link`")
-            if plan.duration_ms + plan.settle_ms > RUN_MS_MAX:
-                raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
-            recording = await self._in_thread(recording_of, plan)
-        found = await self._in_thread(self._archive.keep, recording)
-        return json_response(found, 201, {"Location": f"{API}/recordings/{found['id']}"})
+            return await self._workshop.keep(request.scope, jobs.make, jobs.lesson, wish.lesson, is_lesson=True)
+        try:
+            plan = decode_link(wish.link)
+        except LinkError as error:
+            raise HttpProblem(422, str(error)) from None
+        if plan.is_wide:
+            raise HttpProblem(422, "the page cannot show a wide run: use `quartet raft sim --link`")
+        if plan.duration_ms + plan.settle_ms > RUN_MS_MAX:
+            raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
+        return await self._workshop.keep(request.scope, jobs.make, recording_of, plan)
 
     async def state_of(self, request: Request) -> Response:
-        query = request.query_as(_StateQuery)
-        recording = await self._load(request)
-        if query.step > len(recording.steps):
-            raise HttpProblem(422, f"the recording has {len(recording.steps)} steps, not {query.step}")
-        return json_response(await self._in_thread(state_at, recording, query.step))
+        return await self._show(request, jobs.state, request.query_as(_StateQuery).step)
 
     async def file(self, request: Request) -> Response:
-        name = request.params["id"]
-        data = await self._in_thread(self._archive.read, name)
-        disposition = f'attachment; filename="raft-{name}.raft"'.encode()
+        data = await self._workshop.file(request)
+        disposition = f'attachment; filename="raft-{request.params["id"]}.raft"'.encode()
         headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", disposition)]
         return Response(200, data, headers)
 
     async def branch(self, request: Request) -> Response:
-        self._bucket.take(BRANCH_COST)
+        self._shares.take(request.scope, BRANCH_COST)
         wish = await request.json(BranchRequest, 16 * 1024)
-        recording = await self._load(request)
-        branch = await self._in_thread(branch_of, recording, wish)
-        kept = await self._in_thread(self._archive.keep, branch)
-        document = {**kept, **await self._in_thread(replay_document, branch)}
-        document |= {"of": request.params["id"], "branched_at": wish.step}
-        return json_response(document, 201, {"Location": f"{API}/recordings/{kept['id']}"})
+        file = await self._workshop.file(request)
+        return await self._workshop.keep(request.scope, jobs.branch, file, request.params["id"], wish)
 
     async def replay_file(self, request: Request) -> Response:
-        self._bucket.take()
-        data = await request.body(FILE_BYTES_MAX)
-        recording = await self._in_thread(parsed, data)
+        self._shares.take(request.scope)
+        file = await self._workshop.upload(request)
         if request.query.get("keep", "") not in ("", "0"):
-            found = await self._in_thread(self._archive.keep, recording)
-            return json_response(found, 201, {"Location": f"{API}/recordings/{found['id']}"})
-        return json_response({"id": None, **await self._in_thread(replay_document, recording)})
+            return await self._workshop.keep(request.scope, jobs.make, parsed, file)
+        return await self._workshop.show(request.scope, jobs.replay, file, None)
 
-    async def _load(self, request: Request) -> Recording:
-        self._replays.check(request.scope)
-        self._replays.count(request.scope)
-        recording: Recording = await self._in_thread(self._archive.load, request.params["id"])
-        return recording
-
-    async def _in_thread(self, function: Any, *arguments: Any) -> Any:
-        try:
-            return await trio.to_thread.run_sync(function, *arguments, limiter=self.computing)
-        except (NotFrozen, Impossible) as error:
-            raise HttpProblem(422, str(error)) from None
+    async def _show(self, request: Request, view: Callable[..., Any], *arguments: Any) -> Response:
+        return await self._workshop.show(request.scope, view, await self._workshop.file(request), *arguments)
 
     async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The page's initial content, shown before its script runs."""

@@ -4,13 +4,13 @@ A search is asked for in bouts, each bounded in time: whoever asks sees how it g
 """
 
 import time
-from collections.abc import Callable
 from typing import Any, Final
 
-import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from plugins.raft.lab.shares import Shares
+from plugins.raft.lab.workshop import Workshop
 from plugins.raft.sim.link import SEED_MAX, encode_link
 from plugins.raft.sim.rules import RULES, Rule, rule_named
 from plugins.raft.sim.soak import soak
@@ -55,19 +55,19 @@ def operations(prefix: str) -> tuple[Operation, ...]:
                 200: SearchResult,
                 404: "No such rule",
                 422: "Not a seed",
-                429: "Too many requests to the shared lab (Retry-After)",
+                429: "Your share of the lab is used up for now (Retry-After)",
             },
         ),
     )
 
 
 class RuleRoutes:
-    """The handlers. `take` is called before each bout, and raises HttpProblem 429 when there were too many."""
+    """The handlers."""
 
-    def __init__(self, prefix: str, take: Callable[[], None], limiter: trio.CapacityLimiter) -> None:
+    def __init__(self, prefix: str, shares: Shares, workshop: Workshop) -> None:
         self._prefix = prefix
-        self._take = take
-        self._limiter = limiter
+        self._shares = shares
+        self._workshop = workshop
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
@@ -82,9 +82,9 @@ class RuleRoutes:
             rule = rule_named(request.params["name"])
         except ValueError as error:
             raise HttpProblem(404, str(error)) from None
-        self._take()
+        self._shares.take(request.scope)
         wish = await request.json(SearchRequest)
-        return json_response(await trio.to_thread.run_sync(bout, rule, wish.first, limiter=self._limiter))
+        return json_response(await self._workshop.compute(request.scope, bout, rule, wish.first))
 
 
 def bout(rule: Rule, first: int) -> dict[str, Any]:

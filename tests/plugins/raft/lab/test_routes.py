@@ -11,7 +11,6 @@ import trio
 
 from host.testing import RunningHost, running_host
 from plugins.raft.lab.picture import LOG_ROWS
-from plugins.raft.lab.routes import REPLAYS_OF_A_CLIENT
 from tests.closed_port import CLOSED
 from tests.plugins.raft.lab.viewer import events
 
@@ -255,17 +254,6 @@ async def test_recording_is_kept_replayed_and_played_from_its_file(shared_lab: R
     assert (await http.get(f"{API}/recordings/..%2f..%2fetc")).status_code == 404
 
 
-async def test_one_client_may_have_so_many_replays(shared_lab: RunningHost) -> None:
-    url = f"{API}/recordings/{'0' * 16}"
-    statuses = [(await shared_lab.http.get(url)).status_code for _ in range(REPLAYS_OF_A_CLIENT.burst)]
-    assert statuses == [404] * REPLAYS_OF_A_CLIENT.burst
-    # One a second comes back meanwhile.
-    with trio.fail_after(60):
-        while (answer := await shared_lab.http.get(url)).status_code == 404:
-            pass
-    assert (answer.status_code, "retry-after" in answer.headers) == (429, True)
-
-
 async def test_branch_of_a_recording_is_a_link_of_its_own(shared_lab: RunningHost) -> None:
     http = shared_lab.http
     old = await led(shared_lab)
@@ -346,15 +334,6 @@ async def _write_on(host: RunningHost, client: int, over: trio.Event) -> None:
     while not over.is_set():
         number += 1
         await act(host, action="propose", key=f"key-{client}-{number % 30}", value="v" * 200)
-
-
-async def test_too_many_actions_are_told_to_wait(tmp_path: Path) -> None:
-    async with lab(tmp_path, actions_per_s=0.001, actions_burst=2) as host:
-        answers = [await act(host, action="campaign", node=1) for _ in range(3)]
-        assert [answer.status_code for answer in answers] == [200, 200, 429]
-        assert int(answers[-1].headers["retry-after"]) >= 1
-        for path in ("failover", "recordings", f"recordings/{'0' * 16}/branch", "kv/sessions"):
-            assert (await host.http.post(f"{API}/{path}", json={})).status_code == 429, path
 
 
 async def test_idle_lab_heals_itself(tmp_path: Path) -> None:

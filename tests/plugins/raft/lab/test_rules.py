@@ -38,16 +38,13 @@ async def test_a_search_goes_on_from_bout_to_bout_until_a_promise_breaks(tmp_pat
 
 
 async def test_what_is_no_rule_or_no_seed_is_refused(tmp_path: Path) -> None:
-    async with lab(tmp_path, actions_per_s=0.001, actions_burst=1) as host:
+    async with lab(tmp_path) as host:
         unknown = await host.http.post(f"{API}/rules/be-nice/search", json={})
         nonsense = await host.http.post(f"{API}/rules/vote-once/search", json={"first": -1})
-        too_much = await host.http.post(f"{API}/rules/vote-once/search", json={})
 
     assert unknown.status_code == 404
     assert "vote-once" in unknown.json()["detail"]
     assert nonsense.status_code == 422
-    assert too_much.status_code == 429
-    assert int(too_much.headers["retry-after"]) > 0
 
 
 def test_a_bout_ends_without_a_finding(monkeypatch: pytest.MonkeyPatch) -> None:

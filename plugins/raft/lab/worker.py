@@ -1,0 +1,153 @@
+"""A child process for replays and simulations.
+
+They are pure Python, so in a thread they would take the interpreter from the event loop of all plugins, and nothing
+could stop them. The kernel ends a process when its processor time is over, whatever an uploaded file makes it compute.
+"""
+
+import contextlib
+import pickle
+import resource
+import signal
+import struct
+import subprocess
+import sys
+import traceback
+from collections.abc import Callable
+from typing import Any, Final, NamedTuple, TypeVar
+
+import trio
+
+from host.api import HttpProblem
+
+ANSWER_TIMEOUT_S: Final = 600.0
+IDLE_S: Final = 300.0
+"""An idle process ends after this time. The next job waits about a second for a new one."""
+_LENGTH: Final = struct.Struct("<Q")
+
+Result = TypeVar("Result")
+
+
+class Limits(NamedTuple):
+    """What one job may use; 0 is no limit. Only Linux enforces the limit on memory."""
+
+    processor_s: float = 0
+    memory_bytes: int = 0
+
+
+class OverLimit(Exception):
+    """A job needed more than its limits allow. The message names the limit."""
+
+
+class Worker:
+    """Runs one job at a time in a process that starts when needed. `run` must be running."""
+
+    def __init__(self, limits: Limits) -> None:
+        self._limits = limits
+        self._lock = trio.Lock()
+        self._process: trio.Process | None = None
+        self._used_at_s = 0.0
+
+    async def run(self) -> None:
+        """End the process when it is idle, and when cancelled."""
+        try:
+            while True:
+                await trio.sleep(IDLE_S / 10)
+                async with self._lock:
+                    if trio.current_time() - self._used_at_s > IDLE_S:
+                        await self._stop()
+        finally:
+            await self._stop()
+
+    async def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+        """Call a module's function in the process. A cancellation ends the process.
+
+        Raises:
+            OverLimit: the job needed too much.
+            HttpProblem: the function raised it; or 503, when something else ended the process.
+        """
+        job = await trio.to_thread.run_sync(pickle.dumps, (function, arguments, self._limits))
+        async with self._lock:
+            try:
+                with trio.fail_after(ANSWER_TIMEOUT_S):
+                    kind, value = pickle.loads(await self._exchange(job))
+            except BaseException:
+                await self._stop()
+                raise
+            self._used_at_s = trio.current_time()
+            if kind == "memory":
+                await self._stop()
+                raise OverLimit(f"{self._limits.memory_bytes >> 20} MiB of memory")
+        if kind == "problem":
+            raise HttpProblem(*value)
+        if kind == "error":
+            raise RuntimeError(f"a job of the lab failed: {value}")
+        result: Result = value
+        return result
+
+    async def _exchange(self, job: bytes) -> bytearray:
+        if self._process is None or self._process.poll() is not None:
+            await self._stop()
+            # In a session of its own, Ctrl-C reaches only the host. The process ends when its input closes.
+            self._process = await trio.lowlevel.open_process(
+                [sys.executable, "-P", "-m", f"{__package__}.jobs"],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                start_new_session=True,
+            )
+        process = self._process
+        assert process.stdio is not None
+        try:
+            await process.stdio.send_all(_LENGTH.pack(len(job)) + job)
+            (size,) = _LENGTH.unpack(await _receive(process.stdio, _LENGTH.size))
+            return await _receive(process.stdio, size)
+        except (trio.BrokenResourceError, trio.ClosedResourceError):
+            if await process.wait() == -signal.SIGPROF:
+                raise OverLimit(f"{self._limits.processor_s:g} s of processor time") from None
+            detail = "the process that computes replays has ended; try again"
+            raise HttpProblem(503, detail, headers={"Retry-After": "1"}) from None
+
+    async def _stop(self) -> None:
+        process, self._process = self._process, None
+        if process is not None:
+            assert process.stdio is not None
+            process.kill()
+            with trio.move_on_after(5, shield=True):
+                await process.stdio.aclose()
+                await process.wait()
+
+
+def serve() -> None:
+    """Be the process: answer the jobs from standard input until it closes."""
+    jobs, answers = sys.stdin.buffer, sys.stdout.buffer
+    sys.stdout = sys.stderr
+    while head := jobs.read(_LENGTH.size):
+        answer = pickle.dumps(_outcome(*pickle.loads(jobs.read(*_LENGTH.unpack(head)))))
+        answers.write(_LENGTH.pack(len(answer)) + answer)
+        answers.flush()
+
+
+def _outcome(function: Callable[..., Any], arguments: tuple[Any, ...], limits: Limits) -> tuple[str, Any]:
+    if limits.memory_bytes:
+        with contextlib.suppress(ValueError, OSError):  # macOS refuses it, and so does a lower limit of the operator's.
+            resource.setrlimit(resource.RLIMIT_AS, (limits.memory_bytes, limits.memory_bytes))
+    # SIGPROF has no handler, so it also ends a computation that never returns to the interpreter.
+    signal.setitimer(signal.ITIMER_PROF, limits.processor_s)
+    try:
+        return "result", function(*arguments)
+    except HttpProblem as problem:
+        return "problem", (problem.status, problem.detail)
+    except MemoryError:
+        return "memory", None
+    except Exception:
+        return "error", traceback.format_exc()
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, 0)
+
+
+async def _receive(stream: trio.abc.ReceiveStream, size: int) -> bytearray:
+    data = bytearray()
+    while len(data) < size:
+        if not (part := await stream.receive_some(min(size - len(data), 1 << 16))):
+            raise trio.BrokenResourceError
+        data += part
+    return data
