@@ -101,6 +101,7 @@ def test_api_page_lets_an_operation_be_tried(open_page: Open) -> None:
     operation.locator("summary").click()
     operation.get_by_role("button", name="Send GET").click()
     expect(operation.locator(".answer-status")).to_contain_text("200")
+    page.get_by_role("button", name="FrontRow").click()
     stampede = page.locator("details", has=page.locator("code.path", has_text=re.compile("^/api/frontrow/stampede$")))
     stampede.locator("summary").click()
     stampede.get_by_role("button", name="Send POST").click()

@@ -33,6 +33,10 @@ export function tryIt(api, operation) {
     button.disabled = true;
     void send(operation, inputs, body?.field.value ?? null, answer).finally(() => {
       button.disabled = false;
+      // A button loses the focus while it is disabled. Whoever has moved on meanwhile is left there.
+      if (document.activeElement !== document.body) return;
+      button.focus({ preventScroll: true });
+      answer.scrollIntoView({ block: "nearest" });
     });
   });
   return form;
