@@ -1,5 +1,6 @@
 """A card has a proof button only if it has a proof, and that button works."""
 
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -47,16 +48,21 @@ def test_card_without_a_proof_has_its_link_and_figures_and_nothing_of_a_proof(
     assert "did not run" not in "".join(host.output)
 
 
-@pytest.mark.slow
-def test_button_works_on_a_page_that_was_opened_before_its_system_was_up(
-    browser: Browser, tmp_path: Path, postgres_url: str, redis_url: str
-) -> None:
-    # The host reaches Postgres through a link to the folder of its socket, and the link does not exist yet.
+@pytest.fixture
+def late_postgres(tmp_path: Path, postgres_url: str) -> tuple[str, Callable[[], None]]:
+    """A URL that reaches Postgres through a link to the folder of its socket, and the function that makes the link."""
     folder = str(conninfo_to_dict(postgres_url).get("host"))
     if not folder.startswith("/"):
         pytest.skip("NOT RUN: TEST_POSTGRES_URL does not name a unix socket")
     link = tmp_path / "pg"
-    late_url = postgres_url.replace(folder, str(link))
+    return postgres_url.replace(folder, str(link)), lambda: link.symlink_to(folder)
+
+
+@pytest.mark.slow
+def test_button_works_on_a_page_that_was_opened_before_its_system_was_up(
+    browser: Browser, tmp_path: Path, late_postgres: tuple[str, Callable[[], None]], redis_url: str
+) -> None:
+    late_url, connect = late_postgres
     with (
         host_process({"frontrow": {}}, postgres_url=late_url, redis_url=redis_url, data_dir=tmp_path) as host,
         browser.new_page() as page,
@@ -64,6 +70,29 @@ def test_button_works_on_a_page_that_was_opened_before_its_system_was_up(
         page.goto(host.url)
         card = page.locator('proof-card[plugin="frontrow"]')
         expect(card.get_by_role("button")).to_be_disabled()
-        link.symlink_to(folder)
+        connect()
         card.get_by_role("button").click(timeout=PROOF_TIMEOUT_MS)
         expect(card).to_have_attribute("data-verdict", "holds", timeout=PROOF_TIMEOUT_MS)
+
+
+@pytest.mark.slow
+def test_system_without_its_demo_shows_no_part_of_a_proof_on_pages_opened_before_or_after_its_start(
+    browser: Browser, tmp_path: Path, late_postgres: tuple[str, Callable[[], None]], redis_url: str
+) -> None:
+    late_url, connect = late_postgres
+    plugins = {"frontrow": {"demo": False}}
+    with (
+        host_process(plugins, postgres_url=late_url, redis_url=redis_url, data_dir=tmp_path) as host,
+        browser.new_page() as early,
+        browser.new_page(java_script_enabled=False) as late,
+    ):
+        early.goto(host.url)
+        connect()
+        expect(early.locator('proof-card[plugin="frontrow"][data-state=ready]')).to_be_visible(timeout=PROOF_TIMEOUT_MS)
+        for page, path in ((early, None), (late, "/"), (late, "/writing/frontrow-no-double-booking")):
+            if path is not None:
+                page.goto(host.url + path)
+            card = page.locator('proof-card[plugin="frontrow"]')
+            expect(card.locator("button, verdict-mark, [data-outcome], [data-captions]")).to_have_count(0)
+            expect(card.locator(".card-promise")).to_be_visible()
+            expect(page.locator("[data-proved]")).to_have_count(0)

@@ -76,8 +76,8 @@ def prove(card: Locator) -> None:
     mark = card.locator("verdict-mark")
     for _ in range(PROOF_TRIES):
         card.locator("[data-prove]").click()
-        expect(mark).to_have_text(re.compile("Passed|Failed|Unknown"), timeout=PROOF_TIMEOUT_MS)
-        if "Unknown" not in mark.inner_text():
+        expect(mark).to_have_text(re.compile("Passed|Failed|Unknown|Not run$"), timeout=PROOF_TIMEOUT_MS)
+        if mark.inner_text() in ("Passed", "Failed"):
             break
         expect(card.locator("[data-prove]")).to_be_enabled()
     expect(mark).to_have_text("Passed")
@@ -137,6 +137,7 @@ def live_cluster(page: Page) -> None:
     expect(page.locator(".ring-node[data-state=up]")).to_have_count(5)
     page.locator("#logs").scroll_into_view_if_needed()
     expect(page.locator("#logs td.entry").first).to_be_attached()
+    page.locator("#expert").evaluate("(panels) => { panels.open = true; }")
     page.locator("#rules").scroll_into_view_if_needed()
     expect(page.locator("#rules tr").first).to_be_visible()
     for tab in page.get_by_role("tab").all():

@@ -45,6 +45,7 @@ export class Problem extends Error {
  * @property {Record<string, string>} [headers]
  * @property {AbortSignal} [signal]
  * @property {number} [timeout_ms]
+ * @property {boolean} [asksForToken] false for what visitors are invited to press: they get the refusal, not a dialog
  */
 
 /**
@@ -60,7 +61,8 @@ export async function requestJson(url, options = {}) {
     try {
       return await requestOnce(url, options);
     } catch (error) {
-      if (!(error instanceof Problem && error.wantsAdmin && (await askForToken()))) throw error;
+      const mayAsk = error instanceof Problem && error.wantsAdmin && options.asksForToken !== false;
+      if (!(mayAsk && (await askForToken()))) throw error;
     }
   }
 }
@@ -151,9 +153,15 @@ export function explain(error) {
   if (error.status === 503) {
     return { headline: "This part is not running", detail: said, next: `Try again${wait}; the host's page says why it is down.` };
   }
-  if (error.status === 429) return { headline: "Too many requests", detail: said, next: `Try again${wait}.` };
+  if (error.status === 429) {
+    // The host's limits end with their own advice, which is said once.
+    const [, cause = said, when = wait] = /^(.+?)[;,.] try again( .+?)?\.$/i.exec(said) ?? [];
+    return { headline: "Too many requests", detail: sentence(cause), next: `Try again${when}.` };
+  }
   if (error.status === 401 || error.status === 403) {
-    return { headline: "Not allowed from here", detail: said, next: "This is for administrators: the host's configuration has their token." };
+    const isTooLarge = /\b(limit|at most|up to)\b/i.test(said);
+    const next = isTooLarge ? "Ask for less." : "Ask this site's administrator for access.";
+    return { headline: "Not allowed from here", detail: said, next };
   }
   if (error.status === 404) return { headline: "Not found", detail: said, next: "It may have been deleted." };
   if (error.status >= 400 && error.status < 500) {

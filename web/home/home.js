@@ -13,6 +13,9 @@ for (const card of document.querySelectorAll("proof-card")) {
   card.stage = new Stage(card);
   const number = document.querySelector(`[data-proved="${card.getAttribute("plugin")}"]`);
   if (!(number instanceof HTMLElement)) continue;
+  const removeNumber = () => number.parentElement?.remove();
+  if (card.hasProof) card.addEventListener("proofless", removeNumber);
+  else removeNumber();
   card.addEventListener("proved", (event) => {
     const measured = /** @type {CustomEvent} */ (event).detail?.[number.dataset.member ?? ""];
     write(number, typeof measured === "number" ? count(measured) : "–");

@@ -7,6 +7,7 @@
  * @typedef {object} Play
  * @property {() => Promise<void> | void} begin sets the scene; the proof starts when it is done
  * @property {(result: any) => void} show plays what came of the proof
+ * @property {() => void} [stop] closes what `begin` opened, when the proof gave no result
  */
 
 /** @type {Record<string, () => Promise<{set: (place: HTMLElement, tell: Tell) => Promise<Play>}>>} */
@@ -19,6 +20,7 @@ const PLAYS = {
 const CAPTIONS = { attack: 0, response: 1, check: 2 };
 
 export class Stage {
+  /** @type {HTMLElement | null} */
   #place;
   #captions;
   #plugin;
@@ -26,11 +28,14 @@ export class Stage {
   #play = null;
   #reached = -1;
   #holds = false;
+  /** The place as the server rendered it. */
+  #resting;
 
   /** @param {HTMLElement} card */
   constructor(card) {
     this.#plugin = card.getAttribute("plugin") ?? "";
     this.#place = /** @type {HTMLElement | null} */ (card.querySelector("[data-stage]"));
+    this.#resting = this.#place?.cloneNode(true);
     this.#captions = [...card.querySelectorAll("[data-captions] > *")];
   }
 
@@ -41,7 +46,8 @@ export class Stage {
     [this.#reached, this.#holds] = [-1, false];
     this.#light(CAPTIONS.attack);
     try {
-      this.#play ??= await (await play()).set(this.#place, (caption) => this.#light(caption));
+      const place = this.#place;
+      this.#play ??= await (await play()).set(place, (caption) => place.isConnected && this.#light(caption));
       await this.#play.begin();
     } catch (error) {
       console.info(`no picture of ${this.#plugin}`, error);
@@ -54,6 +60,17 @@ export class Stage {
     this.#holds = result?.verdict === "holds";
     if (this.#play === null) this.#light(CAPTIONS.check);
     else this.#play.show(result);
+  }
+
+  /** Takes the picture away, because the proof gave no result: it would show an attack that did not happen. */
+  clear() {
+    this.#play?.stop?.();
+    this.#play = null;
+    for (const caption of this.#captions) caption.removeAttribute("data-reached");
+    const fresh = this.#resting?.cloneNode(true);
+    if (!(fresh instanceof HTMLElement)) return;
+    this.#place?.replaceWith(fresh);
+    this.#place = fresh;
   }
 
   /** @param {number} caption the last one says that the check passed, so it waits for the verdict */

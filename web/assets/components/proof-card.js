@@ -1,7 +1,8 @@
 // <proof-card plugin="…">: a promise, the button that tests it, the verdict, and the way to the evidence.
 
+import { askForToken } from "../admin-token.js";
 import { write } from "../dom.js";
-import { explain, requestJson } from "../fetch.js";
+import { explain, Problem, requestJson } from "../fetch.js";
 import { OUTCOMES } from "../outcomes.js";
 import { follow } from "../overview.js";
 import { LiveNumber } from "./live-number.js";
@@ -12,6 +13,11 @@ import "./verdict-mark.js";
 
 const RUNNING = new Set(["ready", "degraded"]);
 const PROOF_TIMEOUT_MS = 120_000;
+/** A visitor's proof takes a few seconds. The host does not say when its turn has come, so a longer wait is explained. */
+const USUAL_MS = 5000;
+const WAITING = "This takes longer than usual. Visitors take turns, so your proof may be waiting in line. The result will appear here.";
+/** The statuses with which the host declines to start a proof. */
+const REFUSALS = new Set([401, 403, 404, 429]);
 
 /** The server renders the card's words; this fills its figures, runs its proof, and follows its plugin's state. */
 export class ProofCard extends HTMLElement {
@@ -22,27 +28,49 @@ export class ProofCard extends HTMLElement {
   #isBusy = false;
   /**
    * What shows the proof while it runs, where the page has something.
-   * @type {{begin: () => Promise<void>, show: (result: any) => void} | null}
+   * @type {{begin: () => Promise<void>, show: (result: any) => void, clear: () => void} | null}
    */
   stage = null;
 
   connectedCallback() {
     this.#button?.addEventListener("click", () => void this.#prove());
+    this.querySelector("[data-sign-in]")?.addEventListener("click", async () => (await askForToken()) && this.#prove());
     this.#enable();
     this.#unfollow = follow({
       onOverview: (overview) => {
         const plugin = this.getAttribute("plugin");
         const found = overview.host.plugins.find(({ name }) => name === plugin);
         this.#card = overview.cards.find((card) => card.plugin === plugin) ?? this.#card;
+        if (this.#card !== null && !this.#card.proof_url) this.#removeProof();
         this.#showState(found?.state ?? this.#card?.state ?? "off", found?.reason ?? "");
         if (this.#card !== null) this.#showFigures(this.#card);
-        if (this.stage && this.#card?.proof && !this.dataset.verdict) this.#showResult(this.#card.proof.result, "At the host’s start: ");
+        if (this.stage && this.hasProof && this.#card?.proof && !this.dataset.verdict) this.#showResult(this.#card.proof.result, "At the host’s start: ");
       },
     });
   }
 
   disconnectedCallback() {
     this.#unfollow?.();
+  }
+
+  get hasProof() {
+    return this.#button !== null;
+  }
+
+  /** The page was rendered before its system had a card, or before its demo was switched off. */
+  #removeProof() {
+    if (!this.hasProof) return;
+    for (const part of this.querySelectorAll("[data-of-proof]")) part.remove();
+    this.#reveal(".card-promise", true);
+    this.dispatchEvent(new CustomEvent("proofless"));
+  }
+
+  /**
+   * @param {string} selector
+   * @param {boolean} isShown
+   */
+  #reveal(selector, isShown) {
+    this.querySelector(selector)?.toggleAttribute("hidden", !isShown);
   }
 
   get #button() {
@@ -60,8 +88,7 @@ export class ProofCard extends HTMLElement {
     this.dataset.state = state;
     this.#write("[data-state-word]", state);
     this.#write("[data-down-state]", state);
-    const down = /** @type {HTMLElement | null} */ (this.querySelector("[data-down]"));
-    if (down !== null) down.hidden = isUp;
+    this.#reveal("[data-down]", !isUp);
     const dot = /** @type {HTMLElement | null} */ (this.querySelector(".state-dot"));
     if (dot !== null) dot.dataset.state = state;
     this.#enable();
@@ -104,18 +131,34 @@ export class ProofCard extends HTMLElement {
     this.#isBusy = true;
     this.#enable();
     this.#say("running", "");
+    this.#reveal("[data-evidence]", false);
+    this.#reveal("[data-sign-in]", false);
+    const behavior = matchMedia("(prefers-reduced-motion: reduce)").matches ? "instant" : "smooth";
+    this.querySelector(".card-outcome")?.scrollIntoView({ block: "nearest", behavior });
+    const waiting = setTimeout(() => this.#say("running", WAITING), USUAL_MS);
     try {
       await this.stage?.begin();
-      const { data } = await requestJson(url, { method: "POST", body, timeout_ms: PROOF_TIMEOUT_MS });
+      const { data } = await requestJson(url, { method: "POST", body, timeout_ms: PROOF_TIMEOUT_MS, asksForToken: false });
       this.#showResult(data);
       this.stage?.show(data);
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      this.#say("unknown", [`${headline}.`, detail, next].join(" "));
+      this.#showProblem(error);
+      this.stage?.clear();
     } finally {
+      clearTimeout(waiting);
       this.#isBusy = false;
       this.#enable();
+      // A button loses the focus while it is disabled.
+      if (document.activeElement === document.body) this.#button?.focus({ preventScroll: true });
     }
+  }
+
+  /** @param {unknown} error */
+  #showProblem(error) {
+    const { headline, detail, next } = explain(error);
+    const isRefused = error instanceof Problem && REFUSALS.has(error.status);
+    this.#say(isRefused ? "refused" : "unknown", isRefused ? `${detail} ${next}` : `${headline}. ${detail} ${next}`);
+    this.#reveal("[data-sign-in]", error instanceof Problem && error.wantsAdmin);
   }
 
   /** @param {any} result */
