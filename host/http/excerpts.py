@@ -1,11 +1,7 @@
 """Pieces of the program's own source, for pages that explain it."""
 
 import ast
-import re
 import textwrap
-from typing import Final
-
-_SQL: Final = re.compile(r"\s*(WITH|SELECT|INSERT|UPDATE|DELETE|CREATE)\s")
 
 
 def excerpt(source: str, name: str, start: str = "") -> str:
@@ -36,11 +32,6 @@ def excerpt(source: str, name: str, start: str = "") -> str:
     if first is None:
         raise LookupError(f"no line of {name} begins with {start!r}")
     return textwrap.dedent("\n".join(lines[first:])).rstrip()
-
-
-def language_of_excerpt(text: str) -> str:
-    """The name of Pygments' lexer for what `excerpt` returned."""
-    return "postgresql" if _SQL.match(text) else "python"
 
 
 def _name_of(statement: ast.stmt) -> str:

@@ -1,8 +1,11 @@
 """Source code as coloured lines of HTML, and the notes that point to these lines."""
 
+import re
+from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import groupby
 from pathlib import PurePath
-from typing import Final
+from typing import Any, Final
 
 from markupsafe import Markup, escape
 from pygments.lexers import get_lexer_by_name
@@ -21,6 +24,10 @@ _CLASSES: Final = (
     (Name.Decorator, "nf"),
 )
 """The kinds of token that code.css colours, under Pygments' short names. The first match counts."""
+_SQL: Final = re.compile(r"\s*(?:WITH|SELECT|INSERT|UPDATE|DELETE|CREATE)\s")
+_PLACEHOLDER: Final = re.compile(r"(%(?:\(\w+\))?s)")
+"""Psycopg's parameters, which the lexer of SQL does not know."""
+_QUOTED: Final = re.compile(r'("""|")(.*)\1', re.DOTALL)
 _DEPTH_COLUMNS: Final = 4
 _DEPTH_MAX: Final = 6
 """The deepest indentation for which code.css has a rule. The content policy forbids a style on the line itself."""
@@ -73,21 +80,48 @@ def language_of(path: str) -> str:
     return _LANGUAGES.get(PurePath(path).suffix, "text")
 
 
+def is_sql(text: str) -> bool:
+    """Whether a text begins like a statement."""
+    return _SQL.match(text) is not None
+
+
 def coloured(text: str, language: str) -> tuple[Line, ...]:
     """Colour code line by line. A file takes tens of milliseconds, so call this in a thread."""
-    pieces: list[list[tuple[str, str]]] = [[]]
-    for kind, value in get_lexer_by_name(language, stripnl=False).get_tokens(text):
-        name = next((name for parent, name in _CLASSES if kind in parent), "")
+    lines: list[list[tuple[str, str]]] = [[]]
+    text = text.removesuffix("\n")
+    for name, value in _sql_pieces(text) if language == "postgresql" else _pieces_with_sql(text, language):
         for at, part in enumerate(value.split("\n")):
             if at:
-                pieces.append([])
-            line = pieces[-1]
-            if line and line[-1][0] == name:
-                line[-1] = (name, line[-1][1] + part)
-            elif part:
-                line.append((name, part))
-    # The lexer ends every text with a line break.
-    return tuple(_line(each) for each in pieces[:-1])
+                lines.append([])
+            if part:
+                lines[-1].append((name, part))
+    return tuple(_line(each) for each in lines)
+
+
+def _pieces(text: str, language: str) -> Iterator[tuple[str, str]]:
+    """The text in pieces of one colour, each after the name of its class."""
+    tokens = get_lexer_by_name(language, stripnl=False, ensurenl=False).get_tokens(text)
+    for name, same in groupby(tokens, _class_of):
+        yield name, "".join(value for _, value in same)
+
+
+def _pieces_with_sql(text: str, language: str) -> Iterator[tuple[str, str]]:
+    for name, value in _pieces(text, language):
+        if name == "s" and (quoted := _QUOTED.fullmatch(value)) and is_sql(quoted[2]):
+            yield from [(name, quoted[1]), *_sql_pieces(quoted[2]), (name, quoted[1])]
+        else:
+            yield name, value
+
+
+def _sql_pieces(text: str) -> Iterator[tuple[str, str]]:
+    for at, part in enumerate(_PLACEHOLDER.split(text)):
+        yield from [("s", part)] if at % 2 else _pieces(part, "postgresql")
+
+
+def _class_of(token: tuple[Any, str]) -> str:
+    kind, value = token
+    # The lexer of SQL takes the dot in "seat.id" for a number.
+    return "" if kind in Number and value == "." else next((name for each, name in _CLASSES if kind in each), "")
 
 
 def _line(pieces: list[tuple[str, str]]) -> Line:

@@ -15,8 +15,8 @@ import trio
 
 from host.descriptors import Page
 from host.errors import HttpProblem
-from host.http.excerpts import excerpt, language_of_excerpt
-from host.http.listings import Line, Listing, coloured, language_of
+from host.http.excerpts import excerpt
+from host.http.listings import Line, Listing, coloured, is_sql, language_of
 from host.workers.whole_host import WholeHost
 
 CITATION: Final = re.compile(r"""\bcite\("([^"]+)"(?:, "([^"]+)")?""")
@@ -107,7 +107,7 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
             text = excerpt(file.read_text(encoding="utf-8"), name, start)
         except LookupError:
             return ()
-        return coloured(text, language_of_excerpt(text))
+        return coloured(text, "postgresql" if is_sql(text) else "python")
 
     def prepare(slug: str) -> None:
         template = (folder / f"{slug}.html").read_text(encoding="utf-8")

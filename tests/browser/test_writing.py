@@ -39,8 +39,7 @@ def test_demonstrations_run_in_place(open_page: Open) -> None:
     rule = page.locator("#rules tr", has_text=re.compile("fsync before reply"))
     rule.get_by_role("button").click()
     expect(rule.get_by_role("status")).to_contain_text("is broken")
-    page = demonstration(open_page, "frontrow-no-double-booking", "comparison")
-    expect(page.locator('[data-demo="comparison"]')).to_have_attribute("data-is", "ready")
+    page = open_page("/writing/frontrow-no-double-booking").page
     card = page.locator('proof-card[plugin="frontrow"]')
     card.locator("[data-prove]").click()
     expect(card.locator("verdict-mark")).to_have_text("Passed")

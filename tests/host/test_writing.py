@@ -2,12 +2,17 @@
 
 import re
 import shutil
+import threading
 from pathlib import Path
 
 import pytest
+import trio
+from bs4 import BeautifulSoup
 
 from host.errors import HttpProblem
+from host.http import writing
 from host.http.excerpts import excerpt
+from host.http.listings import Listing, coloured, language_of
 from host.http.writing import ARTICLES, citations, excerpts, writing_pages
 from host.site import Site
 from host.testing import running_host
@@ -34,7 +39,9 @@ def test_code_that_is_shown_is_there(path: str, name: str, start: str) -> None:
 
 def test_every_article_opens_with_code() -> None:
     for article in ARTICLES:
-        assert "{% block code %}\n{% call" in (WRITING / f"{article.slug}.html").read_text(encoding="utf-8"), article.slug
+        assert "{% block code %}\n{% call" in (WRITING / f"{article.slug}.html").read_text(encoding="utf-8"), (
+            article.slug
+        )
 
 
 def test_excerpt_is_a_constants_text_or_a_definition_without_its_docstring() -> None:
@@ -121,3 +128,55 @@ async def test_a_cited_file_that_an_installation_lacks_is_a_problem_that_says_so
     assert context is not None
     with pytest.raises(HttpProblem, match="not part of this installation"):
         await context({"path": "tests/plugins/frontrow/seats/test_claims.py"})
+
+
+@pytest.mark.parametrize("slug", [article.slug for article in ARTICLES])
+async def test_each_note_points_to_lines_and_each_figure_shows_its_recording(slug: str, tmp_path: Path) -> None:
+    async with running_host({}, data_dir=tmp_path) as host:
+        page = BeautifulSoup((await host.http.get(f"/writing/{slug}")).text, "html.parser")
+        assert (await host.http.get(f"/writing/{slug}", headers={"accept": "application/json"})).status_code == 200
+    assert [mark["data-lines"] for mark in page.select(".note-mark.lost")] == [], "no single line has this text"
+    assert len(page.select("figure.code")) == len(writing.EXCERPT.findall((WRITING / f"{slug}.html").read_text()))
+    for figure in page.select("figure.code"):
+        notes = figure.select("figcaption li")
+        assert 0 < len(notes) <= 6, "code.css highlights six notes"
+        assert all(len(row.select(".note-mark")) <= 1 for row in figure.select(".row")), "two numbers would overlap"
+        for number, note in enumerate(notes, 1):
+            [link] = note.select(":scope > a.note-mark")
+            assert figure.select(f'[data-notes~="{number}"] > {link["href"]}')
+    for figure in page.select("[data-figure]"):
+        assert (WRITING / "figures" / f"{figure['data-figure']}.js").is_file()
+        assert figure.select("[data-source]")[0].text == "Recorded run"
+        assert figure.select("fieldset[disabled]")[0].text.strip()
+
+
+def test_note_follows_its_text_and_is_lost_when_the_text_is_gone_or_ambiguous() -> None:
+    listing = Listing("code", coloured("new = 0\nif a:\n    b = 1\n    c = 1\nd = 2", "python"))
+    assert 'href="#code-1"' in listing.at("if a", "= 1")
+    for first, last in (("if z", ""), ("= 1", ""), ("d = 2", "if a")):
+        assert "lost" in listing.at(first, last)
+    assert [listing.notes_on(at) for at in range(5)] == [[], [1], [1], [], []]
+
+
+@pytest.mark.parametrize("path", ["plugins/frontrow/seats/claims.py", "web/writing/writing.js", "docs/autobahn.md"])
+def test_colouring_keeps_every_character(path: str) -> None:
+    text = "\n\n" + (ROOT / path).read_text(encoding="utf-8") + '"<b>&amp;"\n'
+    html = "\n".join(line.html for line in coloured(text, language_of(path)))
+    assert BeautifulSoup(f"<pre>.{html}\n</pre>", "html.parser").text == f".{text}"
+
+
+def test_sql_is_coloured_as_sql_also_inside_python() -> None:
+    expected = '<span class="k">SELECT</span> seat.id = <span class="s">%(event)s</span>'
+    assert coloured("SELECT seat.id = %(event)s", "postgresql")[0].html == expected
+    assert coloured('A = """\nSELECT seat.id = %(event)s\n"""', "python")[1].html == expected
+
+
+async def test_source_is_coloured_once_and_outside_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    threads = []
+    monkeypatch.setattr(writing, "coloured", lambda *_: threads.append(threading.current_thread()) or ())
+    context = writing_pages(Site("1", None), WRITING.parent)[-1].context  # type: ignore[arg-type]
+    async with trio.open_nursery() as nursery:
+        for _ in range(5):
+            nursery.start_soon(context, {"path": "host/supervisor.py"})
+    assert len(threads) == 1
+    assert threads != [threading.current_thread()]

@@ -15,10 +15,6 @@ import { retryImport, wanted } from "/assets/wanted.js";
 
 /** @type {Record<string, Demo>} */
 const DEMOS = {
-  comparison: async () => {
-    const { Comparison } = await fromPlugin("/frontrow/lab/comparison.js");
-    new Comparison();
-  },
   rules: async (_, say) => {
     const { showRules } = await fromPlugin("/raft-lab/rules.js");
     await showRules((/** @type {unknown} */ error) => say(inWords(error)));

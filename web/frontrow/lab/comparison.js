@@ -7,6 +7,7 @@ import { Stream } from "/assets/stream.js";
 import { strategyRow } from "./rows.js";
 
 const URL = "/api/frontrow/comparisons";
+const RECORDING = "/writing/recordings/frontrow-strategies.json";
 const STRATEGIES = 8;
 /** One strategy may take so long before the next report. */
 const SILENCE_MS = 60_000;
@@ -17,27 +18,46 @@ export class Comparison {
   #words = one("#compared", HTMLElement);
   #body = one("#strategies tbody", HTMLTableSectionElement);
 
-  constructor() {
+  #onLive;
+
+  /** @param {() => void} [onLive] called when a comparison of this host begins to replace what the table shows */
+  constructor(onLive = () => {}) {
+    this.#onLive = onLive;
+    if (this.#body.rows.length === 0) void this.#showRecording();
     this.#form.addEventListener("submit", (event) => {
       event.preventDefault();
-      if (this.#form.reportValidity()) void this.#run();
+      if (!this.#isRunning && this.#form.reportValidity()) void this.#run();
     });
     this.#button.disabled = false;
   }
 
+  /** Fills the table of a host that has not compared yet. If the recording does not arrive, the table stays empty. */
+  async #showRecording() {
+    const answer = await requestJson(RECORDING).catch(() => null);
+    if (answer === null || this.#body.rows.length > 0 || this.#isRunning) return;
+    this.#body.append(...answer.data.strategies.map(strategyRow));
+    write(this.#words, `Recorded on another machine: ${termsOf(answer.data)}`);
+  }
+
+  get #isRunning() {
+    return this.#button.getAttribute("aria-disabled") === "true";
+  }
+
   async #run() {
-    this.#button.disabled = true;
+    // A disabled button would lose the keyboard's focus.
+    this.#button.setAttribute("aria-disabled", "true");
     write(this.#words, "Drawing the arrivals …");
     const wish = Object.fromEntries([...new FormData(this.#form)].map(([name, value]) => [name, Number(value)]));
     try {
       const { data } = await requestJson(URL, { method: "POST", body: wish });
       for (const row of this.#body.rows) row.dataset.stale = "yes";
+      this.#onLive();
       await this.#follow(data.comparison_id);
     } catch (error) {
       const { headline, detail, next } = explain(error);
       write(this.#words, `${headline}. ${detail} ${next}`);
     } finally {
-      this.#button.disabled = false;
+      this.#button.removeAttribute("aria-disabled");
     }
   }
 
@@ -79,8 +99,12 @@ export class Comparison {
     }
     const done = comparison.strategies.length;
     if (comparison.state === "running") return write(this.#words, `${done} of ${STRATEGIES} strategies are done …`);
-    const about = `${count(comparison.buyers)} buyers for ${count(comparison.seats)} seats, ${comparison.party} each; a payment takes ${span(comparison.payment_ms)}. Seed ${comparison.seed}. `;
     const state = comparison.state === "done" ? "" : `It was ${comparison.state}. `;
-    this.#words.replaceChildren(state + about, html("a", { href: `${URL}/${comparison.comparison_id}` }, "As JSON"));
+    this.#words.replaceChildren(`${state}${termsOf(comparison)} `, html("a", { href: `${URL}/${comparison.comparison_id}` }, "As JSON"));
   }
+}
+
+/** @param {any} comparison */
+function termsOf({ buyers, seats, party, payment_ms, seed }) {
+  return `${count(buyers)} buyers for ${count(seats)} seats, ${party} each; a payment takes ${span(payment_ms)}. Seed ${seed}.`;
 }
