@@ -32,3 +32,19 @@ async def test_who_has_time_left_goes_on_at_once() -> None:
         scope.cancel()
         await slices.take()
     assert not scope.cancelled_caught, "it did not even look up"
+
+
+async def test_all_tasks_of_a_visitor_have_one_place_in_the_line() -> None:
+    slices, done = TimeSlices(turn_s=0), []
+
+    async def work(visitor: str) -> None:
+        await slices.take(visitor)
+        done.append(visitor)
+
+    async with trio.open_nursery() as nursery:
+        for _ in range(100):
+            nursery.start_soon(work, "eager")
+        await trio.lowlevel.checkpoint()
+        await trio.lowlevel.checkpoint()
+        await work("other")
+    assert done.index("other") < 10
