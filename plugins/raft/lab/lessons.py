@@ -160,10 +160,11 @@ def figure_8(ending: str = "d", rule: str = "") -> Recording:
     for _ in range(3):
         if nodes[5].role.name != "LEADER":
             stage.campaign(5)
-            stage.settle()
+            stage.settle(lambda: nodes[5].role.name == "LEADER")
     if ending == "d":
         promise = "An acknowledged write is lost" if rule else "No client was told that x=a is committed"
         stage.chapter(f"n5 overwrites x=a with its own entry on n2 and n3. {promise}")
+        stage.settle()
     stage.now += PAUSE_US
     return stage.writer.recording(stage.now)
 

@@ -28,6 +28,14 @@ def test_entry_on_a_majority_is_overwritten_and_nobody_was_promised_it() -> None
     assert all(terms[number][1] == 2 for number in (2, 3, 4, 5))
 
 
+def test_entry_is_overwritten_in_the_chapter_that_says_so() -> None:
+    recording = LESSONS["figure-8"]()
+    frames = replay_document(recording)["frames"]
+    told = next(frame for frame in frames if any("overwrites" in event["text"] for event in frame.get("e", [])))
+    nodes = state_at(recording, told["step"])["nodes"]
+    assert [nodes[number]["log"][1][3] for number in "23"] == ["put x=a", "put x=a"]
+
+
 def test_entry_behind_which_one_of_the_new_term_stands_is_safe() -> None:
     document, terms = values_at("figure-8-committed")
     assert document["checks"]["verdict"] == "holds"
