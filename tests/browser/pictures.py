@@ -133,7 +133,7 @@ def kill_the_primary(page: Page) -> None:
 def kill_the_leader(page: Page) -> None:
     expect(page.locator("#phase")).to_have_text("Live.")
     expect(page.locator(".ring-node[data-state=up]")).to_have_count(5)
-    prove(page.locator("raft-proof"))
+    prove(page.locator("#proof"))
     page.get_by_role("button", name="Heal all").click()
     expect(page.locator(".ring-node[data-state=up]")).to_have_count(5)
     expect(page.locator("#f-leader .live-value")).to_have_text(re.compile(r"^n\d$"))

@@ -55,9 +55,8 @@ def test_no_button_leads_astray_before_its_script_is_there(browser: Browser, hos
     ("name", "script", "part"),
     [
         ("frontrow-theatre", "sale-panel.js", "#sale[data-live=yes]"),
-        ("frontrow", "lab.js", "#faults [data-fault]"),
+        ("frontrow", "lab.js", "#faults [data-fault]:enabled"),
         ("raft-lab", "controls.js", ".experiment"),
-        ("raft-lab", "below.js", "#logs td.entry"),
         ("gateway", "below.js", "steady-stream button:enabled"),
     ],
 )

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Route, expect
 
 from host.testing import host_process
 from tests.browser.conftest import Open
@@ -30,8 +30,9 @@ def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def test_a_failover_is_shown_again_slowly_and_the_ring_can_be_paused_and_stepped(open_page: Open) -> None:
-    page = open_page("/raft-lab", allowed=REFUSED).page
+    page = open_page("/raft-lab#expert", allowed=REFUSED).page
     expect(page.locator("#phase")).to_have_text("Live.")
+    expect(page.locator("#rewind-speed")).to_have_value("1")
     page.evaluate(PAUSE_WHEN_ELECTED)
     mark = page.locator("[data-outcome] verdict-mark")
     while mark.get_attribute("verdict") not in ("holds", "broke"):  # an election may get in the way
@@ -44,6 +45,7 @@ def test_a_failover_is_shown_again_slowly_and_the_ring_can_be_paused_and_stepped
     expect(page.locator("#rewind-pause")).to_have_text("Play")
     page.locator("#rewind-live").click()
     expect(page.locator("#rewind-phases")).to_be_hidden()
+    expect(page.locator("#rewind-speed")).to_have_value("1")
     page.locator("#rewind-pause").click()
     expect(page.locator("#rewind-live")).to_be_enabled()
     page.locator("#rewind-live").click()
@@ -69,7 +71,7 @@ def test_figure_8_stops_after_each_chapter_and_shows_the_overwritten_entry(open_
     expect(following).to_be_disabled()
     copies = page.locator("#logs td", has_text="x=a")
     expect(copies).to_have_count(1)
-    page.get_by_role("button", name="Previous chapter").click(click_count=2)
+    page.get_by_role("button", name="Previous chapter").click()
     expect(copies).to_have_count(3)
     expect(page.locator("#verdict")).to_have_attribute("verdict", "broke")
     page.locator("#replay-back").click()
@@ -78,8 +80,41 @@ def test_figure_8_stops_after_each_chapter_and_shows_the_overwritten_entry(open_
     expect(page.get_by_role("heading", level=1)).to_have_text("Figure 8: (e) instead of (d)")
 
 
+@pytest.mark.parametrize(
+    ("lesson", "ending"),
+    [
+        ("figure-8", "No client was told"),
+        ("figure-8-committed", "x=a is safe"),
+        ("figure-8-without-the-rule", "is lost"),
+    ],
+)
+def test_a_lesson_stays_at_its_ending_when_that_is_the_last_frame(open_page: Open, lesson: str, ending: str) -> None:
+    """The lessons that earlier releases recorded end like this."""
+
+    def end_at_the_last_caption(route: Route) -> None:
+        replay = route.fetch().json()
+        while not any(event["kind"] == "scenario" for event in replay["frames"][-1].get("e", [])):
+            replay["frames"].pop()
+        route.fulfill(json=replay)
+
+    page = open_page("/raft-lab", reduced_motion="reduce").page
+    page.route(re.compile(r"/api/raft/recordings/\w+$"), end_at_the_last_caption)
+    page.locator(f"[data-lesson={lesson}]").click()
+    following = page.locator("#replay-next")
+    expect(following).to_be_enabled()
+    page.get_by_role("slider").press("End")
+    page.get_by_role("button", name="Previous chapter").click()
+    expect(page.locator("#chapter-caption")).not_to_contain_text(ending)
+
+    following.click()
+
+    assert ending in page.locator("#chapter-caption").inner_text()
+    expect(page.locator("#replay-play")).to_have_text("Play")
+    expect(following).to_be_disabled()
+
+
 def test_a_run_that_breaks_a_promise_plays_on_the_page(open_page: Open) -> None:
-    page = open_page("/raft-lab").page
+    page = open_page("/raft-lab#rules-table").page
     row = page.locator("#rules tr", has_text="vote once")
     row.scroll_into_view_if_needed()
     row.get_by_role("button", name="Leave it out").click()
@@ -88,7 +123,7 @@ def test_a_run_that_breaks_a_promise_plays_on_the_page(open_page: Open) -> None:
 
 
 def test_a_downloaded_recording_opens_from_its_file(open_page: Open) -> None:
-    page = open_page("/raft-lab").page
+    page = open_page("/raft-lab#below").page
     expect(page.locator("#phase")).to_have_text("Live.")
     page.locator("#open-recording").scroll_into_view_if_needed()
     expect(page.locator("#export")).to_be_enabled()

@@ -27,8 +27,8 @@ def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 
 def live(open_page: Open, tab: str = "", reduced_motion: str = "reduce", **options: object) -> Page:
-    """The page with a whole cluster, and one of its tabs. Without a GPU, the ring's motion takes most of a core."""
-    page = open_page("/raft-lab", reduced_motion=reduced_motion, **options).page
+    """The page with a whole cluster, its expert panels and one tab. Without a GPU, motion takes most of a core."""
+    page = open_page("/raft-lab#expert", reduced_motion=reduced_motion, **options).page
     expect(page.locator("#phase")).to_have_text("Live.")
     heal(page)
     if tab:
@@ -69,6 +69,8 @@ def insist(button: Locator, said: Locator, says: str) -> None:
 
 def test_the_page_is_useful_before_its_script_runs(open_page: Open) -> None:
     page = open_page("/raft-lab", java_script_enabled=False).page
+    expect(page.locator("#caption")).to_have_text(re.compile(r"^(n\d leads term \d+\.)?$"))
+    page.get_by_text("Expert panels:").click()
 
     expect(page.locator("#nodes tr")).to_have_count(5)
     expect(page.locator("#topologies > li")).to_have_count(7)
@@ -100,7 +102,7 @@ def test_another_leads_on_a_higher_term_after_the_leader_was_killed(open_page: O
 
 
 def test_a_guess_is_asked_for_before_and_judged_after(open_page: Open) -> None:
-    page = live(open_page, allowed=REFUSED)
+    page = live(open_page, "Guess first", allowed=REFUSED)
     expect(page.locator(".experiment")).to_have_count(8)
     card = page.locator("[data-experiment=how-many]")
     card.locator("summary").click()
@@ -135,6 +137,7 @@ def test_a_dead_node_and_one_with_a_full_disk_are_shown_and_healed(open_page: Op
 
     heal(page)
     expect(page.locator(".ring-node[data-node='3'] .node-ails")).to_have_text("")
+    expect(page.locator("#disk-faults .fault-note")).to_be_empty()
 
 
 def test_a_member_is_added_and_removed(open_page: Open) -> None:
@@ -199,10 +202,11 @@ def test_the_network_is_split_into_groups_of_ones_choice(open_page: Open) -> Non
     expect(page.locator("#split-said")).to_have_text("The network is split: n1 | n2, n3, n4, n5.")
     expect(page.locator(".link-cut")).to_have_count(4)
     heal(page)
+    expect(page.locator("#split-said")).to_be_empty()
 
 
 def test_a_fault_with_a_name_is_played_and_measured(open_page: Open) -> None:
-    page = live(open_page, "Scenarios", allowed=REFUSED)
+    page = live(open_page, "Named faults", allowed=REFUSED)
 
     insist(page.get_by_role("button", name="Three against two"), page.locator("#scenario"), "Three against two")
 
@@ -210,11 +214,12 @@ def test_a_fault_with_a_name_is_played_and_measured(open_page: Open) -> None:
         re.compile(r"^with both: [\d,]+ ms, \d elections?$")
     )
     heal(page)
+    expect(page.locator("#scenario")).to_be_empty()
 
 
 def test_a_key_is_written_and_read_by_the_keyboard_alone(open_page: Open) -> None:
-    page = live(open_page, "Guess first", allowed=REFUSED)
-    page.get_by_role("tab", name="Guess first").focus()
+    page = live(open_page, "Nodes", allowed=REFUSED)
+    page.get_by_role("tab", name="Nodes").focus()
     page.keyboard.press("End")
     expect(page.get_by_role("tab", name="Write and read")).to_be_focused()
 
@@ -258,7 +263,7 @@ def test_a_key_is_changed_only_if_it_holds_what_is_expected_and_deleted(open_pag
 
 
 def test_a_key_is_read_by_lease_once_the_nodes_run_with_it(open_page: Open) -> None:
-    page = live(open_page, "Scenarios", allowed=REFUSED)
+    page = live(open_page, "Named faults", allowed=REFUSED)
     page.get_by_label("reads by lease").check()
     page.get_by_role("button", name="Apply and restart").click()
     expect(page.locator("#rules-said")).to_contain_text("reads by lease on")
@@ -359,7 +364,7 @@ def test_a_restarted_host_is_noted_after_the_page_has_reconnected(open_page: Ope
     page = open_page("/-/docs").page
     without_sockets(page)
     page.route("**/api/raft/events", serve)
-    page.goto("/raft-lab")
+    page.goto("/raft-lab#expert")
 
     expect(page.locator("#restarted")).to_be_visible()
     expect(page.get_by_role("log", name="What happened")).to_contain_text("The host was restarted")

@@ -1,6 +1,6 @@
 // Acting otherwise: from any step of a recording on, the same nodes with another fault. What comes of it is a recording too.
 
-import { one } from "/assets/dom.js";
+import { one, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { API, whileBusy } from "./lab.js";
 
@@ -27,6 +27,7 @@ export function offerBranch(replay, onChange) {
       const fault = { after_ms: 0, action, ...(WHOLE.has(action) ? {} : { node: node === "leader" ? node : Number(node) }) };
       const { data } = await requestJson(`${API}/recordings/${encodeURIComponent(id)}/branch`, { method: "POST", body: { step, actions: [fault], ms: LASTS_MS }, timeout_ms: TIMEOUT_MS });
       one(".lab", HTMLElement).classList.remove("is-lesson");
+      write(one("h1[data-replay-only]", HTMLElement), "A branch");
       replay.show(data, data.id);
       history.replaceState(null, "", data.url);
       back.href = `/raft-lab?recording=${encodeURIComponent(id)}`;

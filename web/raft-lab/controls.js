@@ -17,7 +17,7 @@ import { Ticker } from "./ticker.js";
 
 export class Controls {
   #model;
-  #tabs = one("tab-set", TabSet);
+  #tabs = one("#expert tab-set", TabSet);
   #experiments = one("raft-experiments", RaftExperiments);
   #faults = new NamedFaults();
   #nodes;
@@ -41,23 +41,19 @@ export class Controls {
       this.#experiments.offer(data);
       this.#experiments.show();
     }, showProblem);
-    offerExport(showProblem);
+    offerExport();
     void showRules(showProblem);
+  }
+
+  /** Offers what the caller may do now. */
+  offer() {
+    this.#nodes.offer();
   }
 
   /** @param {number} id of a node that was pressed in the ring */
   choose(id) {
     this.#tabs.show("nodes");
     this.#nodes.choose(id);
-  }
-
-  /**
-   * A link was pressed in the ring.
-   * @param {number} a
-   * @param {number} b
-   */
-  toggle(a, b) {
-    void this.#network.toggle(a, b);
   }
 
   /** Draws the panels. */

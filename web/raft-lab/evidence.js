@@ -1,46 +1,44 @@
 // The evidence: the last seconds as a file that replays bit for bit, and the recordings that were kept.
 
+import { adminHeaders } from "/assets/admin-token.js";
 import { html, one } from "/assets/dom.js";
 import { problemFrom, requestJson } from "/assets/fetch.js";
 import { ago, count } from "/assets/format.js";
-import { API } from "./lab.js";
+import { API, tellFailure } from "./lab.js";
 
 const SECONDS = 30;
 const RECORDINGS_SHOWN = 5;
 
-/** @param {(error: unknown) => void} showProblem */
-export function offerExport(showProblem) {
+export function offerExport() {
   const button = one("#export", HTMLButtonElement);
-  button.addEventListener("click", () => void exportIt(button, showProblem));
+  button.addEventListener("click", () => void exportIt(button));
   const file = one("#open-recording", HTMLInputElement);
-  file.addEventListener("change", () => void openFile(file, showProblem));
+  file.addEventListener("change", () => void openFile(file));
   void showRecordings();
 }
 
 /**
  * @param {HTMLInputElement} input
- * @param {(error: unknown) => void} showProblem
  */
-async function openFile(input, showProblem) {
+async function openFile(input) {
   const [file] = input.files ?? [];
   if (file === undefined) return;
   try {
-    const headers = { "content-type": "application/octet-stream" };
+    const headers = { "content-type": "application/octet-stream", ...adminHeaders() };
     const answer = await fetch("/api/raft/replays?keep=1", { method: "POST", headers, body: file });
     const text = await answer.text();
     if (!answer.ok) throw problemFrom(answer, text);
     location.assign(JSON.parse(text).url);
   } catch (error) {
     input.value = "";
-    showProblem(error);
+    tellFailure(one("#exported", HTMLElement), error);
   }
 }
 
 /**
  * @param {HTMLButtonElement} button
- * @param {(error: unknown) => void} showProblem
  */
-async function exportIt(button, showProblem) {
+async function exportIt(button) {
   const place = one("#exported", HTMLElement);
   button.disabled = true;
   place.textContent = "Saving and replaying the recording …";
@@ -54,8 +52,7 @@ async function exportIt(button, showProblem) {
     );
     void showRecordings();
   } catch (error) {
-    place.textContent = "";
-    showProblem(error);
+    tellFailure(place, error);
   } finally {
     button.disabled = false;
     button.focus();

@@ -1,10 +1,9 @@
 // <raft-experiments>: guess first, then see. One experiment at a time; the cluster is healed before and after.
 
 import { html, write } from "/assets/dom.js";
-import { explain, Problem } from "/assets/fetch.js";
+import { Problem } from "/assets/fetch.js";
 import { guesses, KEY } from "./guesses.js";
-import { act, until } from "./lab.js";
-import { sentence } from "./words.js";
+import { act, tellFailure, until } from "./lab.js";
 
 /** @typedef {import("./guesses.js").Guess} Guess */
 /** @typedef {import("./model.js").Model} Model */
@@ -95,13 +94,12 @@ export class RaftExperiments extends HTMLElement {
       say("Healing the cluster first …");
       await act({ action: "heal" });
       const model = this.model;
-      if (!(await until(() => model.leader !== 0 && model.links.size === 0 && [...model.nodes.values()].every(({ state }) => state === "up"), LED_WITHIN_MS))) throw new Problem({ kind: "timeout", detail: "The cluster did not recover. Press “Fresh cluster” under “Nodes”." });
+      if (!(await until(() => model.leader !== 0 && model.links.size === 0 && [...model.nodes.values()].every(({ state }) => state === "up"), LED_WITHIN_MS))) throw new Problem({ kind: "timeout", detail: "The cluster did not recover. Press “Fresh cluster” under “Nodes” in the expert panels." });
       say("Watch the ring …");
       const found = await guess.run({ model, act, until, say, events: () => this.#events, write: (value, node) => committed(model, value, node), play: (name) => this.#play(name, model) });
       this.#tell(said, found, guessed, words);
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      said.replaceChildren(html("p", {}, `${headline}. ${sentence(detail)} ${next}`));
+      tellFailure(said, error);
     } finally {
       await act({ action: "heal" }).catch(() => null);
       this.#busy = false;

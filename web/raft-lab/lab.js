@@ -1,6 +1,6 @@
 // The lab as the page's parts use it: do something, see what comes of it, say how it went.
 
-import { explain, requestJson } from "/assets/fetch.js";
+import { explain, Problem, requestJson } from "/assets/fetch.js";
 import { write } from "/assets/dom.js";
 import { sentence } from "./words.js";
 
@@ -8,6 +8,8 @@ export const API = "/api/raft";
 export const ACTIONS = `${API}/actions`;
 const LOOK_EVERY_MS = 25;
 const ACT_TIMEOUT_MS = 20_000;
+/** How long "Try again in 3 s" stays after these seconds have passed. */
+const READING_MS = 10_000;
 
 /**
  * Does one of the lab's actions.
@@ -36,6 +38,30 @@ export async function until(holds, within_ms) {
 }
 
 /**
+ * Tells a failure in one sentence and brings it into view. A refusal that depends on the moment goes away.
+ * @param {HTMLElement} place
+ * @param {unknown} error
+ */
+export function tellFailure(place, error) {
+  const text = failureWords(error);
+  write(place, text);
+  place.scrollIntoView({ block: "nearest" });
+  if (!(error instanceof Problem) || ![409, 429, 503].includes(error.status)) return;
+  setTimeout(() => place.textContent === text && write(place, ""), (error.retryAfter_ms ?? 0) + READING_MS);
+}
+
+/** @param {unknown} error */
+function failureWords(error) {
+  const { headline, detail, next } = explain(error);
+  const status = error instanceof Problem ? error.status : 0;
+  const said = detail.replace(/^N(?=\d)/, "n");
+  if (status === 429) return `${said} ${next}`;
+  // A cluster without a leader answers 503 although the lab runs, and these refusals have no field to correct.
+  if (status === 503) return `${said} Try again.`;
+  return status === 409 || status === 422 ? said : `${headline}. ${said} ${next}`;
+}
+
+/**
  * Runs what a button stands for: the button rests meanwhile, and the outcome is told, be it good or bad.
  * @param {HTMLButtonElement} button
  * @param {HTMLElement} place
@@ -48,8 +74,7 @@ export async function whileBusy(button, place, meanwhile, work) {
   try {
     write(place, sentence(await work()));
   } catch (error) {
-    const { headline, detail, next } = explain(error);
-    write(place, `${headline}. ${sentence(detail)} ${next}`);
+    tellFailure(place, error);
   } finally {
     button.disabled = false;
     button.focus({ preventScroll: true });

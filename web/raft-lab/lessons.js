@@ -1,6 +1,7 @@
 // The buttons that open a Figure 8 lesson, and the layout of the page while it shows one.
 
 import { one, write } from "/assets/dom.js";
+import { expert } from "./expert.js";
 import { whileBusy } from "./lab.js";
 import { watchRun } from "./runs.js";
 
@@ -18,7 +19,11 @@ export function showLesson() {
   const name = new URLSearchParams(location.search).get("lesson");
   const lessons = one("#lessons", HTMLElement);
   const current = [...lessons.querySelectorAll("button")].find(({ dataset }) => dataset.lesson === name);
-  if (current === undefined) return;
+  if (current === undefined) {
+    // Whoever opens a recording came for its steps and invariants.
+    expert.open = true;
+    return;
+  }
   one(".lab", HTMLElement).classList.add("is-lesson");
   write(one("h1[data-replay-only]", HTMLElement), `Figure 8: ${current.textContent}`);
   current.hidden = true;

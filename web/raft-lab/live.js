@@ -1,13 +1,15 @@
 // The live lab: its stream, how much of it the page hears, and its controls once they are wanted.
 
-import "/assets/components/tab-set.js";
 import { one, write } from "/assets/dom.js";
 import { ago, counted } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
-import { API, act, whileBusy } from "./lab.js";
+import { loadAccess, may, signIn } from "./access.js";
+import { Deck } from "./deck.js";
+import { expert } from "./expert.js";
+import { API } from "./lab.js";
 import { Meter } from "./meter.js";
-import { RaftProof } from "./proof.js";
+import { withdrawNotes } from "./notes.js";
 
 /** @typedef {import("./model.js").Model} Model */
 
@@ -25,43 +27,46 @@ export class Lab {
   #model;
   #heard;
   #meter = new Meter();
-  #proof = one("raft-proof", RaftProof);
+  #deck;
   /** @type {import("./controls.js").Controls | null} */
   #controls = null;
   /** @type {Stream | null} */
   #stream = null;
   #isOn = false;
+  #knowsAccess = false;
 
   /**
    * @param {Model} model
+   * @param {import("./rewind.js").Rewind} rewind
    * @param {Heard} heard
    */
-  constructor(model, heard) {
+  constructor(model, rewind, heard) {
     this.#model = model;
     this.#heard = heard;
-    this.#proof.showProblem = heard.showProblem;
-    const heal = one("#heal", HTMLButtonElement);
-    heal.addEventListener("click", () => void whileBusy(heal, one("#heals", HTMLElement), "Healing …", async () => (await act({ action: "heal" })).text));
+    this.#deck = new Deck(model, rewind);
+    one("#sign-in", HTMLButtonElement).addEventListener("click", async () => {
+      await signIn().catch(heard.showProblem);
+      this.#granted();
+      one("[data-prove]", HTMLButtonElement).focus();
+    });
   }
 
   /**
-   * Opens the stream; the controls come when they are wanted, and then the ring's nodes and links can be pressed.
+   * Opens the stream; the panels come when they are wanted.
    * @param {import("./ring.js").RaftRing} ring
-   * @param {(term: number) => void} onFailover the leader was killed, and another leads
    */
-  connect(ring, onFailover) {
-    this.#proof.onFailover = onFailover;
+  connect(ring) {
+    ring.onNode = (id) => (expert.open ? this.#controls?.choose(id) : this.#isOn && this.#deck.toggleNode(id));
+    ring.onLink = (a, b) => this.#isOn && this.#deck.toggleLink(a, b);
     this.#stream = new Stream(`${API}/events`, { onEvent: (event) => this.#hear(event), onState: (state) => this.#link(state) });
     setInterval(() => {
       if (this.#stream !== null) this.#link(this.#stream.state);
     }, METER_EVERY_MS);
-    void wanted([one("tab-set", HTMLElement), one("#below", HTMLElement)])
+    void wanted([one("tab-set", HTMLElement), expert, one("#below", HTMLElement), one("#rules-table", HTMLElement)])
       .then(() => retryImport(() => import("./controls.js")))
       .then(({ Controls }) => {
         const controls = new Controls(this.#model, ring, this.#heard.showProblem);
         this.#controls = controls;
-        ring.onNode = (id) => controls.choose(id);
-        ring.onLink = (a, b) => this.#isOn && controls.toggle(a, b);
         if (this.#model.document !== null) controls.show();
         this.enable(this.#isOn);
       }, this.#heard.showProblem);
@@ -70,22 +75,24 @@ export class Lab {
   /** Draws what changed. */
   show() {
     this.#controls?.show();
-    const { heals_at, viewers } = this.#model.document.cluster;
+    const { heals_at, viewers, acknowledged, lost } = this.#model.document.cluster;
     const rest_s = heals_at === null || heals_at === undefined ? null : Math.max(0, Math.round((heals_at - this.#model.document.t) / 1000));
     write(one("#viewers", HTMLElement), `${counted(viewers, "page")} ${viewers === 1 ? "watches" : "watch"}.`);
-    write(one("#heals", HTMLElement), rest_s === null ? "" : `Heals by itself in ${rest_s} s.`);
+    const kept = `${lost} of ${counted(acknowledged, "acknowledged write")} lost.`;
+    write(one("#heals", HTMLElement), rest_s === null ? kept : `Heals by itself in ${rest_s} s.`);
   }
 
   /** @param {readonly import("./model.js").RaftEvent[]} events */
   hear(events) {
+    withdrawNotes(events);
+    if (events.some(({ kind }) => kind === "fault")) one("#restarted", HTMLElement).hidden = true;
     this.#controls?.hear(events);
   }
 
   /** @param {boolean} isOn whether anything can be done */
   enable(isOn) {
     this.#isOn = isOn;
-    this.#proof.enabled = isOn;
-    one("#heal", HTMLButtonElement).disabled = !isOn;
+    one("#deck", HTMLFieldSetElement).disabled = !isOn || !this.#knowsAccess;
     for (const place of document.querySelectorAll("fieldset[data-needs-lab]")) if (place instanceof HTMLFieldSetElement) place.disabled = !isOn || this.#controls === null;
   }
 
@@ -94,10 +101,23 @@ export class Lab {
     this.#stream?.retryNow();
   }
 
+  #granted() {
+    this.#knowsAccess = true;
+    const stage = one(".stage", HTMLElement);
+    stage.toggleAttribute("data-may-kill", may("kill"));
+    stage.toggleAttribute("data-may-cut", may("cut"));
+    this.#controls?.offer();
+    this.enable(this.#isOn);
+  }
+
   /** @param {import("/assets/sse.js").ServerEvent} event */
   #hear(event) {
     this.#meter.hear(event, performance.now());
-    if (event.type === "state") this.#heard.onState(JSON.parse(event.data));
+    if (event.type === "state") {
+      this.#heard.onState(JSON.parse(event.data));
+      // A host that was restarted may have other settings.
+      void loadAccess().catch(this.#heard.showProblem).then(() => this.#granted());
+    }
     if (event.type !== "delta") return;
     const delta = JSON.parse(event.data);
     this.#controls?.tick(delta.st ?? []);

@@ -6,9 +6,9 @@ import { isApart, reference } from "./divergence.js";
 /** @typedef {import("./model.js").Model} Model */
 /** @typedef {import("./divergence.js").Column & {id: number, commit: number, snapshot: number, state: string}} Column */
 
-/** As many rows always, so that nothing below moves. */
-const ROWS = 12;
 const HUES = 6;
+/** The lab's own client and its proof write these keys. */
+const OWN_WRITE = /^put (heartbeat|failover)=/;
 
 export class Logs {
   #table = one("#logs", HTMLTableElement);
@@ -20,13 +20,15 @@ export class Logs {
     const columns = [...model.nodes]
       .sort(([a], [b]) => a - b)
       .map(([id, { last, commit, snapshot, log, state }]) => ({ id, last, commit, snapshot, log, state, isLeader: id === model.leader }));
-    const key = JSON.stringify(columns);
+    // The style sheet keeps room for this many rows, so that nothing below moves.
+    const rowCount = Number(getComputedStyle(this.#table).getPropertyValue("--rows"));
+    const key = JSON.stringify([rowCount, columns]);
     if (key === this.#shown) return;
     this.#shown = key;
     const truth = reference(columns);
     // The first difference stays in view, below the last entry that all share.
     const differing = columns.flatMap(({ log }) => log.filter((entry) => isApart(entry, truth)).map(([index]) => index));
-    const newest = Math.max(ROWS, Math.min(Math.max(...columns.map(({ last }) => last)), Math.min(...differing) + ROWS - 2));
+    const newest = Math.max(rowCount, Math.min(Math.max(...columns.map(({ last }) => last)), Math.min(...differing) + rowCount - 2));
     const head = html(
       "tr",
       {},
@@ -35,13 +37,13 @@ export class Logs {
     );
     const rows = [];
     let apart = 0;
-    for (let index = newest - ROWS + 1; index <= newest; index += 1) {
-      const cells = columns.map((column) => cell(column, index, truth));
+    for (let index = newest - rowCount + 1; index <= newest; index += 1) {
+      const cells = columns.map((column) => cell(column, index, truth, rows.length === 0));
       apart += cells.filter((each) => each.classList.contains("is-apart")).length;
       rows.push(html("tr", {}, html("th", { scope: "row", class: "number" }, String(index)), ...cells));
     }
     this.#table.replaceChildren(html("thead", {}, head), html("tbody", {}, ...rows));
-    const words = apart === 0 ? "The entries shown agree." : `${apart} entr${apart === 1 ? "y differs" : "ies differ"} from the leader’s log.`;
+    const words = apart === 0 ? "The entries shown agree." : `${apart} entr${apart === 1 ? "y differs" : "ies differ"} from the ${truth?.isLeader ? "leader’s" : "newest"} log.`;
     if (this.#said.textContent !== words) this.#said.textContent = words;
   }
 }
@@ -50,18 +52,27 @@ export class Logs {
  * @param {Column} column
  * @param {number} index
  * @param {Column | undefined} truth
+ * @param {boolean} isFirstRow
  */
-function cell({ commit, snapshot, log }, index, truth) {
+function cell({ commit, snapshot, log, last }, index, truth, isFirstRow) {
   const entry = log.find(([at]) => at === index);
   const classes = index === commit ? ["commit-line"] : [];
   if (entry === undefined) {
-    const words = index <= snapshot ? "in snapshot" : "";
+    const words = index <= snapshot ? "snapshot" : isFirstRow && last > 0 && last < index ? `up to ${last}` : "";
     return html("td", { class: [...classes, "faint"].join(" ") }, words);
   }
   const [, term, , text] = entry;
   const isCommitted = index <= commit;
   const apart = isApart(entry, truth);
   classes.push("entry", `term-${term % HUES}`, isCommitted ? "is-committed" : "is-open", apart ? "is-apart" : "");
-  const title = `entry ${index} of term ${term}: ${text}${isCommitted ? "" : " (not known to be committed)"}${apart ? " (differs from the leader’s log)" : ""}`;
-  return html("td", { class: classes.filter(Boolean).join(" "), title }, html("b", {}, apart ? `≠${term}` : String(term)), " ", html("span", {}, text));
+  const title = `entry ${index} of term ${term}: ${text}${isCommitted ? "" : " (not known to be committed)"}${apart ? ` (differs from the ${truth?.isLeader ? "leader’s" : "newest"} log)` : ""}`;
+  return html("td", { class: classes.filter(Boolean).join(" "), title }, html("b", {}, apart ? `≠${term}` : String(term)), " ", html("span", {}, shortened(text)));
+}
+
+/**
+ * An entry's text for its cell: "x=1" for "put guest-3fa2c1/x=1". The lab's own writes get none, so that a visitor's stand out.
+ * @param {string} text
+ */
+function shortened(text) {
+  return OWN_WRITE.test(text) ? "" : text.replace(/^put (guest-\w+\/)?/, "");
 }

@@ -15,6 +15,7 @@ export class NamedFaults {
   #lease = one("#lease-reads", HTMLInputElement);
   #rules = "";
   #measured = "";
+  #isRunning = false;
 
   constructor() {
     for (const button of document.querySelectorAll("[data-topology]")) {
@@ -44,7 +45,10 @@ export class NamedFaults {
     }
     if (scenario === null) return;
     const step = sentence(`${scenario.title}: ${scenario.step}`);
-    write(this.#said, scenario.done ? step : `${step} Without a leader for ${count(scenario.leaderless_ms)} ms so far.`);
+    // The last step is told once, because it stops being true with the next fault or repair.
+    if (!scenario.done) write(this.#said, `${step} Without a leader for ${count(scenario.leaderless_ms)} ms so far.`);
+    else if (this.#isRunning) write(this.#said, step);
+    this.#isRunning = !scenario.done;
     if (!scenario.done || typeof scenario.leaderless_ms !== "number") return;
     const key = `${scenario.name} ${scenario.since}`;
     if (key === this.#measured) return;

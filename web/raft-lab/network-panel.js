@@ -44,21 +44,6 @@ export class NetworkPanel {
     });
   }
 
-  /**
-   * A link was pressed in the ring: it is cut, or mended when it was.
-   * @param {number} a
-   * @param {number} b
-   */
-  async toggle(a, b) {
-    this.#from.value = String(a);
-    this.#to.value = String(b);
-    this.#both.checked = true;
-    this.#fill();
-    const isCut = [`${a}>${b}`, `${b}>${a}`].some((name) => this.#model.links.get(name)?.cut);
-    const button = one(`#link-form [data-do=${isCut ? "mend" : "cut"}]`, HTMLButtonElement);
-    await whileBusy(button, this.#said, "…", async () => (await act({ action: isCut ? "mend" : "cut", from: a, to: b, both: true })).text);
-  }
-
   show() {
     const ids = this.#model.ids;
     if (ids.join() !== this.#shown) this.#rebuild(ids);

@@ -2,6 +2,7 @@
 
 import { FaultBar } from "/assets/components/fault-bar.js";
 import { html, one, write } from "/assets/dom.js";
+import { may } from "./access.js";
 import { ACTIONS } from "./lab.js";
 import { nodeWords } from "./words.js";
 
@@ -48,7 +49,7 @@ export class NodePanel {
   /** @param {(id: number | null) => void} onChoice null: whoever leads */
   constructor(onChoice) {
     this.#onChoice = onChoice;
-    this.#offer();
+    this.offer();
     one("#member-actions", FaultBar).offer(
       [
         { label: "Add a voter", effect: "learns first, then votes", lasts: "until removed", url: ACTIONS, body: { action: "add" } },
@@ -102,15 +103,16 @@ export class NodePanel {
     this.#target = target;
     const row = this.#rows.get(target);
     if (row !== undefined) row.radio.checked = true;
-    this.#offer();
+    this.offer();
     this.#onChoice(target === "leader" ? null : target);
   }
 
-  #offer() {
+  /** Offers the faults that fit the chosen node and that the caller may post. */
+  offer() {
     const isAny = this.#target === "leader";
     const faults = (/** @type {typeof PROCESS} */ list) =>
       list
-        .filter(([, , , { action }]) => !isAny || !NOT_FOR_LEADER.has(String(action)))
+        .filter(([, , , { action }]) => may(String(action)) && (!isAny || !NOT_FOR_LEADER.has(String(action))))
         .map(([label, effect, lasts, body]) => ({ label, effect, lasts, url: ACTIONS, body: { ...body, node: this.#target } }));
     const process = faults(isAny ? PROCESS : [...PROCESS, REMOVE]);
     one("#node-faults", FaultBar).offer(process, null);

@@ -6,7 +6,10 @@ import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { follow } from "/assets/overview.js";
-import { retryImport, wanted } from "/assets/wanted.js";
+import { Checks } from "./checks.js";
+import { followFragment } from "./expert.js";
+import { Logs } from "./logs.js";
+import { situation } from "./situation.js";
 import { TimelineData } from "./timeline-data.js";
 import { Lab } from "./live.js";
 import { Model } from "./model.js";
@@ -29,8 +32,8 @@ const ring = one("raft-ring", RaftRing);
 const timeline = one("raft-timeline", RaftTimeline);
 const problems = one("main problem-note", ProblemNote);
 const log = one("event-log", EventLog);
-/** @type {import("./below.js").Below | null} null until it is wanted */
-let below = null;
+const logs = new Logs();
+const checks = new Checks();
 let timelineData = new TimelineData(KEPT_MS);
 let isDirty = false;
 let timelineDrawn_ms = 0;
@@ -41,18 +44,16 @@ let shownProblem = null;
 const rewind = new Rewind((messages, isJump) => {
   if (isJump) ring.clear();
   ring.fly(messages, performance.now());
-  const latest = rewind.model?.document.latest;
-  if (latest !== undefined) narrate(latest.text, latest.action ?? null);
   isDirty = true;
 });
 const recording = new URLSearchParams(location.search).get("recording");
-const lab = recording === null ? new Lab(model, { onDelta: heard, onState: began, onLink: linked, showProblem }) : null;
+const lab = recording === null ? new Lab(model, rewind, { onDelta: heard, onState: began, onLink: linked, showProblem }) : null;
 if (recording !== null) void replay(recording);
 requestAnimationFrame(frame);
-void wanted([one("#logs", HTMLElement), one("#below", HTMLElement)]).then(() => retryImport(() => import("./below.js"))).then(({ Below }) => {
-  below = new Below();
+followFragment();
+addEventListener("resize", () => {
   isDirty = true;
-}, showProblem);
+});
 
 follow({
   onOverview: ({ host }) => {
@@ -69,10 +70,10 @@ function began(state) {
     timelineData.clear();
     ring.clear();
     log.add({ text: "The host was restarted: this is a fresh cluster, and the earlier state is gone." });
-    one("#restarted", HTMLElement).hidden = false;
   }
   if (timelineData.bands.length === 0) timelineData.begin(events);
   tell(events);
+  if (isAnother) one("#restarted", HTMLElement).hidden = false;
 }
 
 /** @param {any} delta */
@@ -86,8 +87,6 @@ function heard(delta) {
 /** @param {import("./model.js").RaftEvent[]} events oldest first */
 function tell(events) {
   for (const { t, text, action } of events) log.add({ text: sentence(text), detail: action ?? "", at: model.dateOf(t) });
-  const latest = events.at(-1);
-  if (latest !== undefined && rewind.model === null) narrate(latest.text, latest.action ?? null);
   lab?.hear(events);
   timelineData.hear(events);
   timelineData.note(model);
@@ -118,6 +117,7 @@ async function replay(id) {
         isDirty = true;
       },
       onJump: () => ring.clear(),
+      showProblem,
     });
     const begin = () => {
       timelineData = player.timelineData;
@@ -129,7 +129,7 @@ async function replay(id) {
     offerBranch(player, begin);
     begin();
   } catch (error) {
-    phase.textContent = "There is no recording to show.";
+    phase.textContent = "The recording did not load.";
     showProblem(error);
   }
 }
@@ -155,7 +155,11 @@ function show() {
   isDirty = false;
   const { cluster, t } = model.document;
   ring.show(rewind.model ?? model);
-  below?.show(rewind.model ?? model);
+  logs.show(rewind.model ?? model);
+  checks.show(model.document.checks);
+  write(one("#caption", HTMLElement), situation(rewind.model ?? model));
+  const { latest } = (rewind.model ?? model).document;
+  if (lab !== null && latest !== undefined) narrate(latest.text, latest.action ?? null);
   lab?.show();
   const measured_at = recording === null ? model.dateOf(t).getTime() / 1000 : null;
   const figures = /** @type {[string, number | string | null][]} */ ([
@@ -204,4 +208,4 @@ function showProblem(error) {
   problems.show(error);
 }
 
-lab?.connect(ring, (term) => rewind.failover(term));
+lab?.connect(ring);

@@ -19,6 +19,7 @@ const LOAD_TIMEOUT_MS = 60_000;
  * @property {Model} model
  * @property {(messages: readonly Message[]) => void} onFrame draws the model, and what was under way
  * @property {() => void} onJump forgets what was under way
+ * @property {(error: unknown) => void} showProblem null takes it away
  */
 
 export class Replay {
@@ -46,6 +47,8 @@ export class Replay {
   #events = [];
   /** Steps that were asked for one after the other: only the last answer counts. */
   #asked = 0;
+  /** Counts starts and stops, so that only the latest start goes on playing. */
+  #turn = 0;
 
   /** @param {Shown} shown */
   constructor(shown) {
@@ -54,17 +57,15 @@ export class Replay {
     one(".stage", HTMLElement).dataset.recording = "";
     for (const part of document.querySelectorAll("[data-live-only]")) if (part instanceof HTMLElement) part.hidden = true;
     for (const part of document.querySelectorAll("[data-replay-only]")) if (part instanceof HTMLElement) part.hidden = false;
-    // A recording shows the logs beside the ring.
-    one(".lab .opening", HTMLElement).append(one("#logs-section", HTMLElement));
     showLesson();
     this.#steps = new StepCard();
     this.#slider.addEventListener("input", () => this.#jump(Number(this.#slider.value)));
     this.#button.addEventListener("click", () => this.#play(!this.#isPlaying));
     this.#speed.addEventListener("change", () => this.#isPlaying && this.#play(true));
-    one("#replay-back", HTMLButtonElement).addEventListener("click", () => void this.goTo(this.#step - 1));
+    one("#replay-back", HTMLButtonElement).addEventListener("click", () => this.#stepBy(-1));
     this.#next.addEventListener("click", () => this.#toNextChapter());
     this.#previous.addEventListener("click", () => this.#toPreviousChapter());
-    one("#replay-on", HTMLButtonElement).addEventListener("click", () => void this.goTo(this.#step + 1));
+    one("#replay-on", HTMLButtonElement).addEventListener("click", () => this.#stepBy(1));
   }
 
   /** @returns {{id: string, step: number}} where the recording stands */
@@ -154,7 +155,8 @@ export class Replay {
     if (begins !== undefined) {
       this.#jump(this.#frameAt(begins));
       this.#stop = ends ?? Infinity;
-      this.#play(true);
+      // The last chapter can be the last frame, and Play at the end starts again.
+      if (this.#at < this.#recording.frames.length) this.#play(true);
     }
   }
 
@@ -181,6 +183,11 @@ export class Replay {
   #frameAt(t) {
     const place = this.#recording.frames.findIndex((/** @type {any} */ frame) => frame.t >= t);
     return place < 0 ? this.#recording.frames.length : place + 1;
+  }
+
+  /** @param {number} steps */
+  #stepBy(steps) {
+    this.goTo(this.#step + steps).then(() => this.#shown.showProblem(null), this.#shown.showProblem);
   }
 
   /**
@@ -226,12 +233,13 @@ export class Replay {
     const step = this.#step;
     void this.#steps.of(step).then((found) => {
       if (step === this.#step && !this.#isPlaying) this.#steps.show(found, step, this.#recording);
-    });
+    }, this.#shown.showProblem);
   }
 
   /** @param {boolean} isPlaying */
   #play(isPlaying) {
     this.#isPlaying = isPlaying;
+    this.#turn += 1;
     if (!isPlaying) this.#stop = Infinity;
     const speed = Number(this.#speed.value);
     const { model } = this.#shown;
@@ -244,9 +252,9 @@ export class Replay {
       model.pace = speed;
       write(this.#button, "Pause");
     }
-    const [began, began_ms] = [model.document.t, performance.now()];
+    const [began, began_ms, turn] = [model.document.t, performance.now(), this.#turn];
     const next = () => {
-      if (!this.#isPlaying || speed !== Number(this.#speed.value)) return;
+      if (turn !== this.#turn) return;
       const { frames } = this.#recording;
       const until = began + (performance.now() - began_ms) * speed;
       const messages = [];

@@ -24,6 +24,8 @@ export class Rewind {
   #isPlaying = false;
   #until = Infinity;
   #awaitedTerm = 0;
+  /** @type {{base: Model, frames: any[]} | null} a run on the visitor's own nodes, shown in place of the past */
+  #own = null;
   #onFrame;
   #pause = one("#rewind-pause", HTMLButtonElement);
   #back = one("#rewind-back", HTMLButtonElement);
@@ -72,11 +74,30 @@ export class Rewind {
     const found = hasArrived ? failoverIn(this.#frames) : null;
     this.#awaitedTerm = found === null ? term : 0;
     if (found === null) return;
+    this.#playSlowly(found);
+  }
+
+  /**
+   * Plays a failover that ran on nodes of the visitor's own, ten times slower.
+   * @param {{state: any, frames: any[]}} replay
+   */
+  ownFailover({ state, frames }) {
+    const found = failoverIn(frames);
+    if (found === null) return;
+    this.#own = { base: new Model(), frames };
+    this.#own.base.begin({ at: 0, epoch: "own", ...state }, 0);
+    this.#playSlowly(found);
+  }
+
+  /** @param {{killed: number, elected: number}} failover */
+  #playSlowly({ killed, elected }) {
     this.#speed.value = String(SLOW);
-    this.#jump(this.#frames.findIndex(({ t }) => t >= found.killed - LEAD_MS));
-    const stage = one(".stage", HTMLElement);
-    if (stage.getBoundingClientRect().top < 0 || stage.getBoundingClientRect().top > innerHeight / 3) stage.scrollIntoView({ block: "start" });
-    this.#play(found.elected + TAIL_MS);
+    this.#jump(this.#shown.frames.findIndex(({ t }) => t >= killed - LEAD_MS));
+    this.#play(elected + TAIL_MS);
+  }
+
+  get #shown() {
+    return this.#own ?? { base: this.#base, frames: this.#frames };
   }
 
   /** Back to the live ring. */
@@ -84,6 +105,9 @@ export class Rewind {
     const wasShown = this.model !== null;
     this.#isPlaying = false;
     this.model = null;
+    this.#own = null;
+    this.#awaitedTerm = 0;
+    this.#speed.value = "1";
     write(this.#pause, "Pause");
     one("#rewind-live", HTMLButtonElement).disabled = true;
     this.#phases.hidden = true;
@@ -97,6 +121,12 @@ export class Rewind {
     this.#isPlaying = false;
     if (this.model !== null) this.model.pace = 0;
     write(this.#pause, "Play");
+    this.#tell("paused");
+  }
+
+  /** @param {string} pace */
+  #tell(pace) {
+    write(one(".rewound", HTMLElement), `${this.#own === null ? "Replay" : "Your own nodes"}, ${pace}.`);
   }
 
   /** @param {number} by */
@@ -107,13 +137,14 @@ export class Rewind {
 
   /** @param {number} frame */
   #jump(frame) {
-    this.#at = Math.min(Math.max(frame, 0), this.#frames.length);
-    this.model = this.#base.copy();
+    const { base, frames } = this.#shown;
+    this.#at = Math.min(Math.max(frame, 0), frames.length);
+    this.model = base.copy();
     this.model.pace = 0;
     one(".stage", HTMLElement).dataset.rewound = "";
-    for (const delta of this.#frames.slice(0, this.#at)) this.model.change(structuredClone(delta), performance.now());
+    for (const delta of frames.slice(0, this.#at)) this.model.change(structuredClone(delta), performance.now());
     one("#rewind-live", HTMLButtonElement).disabled = false;
-    this.#show(this.#frames[this.#at - 1]?.m ?? [], true);
+    this.#show(frames[this.#at - 1]?.m ?? [], true);
   }
 
   /** @param {number} until lab milliseconds; then the live ring is back */
@@ -126,16 +157,17 @@ export class Rewind {
     this.#isPlaying = true;
     model.pace = speed;
     write(this.#pause, "Pause");
+    this.#tell(speed === 1 ? "at full speed" : `at ${this.#speed.selectedOptions[0]?.text} speed`);
     const next = () => {
       if (!this.#isPlaying || this.model !== model || speed !== Number(this.#speed.value)) return;
       const t = began + (performance.now() - began_ms) * speed;
       const messages = [];
-      let delta = this.#frames[this.#at];
+      let delta = this.#shown.frames[this.#at];
       while (delta !== undefined && delta.t <= t) {
         model.change(structuredClone(delta), performance.now());
         messages.push(...(delta.m ?? []));
         this.#at += 1;
-        delta = this.#frames[this.#at];
+        delta = this.#shown.frames[this.#at];
       }
       if (t > this.#until || (delta === undefined && speed >= 1)) {
         this.live();
@@ -152,7 +184,7 @@ export class Rewind {
    * @param {boolean} isJump
    */
   #show(messages, isJump) {
-    const reached = this.model === null ? -1 : phaseOf(this.#frames.slice(0, this.#at).flatMap(({ e }) => e ?? []), this.model);
+    const reached = this.model === null ? -1 : phaseOf(this.#shown.frames.slice(0, this.#at).flatMap(({ e }) => e ?? []), this.model);
     this.#phases.hidden = reached < 0;
     this.#phases.replaceChildren(
       ...PHASES.map((name, place) => {

@@ -1,9 +1,9 @@
 // The rules of Raft: what a node does without each, who had that bug, and a search for a run in which it breaks a promise.
 
 import { html, one, write } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { Problem, requestJson } from "/assets/fetch.js";
 import { counted, span } from "/assets/format.js";
-import { API, whileBusy } from "./lab.js";
+import { API, tellFailure, until, whileBusy } from "./lab.js";
 import { watchRun } from "./runs.js";
 import { sentence } from "./words.js";
 
@@ -60,7 +60,8 @@ async function search(name, said, isWanted) {
   try {
     while (isWanted() && first < SEEDS_MAX) {
       write(said, first === 0 ? "Searching …" : `Nothing broke in ${counted(first, "seed")} so far …`);
-      const { data } = await requestJson(`${API}/rules/${encodeURIComponent(name)}/search`, { method: "POST", body: { first }, timeout_ms: BOUT_TIMEOUT_MS });
+      const data = await bout(name, first, said, isWanted);
+      if (data === null) continue;
       first = data.next;
       took_ms += data.ms;
       if (!data.found) continue;
@@ -79,8 +80,26 @@ async function search(name, said, isWanted) {
     }
     write(said, `Nothing broke in ${counted(first, "seed")}.`);
   } catch (error) {
-    const { headline, detail, next } = explain(error);
-    write(said, `${headline}. ${detail} ${next}`);
+    tellFailure(said, error);
+  }
+}
+
+/**
+ * One request of a search. When the visitor's share of time is used up, it waits as long as the host asks.
+ * @param {string} name
+ * @param {number} first seed
+ * @param {HTMLElement} said
+ * @param {() => boolean} isWanted
+ * @returns {Promise<any>} null after a wait
+ */
+async function bout(name, first, said, isWanted) {
+  try {
+    return (await requestJson(`${API}/rules/${encodeURIComponent(name)}/search`, { method: "POST", body: { first }, timeout_ms: BOUT_TIMEOUT_MS })).data;
+  } catch (error) {
+    if (!(error instanceof Problem) || error.status !== 429 || error.retryAfter_ms === null) throw error;
+    write(said, `The host shares its time between visitors. The search goes on after ${span(error.retryAfter_ms)} …`);
+    await until(() => !isWanted(), error.retryAfter_ms);
+    return null;
   }
 }
 

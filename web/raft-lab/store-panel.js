@@ -3,6 +3,7 @@
 import { html, one, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
+import { may } from "./access.js";
 import { API, act, whileBusy } from "./lab.js";
 
 /** @typedef {import("./model.js").Model} Model */
@@ -34,7 +35,7 @@ export class StorePanel {
     }
     const lease = one("#mode [value=lease]", HTMLOptionElement);
     lease.disabled = model.document.cluster.lease_reads !== true;
-    write(lease, lease.disabled ? "lease (off, see faults)" : "lease");
+    write(lease, lease.disabled ? "lease (off, see Named faults)" : "lease");
     const pairs = [...model.kv].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, KEYS_SHOWN);
     const key = JSON.stringify(pairs);
     if (key === this.#shown) return;
@@ -55,6 +56,7 @@ export class StorePanel {
     }
     await whileBusy(button, this.#said, `Asking ${node === "" ? "the leader" : `n${node}`} …`, () => {
       if (button.value === "get") return this.#get(key, node, field("mode"));
+      if (!may("admin")) return this.#propose(key, value, node);
       if (button.value === "delete") return this.#change("DELETE", key, node);
       return this.#change("PUT", key, node, button.value === "swap" ? { value, expected: field("expected") } : { value });
     });
@@ -73,6 +75,16 @@ export class StorePanel {
     const { value, index, ms } = await act({ action: "read", key, ...(node === "" ? {} : { node: Number(node) }), ...(mode === "lease" ? { mode } : {}) });
     const found = value === null ? `there is no key ${key}` : `key ${key} is ${value}`;
     return `${found}, as of entry ${index}; ${mode === "lease" ? "by the leader’s lease, or a majority when that had run out" : "confirmed by a majority"}, ${span(ms)}`;
+  }
+
+  /**
+   * A visitor's write. The host puts the visitor's prefix before the key.
+   * @param {string} key
+   * @param {string} value
+   * @param {string} node
+   */
+  async #propose(key, value, node) {
+    return `key ${(await act({ action: "propose", key, value, ...(node === "" ? {} : { node: Number(node) }) })).text}`;
   }
 
   /**

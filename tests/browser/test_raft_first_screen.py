@@ -1,0 +1,138 @@
+"""The Raft lab's first screen: one view, a caption that stays true, and only the buttons that the caller may use."""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from host.testing import host_process
+from tests.browser.axe import Axe
+from tests.browser.conftest import Open
+from tests.browser.test_raft_page import REFUSED
+from tests.browser.tour import prove
+
+pytestmark = pytest.mark.browser
+
+TOKEN = "the-token-of-this-test-and-no-other"
+CONTROLS_MAX = 20
+WORDS_MAX = 300
+CONTROLS = "main :is(button, input, select, summary, a):visible"
+WHOLE = re.compile(r"^n\d leads term \d+ and copies")
+
+
+@contextmanager
+def lab(folders: pytest.TempPathFactory, *, visitors_may_break: bool) -> Iterator[str]:
+    """A host with a token, so that a page without it is a visitor."""
+    settings = {"raft": {"election_timeout": 0.6, "visitors_may_break": visitors_may_break}}
+    token = folders.mktemp("secret") / "token"
+    token.write_text(TOKEN)
+    with host_process(settings, data_dir=folders.mktemp("host"), sets=(f'admin.token={{file="{token}"}}',)) as host:
+        yield host.url
+
+
+def visit(open_page: Open, fragment: str = "", allowed: tuple[str, ...] = REFUSED, **options: object) -> Page:
+    page = open_page(f"/raft-lab{fragment}", reduced_motion="reduce", allowed=allowed, **options).page
+    expect(page.locator("[data-prove]")).to_be_enabled()
+    return page
+
+
+class TestVisitorWhoMayBreak:
+    @pytest.fixture(scope="class")
+    @staticmethod
+    def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+        with lab(tmp_path_factory, visitors_may_break=True) as url:
+            yield url
+
+    @pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
+    def test_each_action_and_its_result_are_in_one_view(self, open_page: Open, width: int, height: int) -> None:
+        page = visit(open_page, width=width, height=height)
+        caption = page.locator("#caption")
+        assert page.locator(CONTROLS).count() <= CONTROLS_MAX
+        assert len(page.locator("main").inner_text().split()) <= WORDS_MAX
+
+        page.get_by_role("button", name="Partition").click()
+        expect(caption).to_have_text(re.compile(r"^The network is split .* n\d leads term \d+ with a majority\.$"))
+        page.get_by_role("button", name="Write", exact=True).click()
+        expect(page.locator("#logs")).to_contain_text("x=1")
+        page.get_by_role("button", name="Heal all").click()
+        expect(caption).to_have_text(WHOLE)
+
+        assert page.evaluate("scrollY") == 0
+        for part in ("raft-ring", "#caption", "#deck", "[data-outcome]", "#logs"):
+            expect(page.locator(part)).to_be_in_viewport(ratio=1)
+        assert Axe().violations(page) == []
+
+    def test_no_line_outlives_a_fault_that_somebody_else_heals(self, open_page: Open) -> None:
+        page = visit(open_page, "#split")
+        page.get_by_role("button", name="Split the network").click()
+        page.locator("#expert > summary").click()
+        page.locator(".ring-node[data-node='1']").click()
+        expect(page.locator("#caption")).to_contain_text("n1 is down. The network is split")
+
+        headers = {"authorization": f"Bearer {TOKEN}"}
+        assert page.request.post("/api/raft/actions", data={"action": "heal"}, headers=headers).ok
+
+        expect(page.locator("#caption")).to_have_text(WHOLE)
+        expect(page.locator("#split-said")).to_be_empty()
+
+    def test_a_refusal_is_a_sentence_in_view(self, open_page: Open) -> None:
+        page = visit(open_page, allowed=("status of 429",), width=390, height=844)
+        refusal = {"status": 429, "detail": "too many faults from this address"}
+        page.route("**/actions", lambda route: route.fulfill(status=429, json=refusal, headers={"retry-after": "30"}))
+
+        page.get_by_role("button", name="Partition").click()
+
+        said = page.locator("[data-sentence]")
+        expect(said).to_have_text("Too many faults from this address. Try again in 30 s.")
+        expect(said).to_be_in_viewport(ratio=1)
+        expect(page.get_by_role("button", name="Partition")).to_be_focused()
+
+    def test_a_fragment_opens_the_panel_that_it_names(self, open_page: Open) -> None:
+        page = visit(open_page, "#rules-table")
+        expect(page.locator("#rules-title")).to_be_in_viewport()
+        for name in ("kv-form", "panel-network", "invariants", "panel-guess", "lessons", "logs-section"):
+            page.locator("#expert").evaluate("(panels) => { panels.open = false; }")
+            page.goto(f"/raft-lab#{name}")
+            expect(page.locator(f"#{name}")).to_be_in_viewport()
+
+
+class TestVisitorWhoMayOnlyWatch:
+    @pytest.fixture(scope="class")
+    @staticmethod
+    def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+        with lab(tmp_path_factory, visitors_may_break=False) as url:
+            yield url
+
+    def test_the_page_says_so_and_offers_what_works(self, open_page: Open) -> None:
+        page = visit(open_page)
+        expect(page.locator("#access")).to_have_text("Only an administrator may break this shared cluster.")
+        expect(page.locator("#deck button:visible")).to_have_text(
+            ["Kill the leader", "Play a lesson", "Simulate faults"]
+        )
+
+        prove(page.locator("#proof"))
+        expect(page.locator("[data-sentence]")).to_contain_text("On nodes of your own")
+        expect(page.locator(".rewound")).to_have_text("Your own nodes, at 1/10 speed.")
+
+        page.locator("#expert > summary").click()
+        for tab in page.locator("#expert").get_by_role("tab").all():
+            tab.click()
+            expect(page.locator("#expert tab-set button:not([role=tab]):visible")).to_have_count(0)
+        page.get_by_role("button", name="Simulate faults").click()
+        expect(page.locator("#phase")).to_have_text("A recording.")
+
+    def test_signing_in_brings_the_buttons(self, open_page: Open) -> None:
+        page = visit(open_page)
+        page.get_by_role("button", name="Sign in").click()
+        page.get_by_role("textbox", name="Admin token").fill("a wrong one")
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("dialog")).to_contain_text("Wrong token.")
+        page.get_by_role("textbox", name="Admin token").fill(TOKEN)
+        page.keyboard.press("Enter")
+
+        expect(page.locator("#deck button:visible")).to_have_text(["Kill the leader", "Partition", "Heal all", "Write"])
+        expect(page.get_by_role("button", name="Sign in")).to_be_hidden()
+        page.get_by_role("button", name="Heal all").click()
+        expect(page.locator("[data-sentence]")).to_have_text("Everything was healed.")
