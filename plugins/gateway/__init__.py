@@ -108,6 +108,7 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
     from plugins.gateway.api.sdk_paths import with_sdk_paths
     from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
     from plugins.gateway.demo.routes import DEMO, DEMO_OPERATIONS, PROOF, PROOF_OPERATIONS
+    from plugins.gateway.figures import routes as figures
     from plugins.gateway.request_log.routes import OPERATIONS as LOG_OPERATIONS
 
     slow_s = state.settings.clocks.total + 30
@@ -159,6 +160,10 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
     yield Mount(
         DEMO, state.demo.router, DEMO_OPERATIONS, request_timeout_s=PROOF_S_MAX, rate_limit=DEMO_LIMIT, workers="one"
     )
+    if state.settings.demo:
+        yield Mount(figures.FIGURES, figures.figure_router(), figures.OPERATIONS)
+    else:
+        yield Mount(figures.FIGURES, state.demo_refusal)
     yield Page("/gateway", "Gateway", WEB, context=state.admin.page, nav=True)
     yield Page("/gateway/requests", "Requests", WEB, "requests.html", request_context=state.requests.search_page)
     yield Page("/gateway/requests/{number}", "Request", WEB, "request.html", request_context=state.requests.one_page)

@@ -26,9 +26,6 @@ def demonstration(open_page: Open, slug: str, demo: str) -> Page:
 
 
 def test_demonstrations_run_in_place(open_page: Open) -> None:
-    page = demonstration(open_page, "liveboard-realtime-crdt", "shuffle")
-    page.get_by_role("button", name="Draw two orders").click()
-    expect(page.locator('[data-demo="shuffle"] [data-said]')).to_contain_text("what shows are the same")
     page = demonstration(open_page, "llm-gateway", "cache")
     page.get_by_role("button", name="Ask", exact=True).click()
     rows = page.locator('[data-demo="cache"] tbody tr')

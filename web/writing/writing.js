@@ -19,7 +19,6 @@ const DEMOS = {
     const { showRules } = await fromPlugin("/raft-lab/rules.js");
     await showRules((/** @type {unknown} */ error) => say(inWords(error)));
   },
-  shuffle: async (section, say) => (await import("./shuffle.js")).shuffle(section, say),
   cache: async (section, say) => (await import("./ask.js")).ask(section, say),
   crash: async (section, say) => (await import("./crash.js")).crash(section, say),
 };

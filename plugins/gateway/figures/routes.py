@@ -1,0 +1,68 @@
+"""The figures over HTTP. The reader's choices come in, and a whole run goes out. Nothing else changes."""
+
+from typing import Final
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from host.api import Operation, Request, Response, Router, json_response
+from plugins.gateway.figures.cut_stream import UNCUT, run_stream
+from plugins.gateway.figures.outages import run_breaker, run_retries
+
+FIGURES: Final = "/api/gateway/figures"
+PERCENT_STEP: Final = 5
+"""There are so few failure rates that the host keeps each run, and computes it only once."""
+_ANSWERS: Final = {200: "The run", 404: "The demo is off", 422: "A choice is out of range"}
+
+
+class _Choices(BaseModel):
+    model_config = ConfigDict(extra="forbid", frozen=True, strict=True)
+
+
+class OutageChoices(_Choices):
+    """The share of calls that fail during the outage."""
+
+    failure_percent: int = Field(ge=0, le=100, multiple_of=PERCENT_STEP)
+
+
+class BreakerChoices(OutageChoices):
+    """An outage, with or without the breaker."""
+
+    has_breaker: bool = True
+
+
+class StreamChoices(_Choices):
+    """After how many tokens the primary's stream stops. The highest value lets it end properly."""
+
+    cut: int = Field(ge=0, le=UNCUT)
+
+
+OPERATIONS: Final = tuple(
+    Operation("POST", f"{FIGURES}/{name}", f"{summary}, for the article", request=model, responses={**_ANSWERS})
+    for name, summary, model in (
+        ("breaker", "Run the breaker through a simulated outage", BreakerChoices),
+        ("retries", "Run retries with and without their budget", OutageChoices),
+        ("stream", "Read a stream that stops at a chosen token", StreamChoices),
+    )
+)
+
+
+def figure_router() -> Router:
+    """The app for `FIGURES`. Anybody may call it."""
+    router = Router()
+    router.add("POST", f"{FIGURES}/breaker", _breaker)
+    router.add("POST", f"{FIGURES}/retries", _retries)
+    router.add("POST", f"{FIGURES}/stream", _stream)
+    return router
+
+
+async def _breaker(request: Request) -> Response:
+    choices = await request.json(BreakerChoices)
+    return json_response(run_breaker(choices.failure_percent, choices.has_breaker))
+
+
+async def _retries(request: Request) -> Response:
+    return json_response(run_retries((await request.json(OutageChoices)).failure_percent))
+
+
+async def _stream(request: Request) -> Response:
+    return json_response(run_stream((await request.json(StreamChoices)).cut))

@@ -1,0 +1,20 @@
+"""Liveboard's figures, from its JavaScript core in Node.js."""
+
+import json
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import trio
+
+from tests.needs import needed
+from tests.recordings import Recording
+
+
+async def _record(figure: str) -> Any:
+    needed("node", "install Node.js")
+    done = await trio.run_process(["node", Path(__file__).with_suffix(".mjs"), figure], capture_stdout=True)
+    return json.loads(done.stdout)
+
+
+RECORDINGS = [Recording(f"liveboard-{figure}", partial(_record, figure)) for figure in ("order", "typing", "tree")]

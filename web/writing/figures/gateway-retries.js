@@ -1,0 +1,19 @@
+// The figure of the calls that a failing provider receives, without and with the retry budget.
+
+import { one, write } from "/assets/dom.js";
+import { followChoices } from "./gateway-choices.js";
+
+/** @param {import("./figure.js").Figure} figure */
+export default async function (figure) {
+  followChoices(figure, "retries", (run) => {
+    figure.root.querySelectorAll(".load").forEach((chart, which) => {
+      const { bars, retries, failed_requests } = run.loads[which];
+      chart.querySelectorAll("rect.retry").forEach((bar, at) => {
+        bar.setAttribute("height", bars[at][1]);
+      });
+      write(one("[data-retries]", HTMLElement, chart), String(retries));
+      write(one("[data-failed]", HTMLElement, chart), String(failed_requests));
+    });
+    return `${run.failure_percent}%`;
+  });
+}
