@@ -72,7 +72,7 @@ class Proof:
 
     async def _kill_and_heal(self, primary: SimulatedProvider, seconds: float) -> None:
         await trio.sleep(seconds / 3)
-        primary.break_with(Fault(kind="refuse", duration=seconds))
+        primary.break_with(Fault(kind="refuse", duration=seconds / 3))
         await trio.sleep(seconds / 3)
         primary.heal()
 

@@ -17,7 +17,7 @@ from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.demo.sandbox import Sandbox, refuse_everybody
-from plugins.gateway.demo.shares import BODY_BYTES_MAX, Shares
+from plugins.gateway.demo.shares import BODY_BYTES_MAX, REQUEST_S_MAX, Shares
 from plugins.gateway.keys.admission import TENANT, Admission
 from plugins.gateway.responses.store import ResponseStore, StoredResponse
 from plugins.gateway.workers import Workers
@@ -89,4 +89,6 @@ class _ResponsesInMemory(ResponseStore):
 
 def _for_visitors(settings: Settings) -> Settings:
     cache = settings.cache.model_copy(update={"bytes_max": min(settings.cache.bytes_max, CACHE_BYTES_MAX)})
-    return settings.model_copy(update={"cache": cache, "body_bytes_max": min(settings.body_bytes_max, BODY_BYTES_MAX)})
+    clocks = settings.clocks.model_copy(update={"total": min(settings.clocks.total, REQUEST_S_MAX)})
+    body_bytes_max = min(settings.body_bytes_max, BODY_BYTES_MAX)
+    return settings.model_copy(update={"cache": cache, "clocks": clocks, "body_bytes_max": body_bytes_max})

@@ -53,6 +53,7 @@ class Sandbox:
         self._providers = providers
         admission, limits, telemetry = Admission({}, refuse_everybody, None), LocalLimits(), Telemetry({}, now_ms)
         self.keys = KeyManager(admission, limits, None, Workers())
+        self.keys.budgets.wait_s = settings.limits.wait
         telemetry.bill = self.keys.bill
         pool = PoolLimits(
             connections_max=CONNECTIONS_MAX, connections_per_origin_max=CONNECTIONS_MAX, idle_max=IDLE_MAX

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any, Final
 
-from host.api import ASGIApp, ClientLimiter, HttpProblem, RateLimit, Receive, Scope, Send, Turns
+from host.api import ASGIApp, ClientLimiter, HttpProblem, Message, RateLimit, Receive, Scope, Send, Turns
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 from plugins.gateway.api.sending import send_error
@@ -17,6 +17,10 @@ REQUESTS: Final = RateLimit(per_s=20, burst=400)
 AT_ONCE: Final = 16
 BYTES: Final = RateLimit(per_s=20_000, burst=1_000_000)
 """The size of the answers, estimated from their requests."""
+SENT_SHARE: Final = 0.1
+"""A schema can make an answer larger than its estimate, so this share of the bytes that were sent counts too."""
+CHOICES_MAX: Final = 8
+REQUEST_S_MAX: Final = 60.0
 STORY_BYTES: Final = 2000
 NUMBER_BYTES: Final = 10
 """One number of an embedding."""
@@ -41,10 +45,15 @@ class Shares:
         if self._is_admin(scope):
             await api(scope, receive, send)
             return
+
+        async def send_counted(message: Message) -> None:
+            self._bytes.charge(scope, len(message.get("body", b"")) * SENT_SHARE)
+            await send(message)
+
         try:
             self._requests.take(scope)
             async with self._turns.take(scope):
-                await api(scope, receive, send)
+                await api(scope, receive, send_counted)
         except HttpProblem as problem:
             endpoint = ENDPOINT_OF_PATH.get(scope["path"], "")
             await send_error(send, _refusal(problem), endpoint, scope.get("quartet.request_id") or "")
@@ -57,6 +66,8 @@ class Shares:
         """
         if self._is_admin(exchange.scope):
             return
+        if _count(body, "n", 1) > CHOICES_MAX:
+            raise ApiError(403, "key_required", f"n above {CHOICES_MAX} needs a key or the admin token.", param="n")
         try:
             self._bytes.take(exchange.scope, _answer_bytes(exchange, body))
         except HttpProblem as problem:

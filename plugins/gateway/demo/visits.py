@@ -17,7 +17,7 @@ from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.config.settings import SimulatedSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.demo.sandbox import Sandbox, demo_settings, simulated_providers
-from plugins.gateway.demo.shares import BODY_BYTES_MAX, Shares
+from plugins.gateway.demo.shares import BODY_BYTES_MAX, REQUEST_S_MAX, Shares
 from plugins.gateway.upstream.attempt import Upstreams
 from plugins.gateway.upstream.pipeline import Pipeline
 from plugins.gateway.workers import Workers
@@ -29,7 +29,6 @@ IDLE_MIN_S: Final = 5.0
 KEPT_S: Final = 300.0
 """A visit ends when nobody has used or watched it for this long."""
 CACHE_BYTES_MAX: Final = 2**20
-REQUEST_S_MAX: Final = 60.0
 
 
 class Visit:

@@ -26,6 +26,7 @@ async def prove(house: House) -> Any:
 def assert_holds(result: Any) -> None:
     assert result["verdict"] == "holds", result
     assert result["answered"] + result["refused"] == 1000
+    assert result["answered"] >= 40
     assert result["billed_usd"] == result["provider"]["cost_usd"] == result["answered"] / 1000 <= 0.051
 
 
