@@ -124,6 +124,9 @@ def test_run_in_an_empty_folder_serves_pages_and_assets(scratch: Scratch, tmp_pa
             assert "<!doctype html>" in answer.text.lower(), page
         for source in ("host/supervisor.py", "quartet_raft/core/node.py"):
             assert client.get(f"/writing/source/{source}", headers=browser).status_code == 200, source
+        article = client.get("/writing/frontrow-no-double-booking", headers=browser).text
+        assert '<span class="k">SELECT</span>' in article
+        assert "sold to Ada and Ben" in article
         for asset in ("/assets/tokens.css", "/assets/theme-boot.js", "/gateway/gateway.js"):
             assert client.get(asset).status_code == 200, asset
         process.terminate()

@@ -26,7 +26,7 @@ FIGURES: Final = "/api/frontrow/figures"
 RUN_TIMEOUT_S: Final = 5.0
 PLACES: Final = 4
 """Runs of one address that may wait at a time. Several readers may share an address."""
-_ANSWERS: Final = {
+_ANSWERS: Final[dict[int, str | type[Outcome]]] = {
     200: Outcome,
     404: "The demo is switched off",
     422: "An unknown move, or too many",
@@ -41,14 +41,14 @@ OPERATIONS: Final = (
         f"{FIGURES}/sale",
         "Step two buyers through the sale of a scratch seat, for the article",
         request=SaleRequest,
-        responses={**_ANSWERS},
+        responses=_ANSWERS,
     ),
     Operation(
         "POST",
         f"{FIGURES}/claim",
         "Claim a scratch seat over a network that loses messages, for the article",
         request=ClaimRequest,
-        responses={**_ANSWERS},
+        responses=_ANSWERS,
     ),
 )
 

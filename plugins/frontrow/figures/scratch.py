@@ -21,7 +21,7 @@ from plugins.frontrow.settings import Settings
 if TYPE_CHECKING:
     from host.api import Postgres, Redis
 
-SETTINGS: Final = Settings().model_copy(update={"hold_ttl": 60.0, "sold_mark_ttl": 60.0, "claim_patience": 0.0})
+SETTINGS: Final = Settings.model_construct(hold_ttl=60.0, sold_mark_ttl=60.0, claim_patience=0.0)
 """The same on every host. Keys outlast any run, and the reader decides when a claim is repeated."""
 STRATEGY: Final = "figure"
 _CLEAN_UP_S: Final = 1.0
@@ -69,7 +69,8 @@ class Scratch:
 
     async def redis_value(self) -> bytes | str | None:
         """What Redis has under the seat's key."""
-        return next(filter(None, await self.redis.mget(self.keys)), None)
+        by_id, by_position = await self.redis.mget(self.keys)
+        return by_id or by_position
 
     async def forget(self) -> None:
         """Do to this seat what FLUSHALL would."""
