@@ -6,6 +6,7 @@ Layer 1 (Redis) decides who waits, layer 2 (Postgres) decides who owns. README.m
 
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
@@ -79,6 +80,7 @@ def quartet_setup(ctx: PluginContext) -> Plugin:
 def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
     """The API and the pages."""
     slow_s = state.settings.run_timeout + 3 * state.settings.claim_patience
+    has_demo = state.settings.demo
     operations = (
         *booking_routes.OPERATIONS,
         *event_routes.OPERATIONS,
@@ -91,27 +93,25 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         *webhook_routes.OPERATIONS,
         *waiting_room_routes.OPERATIONS,
         *operator_routes.OPERATIONS,
-        *comparison_routes.OPERATIONS,
-        *figure_routes.OPERATIONS,
-        *run_routes.OPERATIONS[1:],
+        *(comparison_routes.OPERATIONS + figure_routes.OPERATIONS + run_routes.OPERATIONS[1:] if has_demo else ()),
     )
     yield Mount(
         chaos_routes.CHAOS,
         state.router,
-        chaos_routes.OPERATIONS,
+        chaos_routes.OPERATIONS if has_demo else (),
         body_bytes_max=BODY_BYTES_MAX,
         request_timeout_s=slow_s,
         workers="one",
     )
-    # Runs and comparisons under way are in the memory of one worker.
-    for path in (run_routes.RUNS, comparison_routes.COMPARISONS):
-        yield Mount(path, state.router, body_bytes_max=BODY_BYTES_MAX, workers="one")
+    # Runs and comparisons under way, and the visitors' turns, are in the memory of one worker.
+    for path in (run_routes.RUNS, comparison_routes.COMPARISONS, audit_routes.INVARIANTS):
+        yield Mount(path, state.router, body_bytes_max=BODY_BYTES_MAX, request_timeout_s=slow_s, workers="one")
     yield Mount("/api/frontrow", state.router, operations, body_bytes_max=BODY_BYTES_MAX)
     yield Mount(event_routes.VENUES, state.router, body_bytes_max=event_routes.PLAN_BYTES_MAX)
     yield Mount(
         run_routes.STAMPEDE,
         state.router,
-        run_routes.OPERATIONS[:1],
+        run_routes.OPERATIONS[:1] if has_demo else (),
         body_bytes_max=BODY_BYTES_MAX,
         request_timeout_s=slow_s,
         workers="one",
@@ -167,7 +167,7 @@ def quartet_health(ctx: PluginContext, state: Plugin) -> Iterable[HealthCheck]:
 @hookimpl
 def quartet_card(ctx: PluginContext, state: Plugin) -> Card:
     """The stampede, on the overview."""
-    return Card(
+    card = Card(
         title="FrontRow",
         href="/frontrow",
         hard_thing="A stampede for the same seat",
@@ -177,6 +177,9 @@ def quartet_card(ctx: PluginContext, state: Plugin) -> Card:
         proof_body={"buyers": 1000, "seats": 1},
         proves_at_start=True,
     )
+    if state.settings.demo:
+        return card
+    return replace(card, promise="No seat is sold twice.", proof_url="", proof_body={}, proves_at_start=False)
 
 
 @hookimpl

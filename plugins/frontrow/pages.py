@@ -11,6 +11,7 @@ import trio
 
 from host.api import HttpProblem, OutcomeUnknown, Request, ServiceUnavailable
 from plugins.frontrow import problems
+from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.receipt import receipt_of
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.store import Order
@@ -20,6 +21,7 @@ from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.shop import DOCUMENTS, Shop, read_settings
 from plugins.frontrow.sale.shop_routes import SHOP, shop_document
 from plugins.frontrow.sale.venues import SeatMap
+from plugins.frontrow.stampede.demo.limits import COMPARISON_MAX, STAMPEDE_MAX
 from plugins.frontrow.texts import (
     Language,
     date_and_time,
@@ -61,19 +63,32 @@ class SalePages:
 
     async def front(self, request: Request) -> dict[str, Any]:
         """The page /frontrow: events, runs, the newest comparison and audit. Without a database it shows none."""
-        document = await self._front_row.stampede.run_routes.page_of_runs(request.params)
+        document = await self._demo(request) if self._plugin.settings.demo else {"is_demo_off": True}
         try:
             with_drafts = self._front_row.sale.drafts.may_see(request.scope)
-            events, has_more = await upcoming(self._front_row.ctx.postgres, with_drafts=with_drafts)
+            without = self._front_row.sale.drafts.unlisted_samples(request.scope)
+            events, has_more = await upcoming(self._front_row.ctx.postgres, with_drafts=with_drafts, without=without)
             audits = await self._front_row.office.auditor.latest(1)
         except ServiceUnavailable:
             events, has_more, audits = [], False, []
-        comparison = await self._front_row.stampede.comparison_routes.newest()
         return document | {
             "events": [_listed(each, "en") for each in events],
             "more_events": has_more,
-            "comparison": comparison,
             "audit": audits[0] if audits else None,
+        }
+
+    async def _demo(self, request: Request) -> dict[str, Any]:
+        """The runs, the newest comparison, and the faults and sizes that this reader may choose."""
+        stampede, settings = self._front_row.stampede, self._plugin.settings
+        is_admin = self._plugin.ctx.is_admin(request.scope)
+        host_max = {"buyers": settings.buyers_max, "seats": settings.seats_max}
+        visitor_max = {name: min(most, STAMPEDE_MAX[name]) for name, most in host_max.items()}
+        return await stampede.run_routes.page_of_runs(request.params) | {
+            "comparison": await stampede.comparison_routes.newest(),
+            "faults": stampede.demos.fault_documents() if stampede.demos else [],
+            "is_admin": is_admin,
+            "stampede_max": host_max if is_admin else visitor_max,
+            "comparison_max": {} if is_admin else COMPARISON_MAX,
         }
 
     async def programme(self, request: Request) -> dict[str, Any]:
@@ -97,6 +112,7 @@ class SalePages:
             raise problems.no_event(text)
         await self._front_row.sale.drafts.check(request.scope, event.event_id)
         data = await self._front_row.sale.page_data.events.ask(event.event_id)
+        is_demo_sale = event.is_sample and not self._plugin.ctx.is_admin(request.scope)
         language = language_of(request)
         return self._frame(data.shop, language) | {
             "performance": performance_document(data.performance, language),
@@ -112,11 +128,14 @@ class SalePages:
                 "areas": [{"id": area.id, "name": area.name, "tier": area.tier} for area in event.areas],
             },
             "has_room": data.has_waiting_room and not data.performance.is_sale_over(datetime.now(UTC)),
-            "is_simulated": self._front_row.orders.simulated is not None,
+            "is_simulated": is_demo_sale or self._front_row.orders.simulated is not None,
+            "is_demo_sale": is_demo_sale,
         }
 
     async def run(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The page of a stampede."""
+        if not self._plugin.settings.demo:
+            raise problems.no_demo()
         return await self._front_row.stampede.run_routes.page_of_run(params)
 
     async def door(self, request: Request) -> dict[str, Any]:
@@ -145,6 +164,7 @@ class SalePages:
         return self._frame(shop, language) | {
             **await receipt_of(self._front_row.orders, found, language),
             "order": order | sums,
+            "is_demo_sale": is_demo(found.id),
             "performance": performance_document(booked.performance, language),
             "organiser": {"name": booked.organiser.name, "email": booked.organiser.email},
             "places": [] if event is None else places_of(event, found, lines, language),
@@ -169,7 +189,8 @@ class SalePages:
 
     def _frame(self, shop: Shop, language: Language) -> dict[str, Any]:
         self._last_shop = shop
-        return page_texts(language) | {"shop": shop_document(shop, has_samples=self._plugin.settings.samples)}
+        settings = self._plugin.settings
+        return page_texts(language) | {"shop": shop_document(shop, has_samples=settings.demo and settings.samples)}
 
 
 def _tier(event: SeatMap, code: str, name: str, price: int, language: Language) -> dict[str, Any]:

@@ -9,6 +9,11 @@ from typing import Any
 from host.api import HttpProblem
 
 
+def no_demo() -> HttpProblem:
+    """The route belongs to the demo, which is off."""
+    return HttpProblem(404, "FrontRow's demo is off on this host (plugins.frontrow.demo = false)")
+
+
 def sold(seats: Sequence[int], **extra: Any) -> HttpProblem:
     """Somebody else owns it: final."""
     return HttpProblem(409, "somebody else owns a seat of these", type="sold", title="Sold", seats=list(seats), **extra)

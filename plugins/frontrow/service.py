@@ -9,6 +9,7 @@ import trio
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable
 from plugins.frontrow.door.routes import DoorRoutes
 from plugins.frontrow.door.service import open_door
+from plugins.frontrow.figures.routes import OPERATIONS as FIGURE_OPERATIONS
 from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
 from plugins.frontrow.office.service import Office, open_office
@@ -19,7 +20,7 @@ from plugins.frontrow.sale.service import Sale, open_sale
 from plugins.frontrow.seats.inventory import Inventory
 from plugins.frontrow.seats.service import Seats, open_seats
 from plugins.frontrow.settings import Settings
-from plugins.frontrow.stampede.service import Stampedes, open_stampedes
+from plugins.frontrow.stampede.service import Stampedes, open_stampedes, turn_off
 from plugins.frontrow.tickets.service import TicketOffice, open_tickets
 
 
@@ -61,7 +62,10 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
         office = open_office(nursery, ctx, router, seats, sale, orders, tickets.mails)
         outbox = open_outbox(nursery, ctx, router, installation)
         stampede = await open_stampedes(nursery, ctx, router, seats, office)
-        FigureRoutes(ctx, installation.namespace).add_to(router)
+        if ctx.config.demo:
+            FigureRoutes(ctx, installation.namespace).add_to(router)
+        else:
+            turn_off(router, FIGURE_OPERATIONS)
         nursery.start_soon(export_totals, ctx, office, outbox)
         yield FrontRow(ctx, router, seats, sale, orders, tickets, door, office, outbox, stampede)
         nursery.cancel_scope.cancel("FrontRow is closed")
@@ -93,8 +97,8 @@ class Plugin:
             await trio.sleep_forever()
 
     async def figures(self) -> Sequence[Figure]:
-        """The newest stampede in four numbers."""
-        return await self.front_row.stampede.figures()
+        """The newest stampede in four numbers; none without the demo."""
+        return await self.front_row.stampede.figures() if self.settings.demo else ()
 
     async def check_postgres(self) -> None:
         """Layer 2 answers, and its unique index is in place."""

@@ -13,6 +13,9 @@ class Settings(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
+    demo: bool = Field(
+        True, description="Offer stampedes, faults and samples. With false, FrontRow only sells tickets."
+    )
     samples: bool = Field(True, description="Put a sample theatre and arena on sale in a new database.")
 
     hold_ttl: Duration = Field(300.0, gt=0, le=86_400, description="How long a customer's hold lasts.")

@@ -18,8 +18,8 @@ def open_lab(open_page: Open, tab: str, **options: object) -> Page:
     page = open_page("/frontrow", **options).page
     page.locator("#lab").scroll_into_view_if_needed()
     page.get_by_role("tab", name=tab).click()
-    # The lab's script has come when the faults are there.
-    expect(page.locator("#faults [data-fault=redis-kill]")).to_be_attached()
+    # The lab's script has come when the faults can be pressed.
+    expect(page.locator("#faults [data-fault=claims-end]")).to_be_enabled()
     return page
 
 
@@ -74,11 +74,12 @@ def smaller(route: Route) -> None:
 
 
 def test_fault_strikes_a_live_stampede_and_everything_is_counted_after(open_page: Open) -> None:
-    page = open_page("/frontrow").page
+    page = open_lab(open_page, "Break something")
     page.route(
         "**/api/frontrow/chaos", lambda route: smaller(route) if route.request.method == "POST" else route.continue_()
     )
-    page.get_by_role("button", name="With lost answers").click()
+    page.locator("#host-faults summary").click()
+    page.locator("[data-host-fault=clients-leave]").click()
     result = page.locator("#chaos-result")
     expect(result).to_be_visible(timeout=LONG_MS)
     expect(result.locator(".verdict-line verdict-mark")).to_have_text("Passed")
@@ -92,11 +93,34 @@ def test_fault_strikes_a_live_stampede_and_everything_is_counted_after(open_page
     expect(page.locator(".struck figcaption")).to_contain_text("clients-leave struck")
 
 
+@pytest.mark.parametrize(("width", "height"), [(390, 844), (1440, 900)])
+def test_redis_is_killed_in_the_chosen_stampede_and_the_result_stays_in_view(
+    open_page: Open, width: int, height: int
+) -> None:
+    page = open_page("/frontrow", width=width, height=height).page
+    page.locator('.preset:has([value="500x5"])').click()
+    page.get_by_role("button", name="With Redis killed").click()
+    phase = page.locator("#phase")
+    expect(phase).to_contain_text("5 booked, 495 rejected, 0 oversold", timeout=LONG_MS)
+    expect(phase).to_contain_text("SIGKILL to a Redis that was started for this run alone")
+    expect(phase).to_be_in_viewport(ratio=0.9)
+    expect(page.locator("stampede-picture")).to_be_in_viewport(ratio=0.9)
+
+
+def test_fault_of_the_run_alone_shows_its_course_and_its_verdict(open_page: Open) -> None:
+    page = open_lab(open_page, "Break something")
+    page.locator("[data-fault=claims-end]").click()
+    expect(page.locator("#chaos-result verdict-mark")).to_have_text(["Passed", "Passed"], timeout=LONG_MS)
+    expect(page.locator("#chaos-result .verdict-line")).to_be_in_viewport()
+    expect(page.locator("#chaos-timeline .course-label")).to_contain_text("claims-end at")
+
+
 def test_servers_that_the_host_did_not_start_are_left_alone_and_that_is_told(open_page: Open) -> None:
     page = open_lab(open_page, "Break something", allowed=("status of 409",))
-    page.locator("[data-fault=redis-kill]").click()
+    page.locator("#host-faults summary").click()
+    page.locator("[data-host-fault=redis-kill]").click()
     expect(page.locator("#chaos-phase")).to_contain_text("did not start these servers")
-    expect(page.locator("[data-fault=redis-kill]")).to_be_enabled()
+    expect(page.locator("[data-host-fault=redis-kill]")).to_be_enabled()
     expect(page.locator("#chaos-result")).to_be_hidden()
 
 

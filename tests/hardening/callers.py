@@ -108,6 +108,9 @@ POST /api/liveboard/lookups
 POST /api/liveboard/proof
 POST /api/liveboard/rooms
 POST /api/raft/failover
+POST /api/raft/figures/commit
+POST /api/raft/figures/partition
+POST /api/raft/figures/vote
 POST /api/raft/recordings
 POST /api/raft/recordings/{id}/branch
 POST /api/raft/replays

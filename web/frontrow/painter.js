@@ -116,12 +116,12 @@ export class Painter {
     const { focus, radius } = { focus: this.#focus, radius: this.#radius };
     context.strokeStyle = this.#colours.line;
     context.lineWidth = isOpen ? 1 : 1.5;
-    context.setLineDash(isOpen ? [2, 7] : []);
+    context.globalAlpha = isOpen ? 0.35 : 1;
     context.beginPath();
     const inset = GATE - this.#crowd.spacing * 0.4 > 0.1 ? GATE - this.#crowd.spacing * 0.4 : 0.1;
     context.ellipse(focus.x, focus.y, radius.x * inset, radius.y * inset, 0, 0, Math.PI);
     context.stroke();
-    context.setLineDash([]);
+    context.globalAlpha = 1;
   }
 
   /** @param {number} t_ms */

@@ -7,7 +7,7 @@ import { Stream } from "/assets/stream.js";
 const POLL_MS = 1000;
 
 /**
- * @param {{buyers: number, seats: number, seed: number | null}} wish
+ * @param {{buyers: number, seats: number, seed: number | null, fault?: string}} wish
  * @param {{onProgress: (point: any) => void, onState: (words: string) => void}} listeners
  * @returns {Promise<any>} the result document
  * @throws {Problem} when it was refused, or cannot be found again

@@ -3,7 +3,7 @@
 import { counted } from "/assets/format.js";
 import { fault } from "./fields.js";
 
-/** @typedef {{buyers: number, seats: number, seed: number | null}} Wish */
+/** @typedef {{buyers: number, seats: number, seed: number | null, fault?: string}} Wish */
 
 const PRESETS = /** @type {Record<string, Wish>} */ ({
   "1000x1": { buyers: 1000, seats: 1, seed: null },
@@ -28,9 +28,10 @@ export class StampedeForm {
     });
     form.addEventListener("submit", (event) => {
       event.preventDefault();
+      const struck = event.submitter?.getAttribute("value") ?? "";
       const wish = this.read();
       if (wish === null) this.#focusFirstError();
-      else if (!this.button.disabled) onFire(wish);
+      else if (!this.button.disabled) onFire(struck === "" ? wish : { ...wish, fault: struck });
     });
     this.#choosePreset();
   }

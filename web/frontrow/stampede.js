@@ -7,7 +7,7 @@ import "/assets/components/tab-set.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { WORDS } from "/assets/components/verdict-mark.js";
 import { Problem } from "/assets/fetch.js";
-import { count, shortMoment, span } from "/assets/format.js";
+import { count, counted, shortMoment, span } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { followPicture } from "./clock.js";
@@ -37,10 +37,6 @@ let shownProblem = null;
 followPicture(stage);
 const lab = /** @type {HTMLElement} */ (document.getElementById("lab"));
 void wanted([lab]).then(() => retryImport(() => import("./lab/lab.js")));
-for (const button of /** @type {NodeListOf<HTMLButtonElement>} */ (document.querySelectorAll(".quick-faults button"))) {
-  button.addEventListener("click", async () => (await import("./lab/lab.js")).strike(button.value));
-  button.disabled = false;
-}
 for (const time of document.querySelectorAll(".runs time")) stamp(time, when);
 enable();
 prepare(fromAddress() ?? form.read() ?? { buyers: 1000, seats: 1, seed: null });
@@ -56,8 +52,13 @@ function prepare(wish) {
   if (isRunning) return;
   setPhase("empty", `${wishWords(wish)}. Every dot is a buyer, every square a seat. Press the button to start.`);
   picture.gather(wish.buyers, wish.seats, wish.seed ?? 1);
+  showRequest(wish);
+}
+
+/** @param {import("./stampede-form.js").Wish} wish */
+function showRequest(wish) {
   const curl = document.getElementById("curl");
-  const body = JSON.stringify({ buyers: wish.buyers, seats: wish.seats, ...(wish.seed === null ? {} : { seed: wish.seed }) });
+  const body = JSON.stringify({ ...wish, seed: wish.seed ?? undefined });
   if (curl instanceof CopyText) {
     curl.text = `curl -X POST ${location.origin}/api/frontrow/stampede \\\n  -H 'content-type: application/json' \\\n  -d '${body}'`;
   }
@@ -65,8 +66,10 @@ function prepare(wish) {
 
 /** @param {import("./stampede-form.js").Wish} wish */
 async function fire(wish) {
+  const pressed = document.activeElement;
   isRunning = true;
   showProblem(null);
+  showRequest(wish);
   enable();
   outcome.hidden = true;
   setPhase("running", `${wishWords(wish)}: starting …`);
@@ -91,6 +94,7 @@ async function fire(wish) {
   } finally {
     isRunning = false;
     enable();
+    if (document.activeElement === document.body && pressed instanceof HTMLElement) pressed.focus({ preventScroll: true });
   }
 }
 
@@ -98,11 +102,21 @@ async function fire(wish) {
 function showRun(run) {
   picture.show(run, { play: true });
   outcome.show(run, { ticking: true });
-  setPhase("done", `${WORDS[run.verdict ?? "unknown"]}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}.`);
+  setPhase("done", `${WORDS[run.verdict ?? "unknown"]}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}.${faultWords(run)}`);
+  phase.scrollIntoView({ block: "nearest" });
   const list = /** @type {HTMLElement} */ (document.getElementById("run-list"));
   list.prepend(runRow(run));
   while (list.children.length > RUNS_SHOWN_MAX) list.lastElementChild?.remove();
   /** @type {HTMLElement} */ (document.getElementById("no-runs")).hidden = true;
+}
+
+/** @param {any} run */
+function faultWords(run) {
+  const [fault] = run.faults ?? [];
+  if (fault === undefined) return "";
+  const unheld = run.holds_missing > 0 ? ` Postgres alone decided ${counted(run.holds_missing, "request")}.` : "";
+  const settled = run.unknowns_resolved > 0 ? ` FrontRow looked up ${counted(run.unknowns_resolved, "lost answer")}.` : "";
+  return ` At ${span(fault.at_ms)}: ${fault.sentence}${unheld}${settled}`;
 }
 
 /** @param {any} run */
@@ -164,7 +178,7 @@ function showPlugin(state, reason) {
 }
 
 function enable() {
-  form.button.disabled = isRunning || !RUNNING.has(pluginState);
+  for (const button of form.form.querySelectorAll("button")) button.disabled = isRunning || !RUNNING.has(pluginState);
   form.button.textContent = isRunning ? "Running …" : "Start the stampede";
 }
 

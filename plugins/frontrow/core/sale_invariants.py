@@ -101,13 +101,14 @@ SALE_INVARIANTS: Final = (
     ),
     Statement(
         "invoices_add_up",
-        "Invoices less credit notes are the price of each confirmed order, and nothing of a refunded one.",
+        "Invoices less credit notes are the price of each real confirmed order, and nothing of a refunded one.",
         """SELECT count(*) FROM frontrow.orders
              LEFT JOIN (SELECT order_id, sum(CASE kind WHEN 'invoice' THEN total ELSE -total END
                                              - coalesce((content->>'refunded')::bigint > 0, false)::int * total) AS open
                           FROM frontrow.invoices GROUP BY order_id) AS invoiced ON order_id = orders.id
             WHERE state IN ('confirmed', 'refunded') AND id NOT IN (SELECT order_id FROM frontrow.invoices_due)
-              AND coalesce(open, 0) <> CASE state WHEN 'confirmed' THEN price ELSE 0 END""",
+              AND coalesce(open, 0) <> CASE WHEN state = 'confirmed' AND NOT frontrow.is_demo(id) THEN price
+                                            ELSE 0 END""",
     ),
     Statement(
         "numbers_have_no_gaps",

@@ -18,12 +18,18 @@ if TYPE_CHECKING:
     from host.api import Postgres
 
 AUDITS_KEPT: Final = 1000
+VISITOR: Final = "visitor"
+"""The cause of an audit that a visitor asked for. Those are kept apart, so that they push out no others."""
+VISITORS_AUDITS_KEPT: Final = 3
 
 _KEEP: Final = """
 INSERT INTO frontrow.audits (cause, verdict, elapsed_ms, findings) VALUES (%s, %s, %s, %s)
 RETURNING id, extract(epoch FROM checked_at)::float8
 """
-_PRUNE: Final = "DELETE FROM frontrow.audits WHERE id <= (SELECT max(id) FROM frontrow.audits) - %s"
+_PRUNE: Final = f"""
+DELETE FROM frontrow.audits
+ WHERE id IN (SELECT id FROM frontrow.audits WHERE (cause = '{VISITOR}') = %s ORDER BY id DESC OFFSET %s)
+"""
 _AGE: Final = "SELECT extract(epoch FROM clock_timestamp() - max(checked_at))::float8 FROM frontrow.audits"
 _LATEST: Final = """
 SELECT id, extract(epoch FROM checked_at)::float8, cause, verdict, elapsed_ms, findings
@@ -69,7 +75,7 @@ class Auditor:
         findings, verdict = judge_sale(counts, self._clock.now())
         kept = await self._postgres.fetch_one(_KEEP, [cause, verdict, elapsed_ms, Jsonb(findings)])
         assert kept is not None
-        await self._postgres.execute(_PRUNE, [AUDITS_KEPT])
+        await self._postgres.execute(_PRUNE, [True, VISITORS_AUDITS_KEPT] if cause == VISITOR else [False, AUDITS_KEPT])
         self.audits_total += 1
         if verdict != "holds":
             self.broken_total += 1

@@ -1,13 +1,17 @@
 """HTTP routes to run an audit and to read earlier ones."""
 
+import time
 from typing import Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, Request, Response, Router, json_response
-from plugins.frontrow.office.audit import Auditor
+from host.api import Operation, PluginContext, Request, Response, Router, Turns, json_response
+from plugins.frontrow import problems
+from plugins.frontrow.office.audit import VISITOR, Auditor
 
 INVARIANTS: Final = "/api/frontrow/invariants"
+FRESH_S: Final = 5.0
+"""A visitor gets the newest audit instead of a new one while it is younger than this."""
 _LIMIT: Final = {"type": "integer", "minimum": 1, "maximum": 100, "default": 10}
 _AWAY: Final = "The database is away"
 
@@ -19,7 +23,12 @@ OPERATIONS: Final = (
         parameters=({"name": "limit", "in": "query", "schema": _LIMIT},),
         responses={200: "Audits", 422: "Not a number of audits", 503: _AWAY},
     ),
-    Operation("POST", INVARIANTS, "Count the invariants now", responses={200: "The audit", 503: _AWAY}),
+    Operation(
+        "POST",
+        INVARIANTS,
+        "Count the invariants now",
+        responses={200: "The audit", 429: "This address has used up its share", 503: _AWAY},
+    ),
 )
 
 
@@ -32,7 +41,10 @@ class _Query(BaseModel):
 class AuditRoutes:
     """The handlers."""
 
-    def __init__(self, auditor: Auditor) -> None:
+    def __init__(self, auditor: Auditor, ctx: PluginContext | None = None) -> None:
+        """Without `ctx`, every request counts as an administrator's."""
+        self._ctx = ctx
+        self._turns = Turns("audits", lambda scope: False)
         self._auditor = auditor
 
     def add_to(self, router: Router) -> None:
@@ -45,4 +57,10 @@ class AuditRoutes:
         return json_response({"audits": audits}, 200, {"cache-control": "no-store"})
 
     async def check(self, request: Request) -> Response:
-        return json_response(await self._auditor.check("request"))
+        if self._ctx is None or self._ctx.is_admin(request.scope):
+            return json_response(await self._auditor.check("request"))
+        if not self._ctx.config.demo:
+            raise problems.no_demo()
+        async with self._turns.take(request.scope):
+            fresh = [each for each in await self._auditor.latest(1) if time.time() - each["checked_at"] < FRESH_S]
+            return json_response(fresh[0] if fresh else await self._auditor.check(VISITOR))

@@ -30,7 +30,7 @@ SELECT known.id::text, known.event_id, event.name, coalesce(performance.time_zon
   FROM frontrow.orders AS known JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
  WHERE (%(event)s::bigint IS NULL OR known.event_id = %(event)s) AND known.id > %(after)s::uuid
-   AND (known.captured > 0 OR known.state = 'confirmed')
+   AND (known.captured > 0 OR known.state = 'confirmed') AND NOT frontrow.is_demo(known.id)
    AND (known.steps LIKE '%%confirmed@%%' OR known.method NOT IN ('cash', 'terminal'))
    AND (%(first)s::date IS NULL OR known.changed_at > %(first)s::date - 1)
    AND (%(last)s::date IS NULL OR known.created_at < %(last)s::date + 2)

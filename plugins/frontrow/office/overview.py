@@ -36,7 +36,8 @@ WITH listed AS (
 )
 SELECT id, name, state, currency, starts_at, zone, place, series, is_cancelled,
        seat.places + area.places, seat.sold + area.sold,
-       (SELECT coalesce(sum(captured - refunded), 0)::bigint FROM frontrow.orders WHERE event_id = chosen.id)
+       (SELECT coalesce(sum(captured - refunded), 0)::bigint FROM frontrow.orders
+         WHERE event_id = chosen.id AND NOT frontrow.is_demo(id))
   FROM chosen,
        LATERAL (SELECT count(*) AS places, count(booking_id) AS sold
                   FROM frontrow.seats WHERE event_id = chosen.id) AS seat,

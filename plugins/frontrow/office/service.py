@@ -55,7 +55,7 @@ def open_office(
     OperatorRoutes(ctx, operators).add_to(router)
     InvoiceRoutes(ctx, orders).add_to(router)
     auditor = Auditor(ctx.postgres, ctx.log, settings.audit_interval, seats.clock)
-    AuditRoutes(auditor).add_to(router)
+    AuditRoutes(auditor, ctx).add_to(router)
     nursery.start_soon(auditor.run)
     prices = Prices(ctx.postgres, sale.venues)
     programme = Programme(ctx.postgres, sale.venues, prices, sale.performances, sale.drafts)

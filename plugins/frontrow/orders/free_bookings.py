@@ -36,7 +36,7 @@ SELECT {_COLUMNS} FROM frontrow.bookings AS booking JOIN frontrow.events AS even
 _PAGE: Final = f"""
 SELECT {_COLUMNS} FROM frontrow.bookings AS booking JOIN frontrow.events AS event ON event.id = booking.event_id
  WHERE (%(event)s::bigint IS NULL OR booking.event_id = %(event)s) AND booking.id > %(after)s::uuid
-   AND booking.state IN ('confirmed', 'cancelled') AND {_IS_FREE}
+   AND booking.state IN ('confirmed', 'cancelled') AND {_IS_FREE} AND NOT frontrow.is_demo(booking.id)
  ORDER BY booking.id LIMIT %(limit)s
 """
 _ANNOUNCE: Final = """
@@ -78,7 +78,7 @@ class FreeBookings:
         return as_order(row)
 
     async def pages(self, event_id: int | None) -> AsyncIterator[list[Order]]:
-        """Yield all free bookings, or those of one event, by id in pages of a few hundred."""
+        """Yield all real free bookings, or those of one event, by id in pages of a few hundred."""
         after = _BEFORE_ALL
         while rows := await self._postgres.fetch_all(_PAGE, {"event": event_id, "after": after, "limit": PAGE_MAX}):
             yield [as_order(row) for row in rows]

@@ -20,6 +20,7 @@ from host.api import (
     problem_response,
 )
 from plugins.frontrow import problems
+from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.signature import HEADER, problem_of
 from plugins.frontrow.core.tokens import BadToken, Hold, decode
@@ -31,6 +32,7 @@ from plugins.frontrow.orders.models import OrderAnswer, OrderRequest, PaymentReq
 from plugins.frontrow.orders.payment_reports import Report
 from plugins.frontrow.orders.store import NoOrder, Order
 from plugins.frontrow.sale.booking_routes import BOOKINGS, KEEP_ANSWER_S, KEY_HEADER, key_of
+from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.idempotency import IdempotencyKeys, Key
 from plugins.frontrow.seats.wall_clock import WallClock
@@ -160,7 +162,9 @@ class OrderRoutes:
         secret: bytes,
         payment_secret: bytes,
         clock: WallClock,
+        shares: SampleShares | None = None,
     ) -> None:
+        self._shares = shares
         self._checkout = checkout
         self._free_bookings = free_bookings
         self._keys = keys
@@ -192,7 +196,10 @@ class OrderRoutes:
 
         choices = wanted.model_dump(include={"voucher", "reductions"}, exclude_defaults=True)
         asked = {"token": wanted.token, "method": wanted.method} | choices
-        return await self._once(Key(wanted.buyer, ORDERS, key), asked, str(uuid.uuid4()), work)
+        new_id = await self._shares.begin_sale(request.scope, hold) if self._shares else str(uuid.uuid4())
+        if wanted.voucher and is_demo(new_id):
+            raise HttpProblem(422, "vouchers are for real events, and this is a sample", type="voucher-unknown")
+        return await self._once(Key(wanted.buyer, ORDERS, key), asked, new_id, work)
 
     async def order(self, request: Request) -> Response:
         order = await self._known(self._checkout.store.find(_id_of(request)))

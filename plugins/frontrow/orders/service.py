@@ -9,7 +9,10 @@ from typing import Any, Final
 import trio
 
 from host.api import PluginContext, Router, TrioTransport
+from plugins.frontrow.orders import demo_reset
 from plugins.frontrow.orders.checkout import Checkout
+from plugins.frontrow.orders.demo_payments import DemoPaymentProvider
+from plugins.frontrow.orders.demo_reset import DemoReset
 from plugins.frontrow.orders.desk_payments import DeskPaymentProvider
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.invoices import AT_ONCE_MAX as INVOICES_AT_ONCE_MAX
@@ -48,10 +51,17 @@ class Orders:
 
 
 async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats, sale: Sale) -> Orders:
-    """Start the checkout, and the simulated provider with a listener for its reports when there is no other."""
+    """Start the checkout, and the simulated provider with a listener for its reports where it is needed."""
     settings: Settings = ctx.config
     secret = payment_secret(settings, seats.installation)
+    is_simulated = settings.stripe_key is None and not settings.payment_url
     simulated: SimulatedProvider | None = None
+    simulated_url = ""
+    if is_simulated or settings.demo:
+        simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
+        simulated_url = await nursery.start(simulated.run)
+    transport = TrioTransport()
+    nursery.start_soon(_close_at_the_end, transport)
     online: PaymentProvider
     status = _payment_status(ctx, settings)
     if settings.stripe_key is not None:
@@ -60,17 +70,16 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         online = stripe = StripeProvider(api, ctx.postgres, settings.public_url)
         status.probe = stripe.check_key
     else:
-        url = settings.payment_url
-        if not url:
-            simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
-            url = await nursery.start(simulated.run)
-        transport = TrioTransport()
-        nursery.start_soon(_close_at_the_end, transport)
+        url = settings.payment_url or simulated_url
         online = generic = HttpPaymentProvider(transport, url, settings.payment_timeout)
         generic.on_refused_key = status.note_refusal
         status.probe_with(generic)
-    if simulated is None:
+    if not is_simulated:
         nursery.start_soon(status.run)
+        if simulated is not None:
+            online = DemoPaymentProvider(
+                online, HttpPaymentProvider(transport, simulated_url, settings.payment_timeout)
+            )
     provider = DeskPaymentProvider(online)
     store = OrderStore(ctx.postgres)
     checkout = Checkout(sale.hold_service, store, provider, sale.venues, ctx.postgres, settings, ctx.log)
@@ -81,8 +90,12 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now"),
     ):
         nursery.start_soon(run_queue, work, batch_max, QUEUE_INTERVAL_S, OutageLog(ctx.log, text))
+    reset, outage = DemoReset(ctx.postgres, sale.hold_service), OutageLog(ctx.log, "samples are not reset now")
+    nursery.start_soon(run_queue, reset.delete_due, demo_reset.AT_ONCE_MAX, demo_reset.INTERVAL_S, outage)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)
-    routes = OrderRoutes(checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock)
+    routes = OrderRoutes(
+        checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock, sale.shares
+    )
     routes.add_to(router)
     stripe_secret = settings.stripe_webhook_secret.reveal().encode() if settings.stripe_webhook_secret else None
     StripeWebhooks(checkout, ctx.postgres, stripe_secret, seats.clock, ctx.log, status).add_to(router)
@@ -93,7 +106,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
 
         port: int = await nursery.start(lambda **started: serve_loopback(accept_report, **started))
         simulated.notify_url = f"http://127.0.0.1:{port}/"
-    return Orders(checkout, free_bookings, simulated, invoices, status)
+    return Orders(checkout, free_bookings, simulated if is_simulated else None, invoices, status)
 
 
 def payment_secret(settings: Settings, installation: Installation) -> bytes:

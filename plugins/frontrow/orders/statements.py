@@ -153,6 +153,7 @@ LOCK: Final = f"SELECT {_COLUMNS} FROM frontrow.orders AS known WHERE known.id =
 OF_EVENT: Final = f"""
 SELECT {_COLUMNS} FROM frontrow.orders AS known
  WHERE (%(event)s::bigint IS NULL OR known.event_id = %(event)s) AND known.id > %(after)s::uuid
+   AND NOT frontrow.is_demo(known.id)
  ORDER BY known.id LIMIT %(limit)s
 """
 BY_HAND: Final = """

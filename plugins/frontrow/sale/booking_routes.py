@@ -30,6 +30,7 @@ from plugins.frontrow.sale.models import (
     HoldRequest,
     ListQuery,
 )
+from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.box_office import BoxOffice
@@ -54,6 +55,7 @@ KEY_HEADER: Final = {
     "schema": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[\\x21-\\x7e]+$"},
 }
 _AWAY: Final = "The database is away; nothing was done"
+SHARE_USED_UP: Final = "This address has used up its share of a sample event"
 
 OPERATIONS: Final = (
     Operation(
@@ -83,6 +85,7 @@ OPERATIONS: Final = (
             409: "Type “sold”, “blocked” and “limit” are final; “held” may be tried again after Retry-After, "
             "“not-on-sale” when the sale is open",
             422: "Not a hold, or the Idempotency-Key belongs to another request",
+            429: SHARE_USED_UP,
             503: _AWAY,
         },
     ),
@@ -106,6 +109,7 @@ OPERATIONS: Final = (
             404: "Not a token of this box office",
             409: "Type “sold”, “hold-lost”, “limit”, “not-on-sale” or, during the first request, “in-flight”",
             422: "Not a booking, or the Idempotency-Key belongs to another request",
+            429: SHARE_USED_UP,
             503: _AWAY,
         },
     ),
@@ -130,7 +134,9 @@ class BookingRoutes:
         venues: Venues,
         hold_service: HoldService,
         drafts: Drafts,
+        shares: SampleShares | None = None,
     ) -> None:
+        self._shares = shares
         self._drafts = drafts
         self._office = office
         self._inventory = inventory
@@ -151,13 +157,18 @@ class BookingRoutes:
     async def events(self, request: Request) -> Response:
         with_drafts = self._drafts.may_see(request.scope)
         wanted = request.query_as(ListQuery)
-        events, has_more = await self._inventory.events(with_drafts=with_drafts, after=wanted.after, limit=wanted.limit)
+        without = self._drafts.unlisted_samples(request.scope)
+        events, has_more = await self._inventory.events(
+            with_drafts=with_drafts, after=wanted.after, limit=wanted.limit, without=without
+        )
         following = wanted.next_url(EVENTS, events[-1]["id"]) if has_more else None
         return json_response({"events": events, "next": following})
 
     async def seats(self, request: Request) -> Response:
         text = request.params["event_id"]
         is_id = text.isascii() and text.isdecimal() and len(text) <= ID_DIGITS_MAX
+        if is_id and self._shares:
+            await self._shares.list_seats(request.scope, int(text))
         seats = await self._inventory.seats(int(text)) if is_id else []
         if not seats:
             raise problems.no_event(text)
@@ -175,10 +186,18 @@ class BookingRoutes:
         selection = SeatSelection(
             wanted.event_id, wanted.buyer, seats, area, wanted.quantity, key=key, ticket=wanted.ticket
         )
-        return held_response(event, await self._hold_service.hold(selection), self._secret)
+        if self._shares:
+            self._shares.ask(request.scope, event)
+        held = await self._hold_service.hold(selection)
+        if self._shares:
+            await self._shares.count_hold(request.scope, event, held.hold)
+        return held_response(event, held, self._secret)
 
     async def release(self, request: Request) -> Response:
-        await self._hold_service.release(self._decode(request.params["token"]))
+        hold = self._decode(request.params["token"])
+        await self._hold_service.release(hold)
+        if self._shares:
+            await self._shares.drop_hold(request.scope, hold)
         return empty_response()
 
     async def book(self, request: Request) -> Response:
@@ -190,7 +209,8 @@ class BookingRoutes:
             raise HttpProblem(402, text, type="payment-required", orders="/api/frontrow/orders")
         key = Key(wanted.buyer, BOOKINGS, given_key or f"auto-{uuid.uuid4()}")
         sha256 = fingerprint(BOOKINGS, {"token": wanted.token})
-        taken = await self._keys.take(key, sha256, str(uuid.uuid4()))
+        booking_id = await self._shares.begin_sale(request.scope, hold) if self._shares else str(uuid.uuid4())
+        taken = await self._keys.take(key, sha256, booking_id)
         if taken.decision == "mismatch":
             raise problems.mismatch()
         if taken.decision == "in_flight":

@@ -1,4 +1,4 @@
-"""Hides draft events from everybody but administrators."""
+"""Hides draft events from everybody but administrators, and the samples that the configuration turns off."""
 
 from collections import OrderedDict
 from typing import TYPE_CHECKING, Final
@@ -7,6 +7,7 @@ import trio
 
 from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow import problems
+from plugins.frontrow.sale.samples import hidden_samples
 
 if TYPE_CHECKING:
     from host.api import PluginContext, Scope
@@ -16,7 +17,7 @@ KNOWN_MAX: Final = 1024
 KNOWN_S: Final = 1.0
 """For how long: another host may announce an event, or take it back."""
 
-_IS_DRAFT: Final = "SELECT state = 'draft' FROM frontrow.events WHERE id = %s"
+_IS_DRAFT: Final = "SELECT state = 'draft' OR is_sample AND sample = ANY(%s) FROM frontrow.events WHERE id = %s"
 
 
 class Drafts:
@@ -25,6 +26,12 @@ class Drafts:
     def __init__(self, ctx: "PluginContext") -> None:
         self._ctx = ctx
         self._known: OrderedDict[int, tuple[float, bool]] = OrderedDict()
+        self.hidden_samples = hidden_samples(ctx.config)
+        """These count as drafts."""
+
+    def unlisted_samples(self, scope: "Scope") -> list[str]:
+        """The samples that lists leave out for this request. Without the demo, an administrator sees none either."""
+        return [] if self._ctx.config.demo and self.may_see(scope) else self.hidden_samples
 
     def may_see(self, scope: "Scope") -> bool:
         """Whether a request comes from an administrator."""
@@ -50,7 +57,7 @@ class Drafts:
         if known is not None and now - known[0] <= KNOWN_S:
             return known[1]
         try:
-            is_draft = bool(await self._ctx.postgres.fetch_value(_IS_DRAFT, [event_id]))
+            is_draft = bool(await self._ctx.postgres.fetch_value(_IS_DRAFT, [self.hidden_samples, event_id]))
         except (ServiceUnavailable, OutcomeUnknown):
             if known is None:
                 raise

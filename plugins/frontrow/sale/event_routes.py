@@ -28,6 +28,7 @@ from plugins.frontrow.sale.map_stream import WATCHERS_MAX, MapStreams
 from plugins.frontrow.sale.models import LIST_PARAMETERS, BestRequest, EventRequest, HoldAnswer, ListQuery
 from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.plan_warnings import plan_warnings
+from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.search_results import SearchResults
 from plugins.frontrow.sale.venue_plan import VenuePlan
@@ -143,7 +144,9 @@ class EventRoutes:
         secret: bytes,
         drafts: Drafts,
         performances: Performances,
+        shares: SampleShares | None = None,
     ) -> None:
+        self._shares = shares
         self._drafts = drafts
         self._performances = performances
         self._live_maps = maps
@@ -310,11 +313,13 @@ class EventRoutes:
         event = live.event
         if wanted.tier not in event.seating.by_tier:
             raise HttpProblem(404, f"event {event.event_id} has no seats in the tier {wanted.tier!r}")
+        if self._shares:
+            self._shares.ask(request.scope, event)
         asked = {"event": event.event_id, "key": key, **wanted.model_dump(exclude={"ticket"})}
         if (
             key
             and (before := await self._searches.found(asked)) is not None
-            and (response := await self._try(event, live, before, wanted, key)) is not None
+            and (response := await self._try(request, live, before, wanted, key)) is not None
         ):
             return response
         for _ in range(TRIES_MAX):
@@ -330,15 +335,16 @@ class EventRoutes:
                 raise HttpProblem(409, text, type="none-together", title="Not available")
             if key:
                 await self._searches.save(asked, found)
-            response = await self._try(event, live, found, wanted, key)
+            response = await self._try(request, live, found, wanted, key)
             if response is not None:
                 return response
         raise HttpProblem(409, "others are faster; try again", type="busy", title="Busy", headers={"Retry-After": "1"})
 
     async def _try(
-        self, event: SeatMap, live: LiveSeats, found: Found, wanted: BestRequest, key: str
+        self, request: Request, live: LiveSeats, found: Found, wanted: BestRequest, key: str
     ) -> Response | None:
         """Hold the seats found. If another buyer was faster, update the map and return None."""
+        event = live.event
         seats = tuple(sorted(event.seat_ids[position] for position in found.positions))
         search = repr((wanted.tier, wanted.count, wanted.accessible, wanted.apart))
         selection = SeatSelection(event.event_id, wanted.buyer, seats, key=key, search=search, ticket=wanted.ticket)
@@ -351,6 +357,8 @@ class EventRoutes:
             if all(live.availability.states[position] == 0 for position in found.positions):
                 live.update(seats, HELD)
             return None
+        if self._shares:
+            await self._shares.count_hold(request.scope, event, held.hold)
         return held_response(event, held, self._secret, how=found.how)
 
     async def _find(self, request: Request) -> LiveSeats:

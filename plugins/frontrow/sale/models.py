@@ -87,7 +87,7 @@ class BookingRequest(StrictBody):
 
 
 class HoldAnswer(BaseModel):
-    """A hold. `protected` is false while layer 1 is unavailable; the first to book then gets the seats.
+    """A hold. `protected` is false while Redis is unavailable; the first to book then gets the seats.
 
     `price` is in the smallest unit of `currency`; with none there is nothing to pay. `how` is what a search for the
     best seats had to give up.

@@ -50,7 +50,10 @@ class PageData:
     Both answers include the shop. For other pages, ask `shops` for None.
     """
 
-    def __init__(self, postgres: "Postgres", inventory: Inventory, rooms: WaitingRooms) -> None:
+    def __init__(
+        self, postgres: "Postgres", inventory: Inventory, rooms: WaitingRooms, hidden_samples: Sequence[str] = ()
+    ) -> None:
+        self._hidden_samples = hidden_samples
         self._postgres = postgres
         self._performances = Performances(postgres)
         self._inventory = inventory
@@ -75,7 +78,7 @@ class PageData:
 
     async def _programme(self, key: tuple[int | None, int]) -> ProgrammeData:
         series_id, page = key
-        listed, has_more = await upcoming(self._postgres, series_id=series_id, page=page)
+        listed, has_more = await upcoming(self._postgres, series_id=series_id, page=page, without=self._hidden_samples)
         shop = await read_shop(self._postgres)
         return ProgrammeData(listed, has_more, shop.name, shop)
 

@@ -6,12 +6,20 @@ from host.api import OutcomeUnknown
 from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.sale.venues import VenueExists, Venues
+from plugins.frontrow.settings import Settings
 
 EVENT_NAMES: Final = {"theatre": "The Late Show", "arena": "Harbour Lights Tour"}
 FIRST_EVENT_NAME: Final = "Opening night"
 """The event without a venue that the migrations put into every database."""
 VENUE_NAMES: Final = ("Little Theatre", "Harbour Arena")
 PLACES_PER_BUYER_MAX: Final = {"theatre": 8, "arena": 6}
+
+
+def hidden_samples(settings: Settings) -> list[str]:
+    """The samples that buyers must not see, as `events.sample` names them. "opening" is in every database."""
+    if not settings.demo:
+        return ["opening", *EVENT_NAMES]
+    return [] if settings.samples else ["opening"]
 
 
 async def sample_venue(venues: Venues, sample: str) -> tuple[int, VenuePlan, bool]:
@@ -37,6 +45,6 @@ async def put_samples_on_sale(venues: Venues) -> list[str]:
         venue_id, plan, is_new = await sample_venue(venues, sample)
         if is_new:
             most = PLACES_PER_BUYER_MAX[sample]
-            await venues.create_event(venue_id, plan, name, state="open", places_per_buyer_max=most)
+            await venues.create_event(venue_id, plan, name, state="open", places_per_buyer_max=most, sample=sample)
             made.append(plan.name)
     return made

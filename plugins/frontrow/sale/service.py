@@ -16,6 +16,7 @@ from plugins.frontrow.sale.map_feed import MapFeed
 from plugins.frontrow.sale.map_stream import MapStreams
 from plugins.frontrow.sale.page_data import PageData
 from plugins.frontrow.sale.performances import Performances
+from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import put_samples_on_sale
 from plugins.frontrow.sale.shop_routes import ShopRoutes
 from plugins.frontrow.sale.venues import Venues
@@ -24,6 +25,7 @@ from plugins.frontrow.sale.waiting_room_routes import WaitingRoomRoutes
 from plugins.frontrow.seats.box_office import BoxOffice
 from plugins.frontrow.seats.service import Seats
 from plugins.frontrow.settings import Settings
+from plugins.frontrow.visitors import Visitors
 
 CLAIMS_MAX: Final = 1000
 """Claims of the public that wait for a statement at one time; they are sent in batches."""
@@ -43,6 +45,7 @@ class Sale:
     live_seats: LiveSeatsCache
     maps: MapStreams
     page_data: PageData
+    shares: SampleShares | None = None
 
 
 async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats) -> Sale:
@@ -63,16 +66,20 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
     nursery.start_soon(feed.run)
     nursery.start_soon(venues.run)
     nursery.start_soon(seats.sold_marks.run, hold_service.drop_counts)
-    if settings.samples:
+    if settings.demo and settings.samples:
         nursery.start_soon(_put_samples_on_sale, ctx, venues)
-    WaitingRoomRoutes(ctx, rooms, venues, drafts).add_to(router)
-    BookingRoutes(box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts).add_to(router)
+    shares = SampleShares(Visitors(ctx, secret), postgres, venues, hold_service)
+    WaitingRoomRoutes(ctx, rooms, venues, drafts, shares).add_to(router)
+    bookings = BookingRoutes(
+        box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts, shares
+    )
+    bookings.add_to(router)
     performances = Performances(postgres)
-    EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances).add_to(router)
+    EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances, shares).add_to(router)
     ShopRoutes(postgres).add_to(router)
-    page_data = PageData(postgres, seats.inventory, rooms)
+    page_data = PageData(postgres, seats.inventory, rooms, drafts.hidden_samples)
     nursery.start_soon(page_data.run)
-    return Sale(box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps, page_data)
+    return Sale(box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps, page_data, shares)
 
 
 async def _put_samples_on_sale(ctx: PluginContext, venues: Venues) -> None:

@@ -38,8 +38,9 @@ UPDATE frontrow.venues SET name = %s, plan = %s::jsonb, seats = %s, places = %s,
 _PLAN: Final = "SELECT plan::text FROM frontrow.venues WHERE id = %s"
 _VENUE_NAMED: Final = "SELECT id FROM frontrow.venues WHERE name = %s"
 _NEW_EVENT: Final = """
-INSERT INTO frontrow.events (name, venue_id, state, currency, stage_x, stage_y, places_per_buyer_max, seats_planned)
-VALUES (%s, %s, %s, %s, %s, %s, %s, %s)
+INSERT INTO frontrow.events
+       (name, venue_id, state, currency, stage_x, stage_y, places_per_buyer_max, seats_planned, sample)
+VALUES (%s, %s, %s, %s, %s, %s, %s, %s, %s)
 RETURNING id
 """
 _NEW_TIERS: Final = """
@@ -70,7 +71,7 @@ SELECT seat.id, section, row_label, number, x, y, tier, kind, aisle_after
   FROM seat JOIN plan ON plan.nth - 1 = seat.position
 """
 _EVENT: Final = """
-SELECT id, name, state, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision
+SELECT id, name, state, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample
   FROM frontrow.events WHERE id = %s AND is_public
 """
 _REVISIONS: Final = "SELECT id, revision FROM frontrow.events WHERE id = ANY(%s)"
@@ -134,6 +135,8 @@ class SeatMap:
     revision: int
     has_sections: bool = False
     reductions: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
+    is_sample: bool = False
+    """Whether it is a sample that no organiser has taken over."""
 
     def reductions_of(self, tier: str) -> Mapping[str, int]:
         """The reduced prices of a category by their names, the highest first."""
@@ -232,12 +235,13 @@ class Venues:
         *,
         state: str = "draft",
         places_per_buyer_max: int | None = None,
+        sample: str = "",
     ) -> int:
         """Make an event with all of the venue's seats free; its id. Cancelled or failed, nothing of it is left."""
         seats = await trio.to_thread.run_sync(seats_text, plan)
         async with self._postgres.transaction() as connection:
             stage, tiers, areas = plan.stage, plan.tiers, plan.areas
-            values = [name, venue_id, state, plan.currency, stage.x, stage.y, places_per_buyer_max, plan.seats]
+            values = [name, venue_id, state, plan.currency, stage.x, stage.y, places_per_buyer_max, plan.seats, sample]
             row = await (await connection.execute(_NEW_EVENT, values)).fetchone()
             assert row is not None
             event_id = int(row[0])
@@ -306,7 +310,7 @@ class Venues:
 
 
 def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any]) -> SeatMap:
-    event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision = event
+    event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample = event
     places = tuple(_plain(row[1], row[2]) if row[3] is None else Place(*row[3:]) for row in rows)
     seat_ids = tuple(row[0] for row in rows)
     return SeatMap(
@@ -325,6 +329,7 @@ def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any]) -
         revision=revision,
         has_sections=len({place.section for place in places}) > 1,
         reductions={code: reduced for code, _, _, reduced in tiers if reduced},
+        is_sample=is_sample,
     )
 
 

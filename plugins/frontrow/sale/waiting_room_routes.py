@@ -21,6 +21,7 @@ from plugins.frontrow import problems
 from plugins.frontrow.models import Buyer
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.event_routes import EVENTS, id_of
+from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.sale.waiting_room import Ticket, WaitingRoom, WaitingRooms
 
@@ -121,7 +122,15 @@ OPERATIONS: Final = (
 class WaitingRoomRoutes:
     """The handlers."""
 
-    def __init__(self, ctx: PluginContext, rooms: WaitingRooms, venues: Venues, drafts: Drafts) -> None:
+    def __init__(
+        self,
+        ctx: PluginContext,
+        rooms: WaitingRooms,
+        venues: Venues,
+        drafts: Drafts,
+        shares: SampleShares | None = None,
+    ) -> None:
+        self._shares = shares
         self._drafts = drafts
         self._ctx = ctx
         self._rooms = rooms
@@ -167,6 +176,8 @@ class WaitingRoomRoutes:
     async def enter(self, request: Request) -> Response:
         wanted = await request.json(EnterRequest)
         event_id = await self._event_id(request)
+        if self._shares:
+            await self._shares.enter_room(request.scope, event_id)
         entered = await self._rooms.enter(event_id, wanted.buyer)
         if entered is None:
             raise _no_room()

@@ -252,6 +252,10 @@ class SeatHolds:
         """The key that counts the places that a hold's buyer holds."""
         return f"frontrow:{self._namespace}:{{{hold.event_id}}}:buyer:{hold.nonce[: 2 * MARK_BYTES]}"
 
+    def visitor_key(self, event_id: int, visitor: str) -> str:
+        """The key that counts the places that a visitor holds of a sample event."""
+        return f"frontrow:{self._namespace}:{{{event_id}}}:visitor:{visitor}"
+
     async def look(self, hold: Hold) -> list[HoldState] | None:
         """The state of each seat in a hold, as seen by its owner. None if Redis is unavailable."""
         reply = await self._ask("look", hold)

@@ -6,16 +6,20 @@ by the next request with the key, finds the booking or makes it, and gives the a
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
+from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core.idempotency import Decision, Remembered, decide
 from plugins.frontrow.seats.batcher import Batcher, records
 
 if TYPE_CHECKING:
     from host.api import Postgres
+
+EXPIRY_INTERVAL_S: Final = 60.0
 
 _TAKE: Final = """
 INSERT INTO frontrow.idempotency_keys (buyer, route, key, request_sha256, booking_id)
@@ -46,6 +50,9 @@ UPDATE frontrow.idempotency_keys AS known SET status = given.status, answer = gi
   FROM given JOIN locked USING (buyer, route, key)
  WHERE (known.buyer, known.route, known.key) = (given.buyer, given.route, given.key)
 """
+_EXPIRE: Final = (
+    "DELETE FROM frontrow.idempotency_keys WHERE attempt_at < clock_timestamp() - make_interval(secs => %s)"
+)
 _FORGET: Final = """
 DELETE FROM frontrow.idempotency_keys WHERE buyer = %s AND route = %s AND key = %s AND status IS NULL
 """
@@ -99,6 +106,13 @@ class IdempotencyKeys:
             await nursery.start(self._takes.run)
             await nursery.start(self._finishes.run)
             task_status.started()
+
+    async def run_expiry(self, ttl_s: float) -> None:
+        """Delete the keys that are older than `ttl_s`, until cancelled."""
+        while True:
+            await trio.sleep(EXPIRY_INTERVAL_S)
+            with suppress(ServiceUnavailable, OutcomeUnknown):
+                await self._postgres.execute(_EXPIRE, [ttl_s])
 
     async def take(self, key: Key, request_sha256: bytes, booking_id: str) -> Taken:
         """Take the key for a new request, or decide how to handle a repeated one."""

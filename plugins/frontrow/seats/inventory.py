@@ -1,6 +1,7 @@
 """Reads events, seats and bookings."""
 
 from collections import OrderedDict
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
@@ -27,7 +28,8 @@ SELECT event.id, event.name, event.created_at, seat.seats, seat.free,
        (SELECT state FROM frontrow.sales WHERE event_id = event.id), event.currency, event.venue_id,
        event.places_per_buyer_max, seat.seats + area.places AS places, seat.free + area.free AS places_free
   FROM (SELECT * FROM frontrow.events
-         WHERE is_public AND (%s OR state <> 'draft') AND id > %s ORDER BY id LIMIT %s) AS event,
+         WHERE is_public AND (%s OR state <> 'draft') AND NOT (is_sample AND sample = ANY(%s)) AND id > %s
+         ORDER BY id LIMIT %s) AS event,
        LATERAL (SELECT count(*) AS seats, count(*) FILTER (WHERE booking_id IS NULL AND NOT is_blocked) AS free
                   FROM frontrow.seats WHERE event_id = event.id) AS seat,
        LATERAL (SELECT coalesce(sum(capacity), 0) AS places, coalesce(sum(capacity - sold), 0) AS free
@@ -98,13 +100,14 @@ class Inventory:
             raise HostError("the unique index on live sales is missing: restore it before anything is sold")
 
     async def events(
-        self, *, with_drafts: bool = True, after: int = 0, limit: int = EVENTS_PAGE
+        self, *, with_drafts: bool = True, after: int = 0, limit: int = EVENTS_PAGE, without: Sequence[str] = ()
     ) -> tuple[list[dict[str, Any]], bool]:
         """The next events on public sale after an id, in order of their ids, and whether there are more.
 
         `seats` are those of the plan, `places` all that can be sold: seats and the places of areas.
+        `without` names the samples to leave out.
         """
-        rows = await self._postgres.fetch_all(_EVENTS, [with_drafts, after, limit + 1])
+        rows = await self._postgres.fetch_all(_EVENTS, [with_drafts, list(without), after, limit + 1])
         return [dict(zip(_EVENT_FIELDS, row, strict=True)) for row in rows[:limit]], len(rows) > limit
 
     async def all_events(self) -> list[dict[str, Any]]:

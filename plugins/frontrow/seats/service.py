@@ -38,4 +38,5 @@ async def open_seats(
     keys = IdempotencyKeys(ctx.postgres, round((settings.claim_patience + settings.claim_timeout) * 2000))
     nursery.start_soon(holds.run)
     await nursery.start(keys.run)
+    nursery.start_soon(keys.run_expiry, settings.idempotency_ttl)
     return Seats(installation, inventory, box_office, sold_marks, keys, WallClock())

@@ -45,7 +45,7 @@ def _stampede_arguments(parser: ArgumentParser) -> None:
 
 async def _stampede(stampedes: Stampedes, given: Namespace) -> int:
     """Run one stampede and print its result as JSON. Exit code 0 when every invariant holds, else 1."""
-    request = StampedeRequest(buyers=given.buyers, seats=given.seats, seed=given.seed)
+    request = StampedeRequest(buyers=given.buyers, seats=given.seats, seed=given.seed, fault=None)
     live = await stampedes.runs.start(request.buyers, request.seats, request.seed)
     await live.finished.wait()
     json.dump(live.document, sys.stdout, indent=2)

@@ -17,6 +17,9 @@ class StampedeRequest(StrictBody):
     buyers: int = Field(1000, ge=1, le=BUYERS_MAX)
     seats: int = Field(1, ge=1, le=RUN_SEATS_MAX)
     seed: int | None = Field(None, ge=0, le=SEED_MAX)
+    fault: str | None = Field(
+        None, min_length=1, max_length=40, description="One of /api/frontrow/faults. It strikes this run alone."
+    )
 
 
 class ChaosRequest(StrictBody):

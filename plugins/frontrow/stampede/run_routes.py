@@ -7,9 +7,11 @@ from typing import Any, Final
 import trio
 
 from host.api import (
+    ClientLimiter,
     EventStream,
     HttpProblem,
     Operation,
+    RateLimit,
     Request,
     Response,
     Router,
@@ -17,15 +19,19 @@ from host.api import (
     json_response,
 )
 from plugins.frontrow.stampede import check_run
+from plugins.frontrow.stampede.demo.service import Demos
 from plugins.frontrow.stampede.models import RunResult, RunsQuery, RunStarted, StampedeRequest
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import LiveRun, RunService, document_of
 
 STAMPEDE: Final = "/api/frontrow/stampede"
 RUNS: Final = "/api/frontrow/runs"
+FAULTS: Final = "/api/frontrow/faults"
 CHECKER: Final = "/api/frontrow/check_run.py"
 PAGE_RUNS: Final = 20
 """Earlier runs on the page."""
+HISTORY_BYTES: Final = RateLimit(per_s=200_000, burst=20_000_000)
+"""A visitor's downloads. The history of 100,000 buyers has about 2 MB."""
 
 _CHECKER_SOURCE: Final = Path(check_run.__file__).read_bytes()
 _AWAY: Final = "The database is away"
@@ -52,8 +58,9 @@ OPERATIONS: Final = (
         responses={
             200: RunResult,
             202: RunStarted,
+            403: "Type “too-large”: this size needs the admin token",
             422: "Not a stampede that this host runs",
-            429: "Other stampedes are under way",
+            429: "Other stampedes are under way, or this address has used up its share",
             503: _AWAY,
         },
     ),
@@ -75,16 +82,26 @@ OPERATIONS: Final = (
         "GET",
         f"{RUNS}/{{run_id}}/history",
         "What each buyer asked and heard: JSON lines, gzip",
-        responses={200: "application/gzip", 404: _NO_RUN, 503: _AWAY},
+        responses={200: "application/gzip", 404: _NO_RUN, 429: "Too many downloads from this address", 503: _AWAY},
     ),
+    Operation("GET", FAULTS, "The faults that anybody may add to a stampede", responses={200: "Faults"}),
     Operation("GET", CHECKER, "The program that recomputes a verdict from a history", responses={200: "text/x-python"}),
 )
 
 
 class RunRoutes:
-    """The handlers; hold no state of their own."""
+    """The handlers; without `demos`, every request counts as an administrator's."""
 
-    def __init__(self, runs: RunService, store: RunStore, draining: trio.Event, progress_interval_s: float) -> None:
+    def __init__(
+        self,
+        runs: RunService,
+        store: RunStore,
+        draining: trio.Event,
+        progress_interval_s: float,
+        demos: Demos | None = None,
+    ) -> None:
+        self._demos = demos
+        self._downloads = ClientLimiter(HISTORY_BYTES, "downloads of histories")
         self._runs = runs
         self._store = store
         self._draining = draining
@@ -97,16 +114,23 @@ class RunRoutes:
         router.add("GET", RUNS + "/{run_id}", self.run)
         router.add("GET", RUNS + "/{run_id}/events", self.events)
         router.add("GET", RUNS + "/{run_id}/history", self.history)
+        router.add("GET", FAULTS, self.faults)
         router.add("GET", CHECKER, self.checker)
 
     async def stampede(self, request: Request) -> Response:
         wanted = await request.json(StampedeRequest)
-        live = await self._runs.start(wanted.buyers, wanted.seats, wanted.seed)
+        if self._demos is None:
+            live = await self._runs.start(wanted.buyers, wanted.seats, wanted.seed)
+        else:
+            live = await self._demos.stampede(request.scope, wanted)
         url = f"{RUNS}/{live.run_id}"
         if _prefers_async(request.headers.get("prefer", "")):
             started = {key: live.head[key] for key in ("run_id", "url", "api_url")} | {"events_url": f"{url}/events"}
             return json_response(started, 202, {"Location": url, "Preference-Applied": "respond-async"})
         return json_response(await _result_of(live), 200, {"Content-Location": url})
+
+    async def faults(self, request: Request) -> Response:
+        return json_response({"faults": self._demos.fault_documents() if self._demos else []})
 
     async def latest(self, request: Request) -> Response:
         query = request.query_as(RunsQuery)
@@ -119,9 +143,14 @@ class RunRoutes:
 
     async def history(self, request: Request) -> Response:
         run_id = request.params["run_id"]
+        is_visitor = self._demos is not None and not self._demos.is_admin(request.scope)
+        if is_visitor:
+            self._downloads.check(request.scope)
         data = await self._runs.history(run_id)
         if data is None:
             raise HttpProblem(404, f"there is no history of run {run_id[:40]!r}")
+        if is_visitor:
+            self._downloads.charge(request.scope, len(data))
         name = f'attachment; filename="frontrow-{run_id}.jsonl.gz"'
         headers = [(b"content-type", b"application/gzip"), (b"content-disposition", name.encode())]
         return Response(200, data, headers)

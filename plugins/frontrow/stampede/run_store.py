@@ -5,12 +5,17 @@ from typing import TYPE_CHECKING, Any, Final
 
 from psycopg.types.json import Jsonb
 
+from plugins.frontrow.stampede.retention import surplus
+
 if TYPE_CHECKING:
     from host.api import Postgres
 
+VISITORS_RUNS_KEPT: Final = 10
+"""Runs that are kept of one visitor."""
+
 _NEW_RUN: Final = """
-INSERT INTO frontrow.runs (id, host, seed, buyers, seats, deadline_at)
-VALUES (%s, %s, %s, %s, %s, clock_timestamp() + make_interval(secs => %s))
+INSERT INTO frontrow.runs (id, host, seed, buyers, seats, deadline_at, visitor)
+VALUES (%s, %s, %s, %s, %s, clock_timestamp() + make_interval(secs => %s), %s)
 RETURNING extract(epoch FROM started_at)::float8
 """
 _NEW_EVENT: Final = "INSERT INTO frontrow.events (name, run_id) VALUES (%s, %s) RETURNING id"
@@ -42,10 +47,7 @@ _UNDECIDED: Final = (
     "SELECT id FROM frontrow.runs WHERE state = 'unknown' AND result IS NULL ORDER BY started_at LIMIT 20"
 )
 _EVENT_OF: Final = "SELECT id FROM frontrow.events WHERE run_id = %s"
-_PRUNE: Final = """
-DELETE FROM frontrow.runs
- WHERE state <> 'running' AND id IN (SELECT id FROM frontrow.runs ORDER BY started_at DESC, id DESC OFFSET %s LIMIT 50)
-"""
+_PRUNE: Final = f"DELETE FROM frontrow.runs WHERE state <> 'running' AND id IN ({surplus('frontrow.runs')} LIMIT 50)"
 _FORGET_KEYS: Final = (
     "DELETE FROM frontrow.idempotency_keys WHERE attempt_at < clock_timestamp() - make_interval(secs => %s)"
 )
@@ -84,11 +86,13 @@ class RunStore:
         self._postgres = postgres
         self._host = host
 
-    async def begin(self, run_id: str, *, seed: int, buyers: int, seats: int, timeout_s: float) -> NewRun:
+    async def begin(
+        self, run_id: str, *, seed: int, buyers: int, seats: int, timeout_s: float, visitor: str = ""
+    ) -> NewRun:
         """Make a run with an event and seats of its own, all free. Cancelled or failed, nothing of it is left."""
         async with self._postgres.transaction() as connection:
             row = await (
-                await connection.execute(_NEW_RUN, [run_id, self._host, seed, buyers, seats, timeout_s])
+                await connection.execute(_NEW_RUN, [run_id, self._host, seed, buyers, seats, timeout_s, visitor])
             ).fetchone()
             assert row is not None
             started_at = row[0]
@@ -138,9 +142,9 @@ class RunStore:
         return [row[0] for row in await self._postgres.fetch_all(_UNDECIDED)]
 
     async def prune(self, runs_kept: int, keys_kept_s: float) -> int:
-        """Delete runs beyond the newest `runs_kept`, at most 50 at a time, and outlived idempotency keys."""
+        """Delete the runs that `surplus` finds, at most 50 at a time, and outlived idempotency keys."""
         await self._postgres.execute(_FORGET_KEYS, [keys_kept_s])
-        pruned: int = await self._postgres.execute(_PRUNE, [runs_kept])
+        pruned: int = await self._postgres.execute(_PRUNE, {"kept": runs_kept, "kept_each": VISITORS_RUNS_KEPT})
         return pruned
 
 

@@ -11,7 +11,7 @@ import hashlib
 import platform
 import secrets
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from importlib.metadata import version
 from os import cpu_count
@@ -51,6 +51,16 @@ class Evidence:
     sha256: str
 
 
+@dataclass(frozen=True, slots=True)
+class Apart:
+    """A run with a box office of its own. Its caller limits such runs, so it takes no slot. See `Stampede.midway`."""
+
+    office: BoxOffice
+    visitor: str
+    timeout_s: float
+    midway: Callable[[], Awaitable[None]] | None
+
+
 @dataclass(slots=True, eq=False)
 class LiveRun:
     """A run in this process, until its result is kept.
@@ -67,10 +77,15 @@ class LiveRun:
     evidence: "Evidence | None" = None
     finished: trio.Event = field(default_factory=trio.Event)
     decided: trio.Event = field(default_factory=trio.Event)
+    apart: Apart | None = None
 
     @property
     def run_id(self) -> str:
         return str(self.head["run_id"])
+
+    @property
+    def is_over(self) -> bool:
+        return self.finished.is_set()
 
     def progress(self) -> dict[str, Any]:
         """The run's current progress."""
@@ -119,7 +134,9 @@ class RunService:
         finally:
             self._nursery = None
 
-    async def start(self, buyers: int, seats: int, seed: int | None, *, leaving: int = 0) -> LiveRun:
+    async def start(
+        self, buyers: int, seats: int, seed: int | None, *, leaving: int = 0, apart: Apart | None = None
+    ) -> LiveRun:
         """Start a run and return immediately. `leaving` winners never get their response: see `Stampede`.
 
         Raises:
@@ -132,10 +149,8 @@ class RunService:
             raise HttpProblem(422, f"this host runs stampedes of {limits}")
         if self._nursery is None:
             raise ServiceUnavailable("the plugin is not ready for runs")
-        if self._slots_taken >= settings.runs_at_once_max or self._buyers_inside + buyers > settings.buyers_max:
-            raise HttpProblem(429, "other stampedes are under way; try again when they are over", headers=_RETRY_AFTER)
-        self._slots_taken += 1
-        self._buyers_inside += buyers
+        if apart is None:
+            self._take_slot(buyers)
         run_id = secrets.token_hex(6)
         # From the moment it is in the database until it is live, it must not look left behind.
         self._beginning.add(run_id)
@@ -146,14 +161,17 @@ class RunService:
                 buyers=buyers,
                 seats=seats,
                 timeout_s=settings.run_timeout + settings.claim_patience,
+                visitor=apart.visitor if apart else "",
             )
             head = documents.head(new_run.run_id, new_run.seed, buyers, seats, new_run.started_at)
-            office = self._office.with_own_tally()
-            live = LiveRun(head, Stampede(office, new_run, settings.wave_size, leaving), office)
+            office = apart.office if apart else self._office.with_own_tally()
+            stampede = Stampede(office, new_run, settings.wave_size, leaving, apart.midway if apart else None)
+            live = LiveRun(head, stampede, office, apart=apart)
             if self._nursery is None:
                 raise ServiceUnavailable("the plugin is stopping")
         except BaseException:
-            self._give_up_slot(buyers)
+            if apart is None:
+                self._give_up_slot(buyers)
             raise
         finally:
             self._beginning.discard(run_id)
@@ -178,6 +196,13 @@ class RunService:
             return live.evidence.packed if live.evidence is not None else None
         return await self._store.history(run_id)
 
+    def _take_slot(self, buyers: int) -> None:
+        settings = self._settings
+        if self._slots_taken >= settings.runs_at_once_max or self._buyers_inside + buyers > settings.buyers_max:
+            raise HttpProblem(429, "other stampedes are under way; try again when they are over", headers=_RETRY_AFTER)
+        self._slots_taken += 1
+        self._buyers_inside += buyers
+
     def _give_up_slot(self, buyers: int) -> None:
         self._slots_taken -= 1
         self._buyers_inside -= buyers
@@ -186,13 +211,15 @@ class RunService:
         log = self._log.bind(run=live.run_id)
         try:
             try:
-                with trio.move_on_after(self._settings.run_timeout):
+                with trio.move_on_after(live.apart.timeout_s if live.apart else self._settings.run_timeout):
                     await live.stampede.run()
                 live.stampede.give_up()
-                self._office.tally.add(live.office.tally)
+                if live.apart is None:
+                    self._office.tally.add(live.office.tally)
                 await self._decide(live)
             finally:
-                self._give_up_slot(live.stampede.history.buyers)
+                if live.apart is None:
+                    self._give_up_slot(live.stampede.history.buyers)
             while live.document is not None and live.document["state"] == "unknown":
                 await trio.sleep(self._settings.verify_interval)
                 await self._decide(live)

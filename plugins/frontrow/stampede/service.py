@@ -4,22 +4,31 @@ import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import trio
 
-from host.api import Figure, PluginContext, Router
+from host.api import Figure, Operation, PluginContext, Request, Response, Router
+from plugins.frontrow import problems
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.seats.service import Seats
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.chaos.faults import Targets
+from plugins.frontrow.stampede.chaos.routes import OPERATIONS as CHAOS_OPERATIONS
 from plugins.frontrow.stampede.chaos.routes import ChaosRoutes
 from plugins.frontrow.stampede.chaos.trials import Chaos
+from plugins.frontrow.stampede.demo.service import Demos
+from plugins.frontrow.stampede.run_routes import OPERATIONS as RUN_OPERATIONS
 from plugins.frontrow.stampede.run_routes import RunRoutes
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import RunService, document_of
 from plugins.frontrow.stampede.strategies.comparison import Comparisons
+from plugins.frontrow.stampede.strategies.routes import OPERATIONS as COMPARISON_OPERATIONS
 from plugins.frontrow.stampede.strategies.routes import ComparisonRoutes
+from plugins.frontrow.visitors import Visitors
+
+OPERATIONS: Final = (*RUN_OPERATIONS, *COMPARISON_OPERATIONS, *CHAOS_OPERATIONS)
+"""With `demo = false` they answer 404."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +40,7 @@ class Stampedes:
     run_routes: RunRoutes
     comparisons: Comparisons
     comparison_routes: ComparisonRoutes
+    demos: Demos | None = None
 
     async def figures(self) -> Sequence[Figure]:
         """The newest run in four numbers."""
@@ -62,15 +72,30 @@ async def open_stampedes(
     store = RunStore(ctx.postgres, host_id(ctx.data_dir))
     runs = RunService(seats.box_office, ctx.postgres, store, settings, ctx.threads, ctx.log, seats.clock, count)
     await nursery.start(runs.run)
-    run_routes = RunRoutes(runs, store, ctx.draining, settings.progress_interval)
-    run_routes.add_to(router)
     comparisons = Comparisons(ctx.postgres, ctx.redis, seats.installation.namespace, settings, ctx.log)
     await nursery.start(comparisons.run)
-    comparison_routes = ComparisonRoutes(comparisons, ctx.draining)
-    comparison_routes.add_to(router)
+    installation = seats.installation
+    demos = Demos(nursery, ctx, Visitors(ctx, installation.secret), installation.namespace, runs, comparisons)
+    run_routes = RunRoutes(runs, store, ctx.draining, settings.progress_interval, demos)
+    comparison_routes = ComparisonRoutes(comparisons, ctx.draining, demos.compare)
     chaos = Chaos(Targets(ctx.postgres, ctx.redis, seats.clock), runs, store, office.auditor)
-    ChaosRoutes(ctx, chaos).add_to(router)
-    return Stampedes(store, runs, run_routes, comparisons, comparison_routes)
+    if settings.demo:
+        run_routes.add_to(router)
+        comparison_routes.add_to(router)
+        ChaosRoutes(ctx, chaos).add_to(router)
+    else:
+        turn_off(router, OPERATIONS)
+    return Stampedes(store, runs, run_routes, comparisons, comparison_routes, demos)
+
+
+def turn_off(router: Router, operations: Sequence[Operation]) -> None:
+    """Let these routes of the demo answer 404 with the name of the setting."""
+    for operation in operations:
+        router.add(operation.method, operation.path, _refuse)
+
+
+async def _refuse(request: Request) -> Response:
+    raise problems.no_demo()
 
 
 def host_id(data_dir: Path) -> str:

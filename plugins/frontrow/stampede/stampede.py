@@ -13,7 +13,7 @@ backwards on purpose, so the order in which they get through is in the history, 
 import gc
 import time
 import uuid
-from collections.abc import Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
@@ -33,6 +33,8 @@ from plugins.frontrow.stampede.gate import Gate
 from plugins.frontrow.stampede.run_store import NewRun
 
 ROUNDS_MAX: Final = 3
+MIDWAY_AT: Final = 5
+"""A fault between two waves strikes after 1/`MIDWAY_AT` of the buyers."""
 SPAWN_BATCH: Final = 500
 """Tasks spawned, and buyers made, between two checkpoints: the host stays responsive while a large crowd gathers."""
 
@@ -50,8 +52,19 @@ _now_ns = time.perf_counter_ns
 class Stampede:
     """One stampede on an event of its own. `history` may be read while it runs. Not used twice."""
 
-    def __init__(self, office: BoxOffice, new_run: NewRun, wave_size: int, leaving: int = 0) -> None:
-        """The first `leaving` winners leave between the commit and the response, which they never receive."""
+    def __init__(
+        self,
+        office: BoxOffice,
+        new_run: NewRun,
+        wave_size: int,
+        leaving: int = 0,
+        midway: Callable[[], Awaitable[None]] | None = None,
+    ) -> None:
+        """The first `leaving` winners leave between the commit and the response, which they never receive.
+
+        `midway` is awaited after the first fifth of the buyers has started, and before the others do.
+        """
+        self._midway = midway
         self.new_run = new_run
         self.history = History(new_run.buyers)
         self.order = arrival_order(new_run.seed, new_run.buyers)
@@ -122,6 +135,12 @@ class Stampede:
     async def _fire(self, gate: Gate) -> None:
         if not self.history.gun_ns:
             self.history.gun_ns = _now_ns()
+            if self._midway is not None:
+                for left in range(len(gate) // MIDWAY_AT, 0, -self._wave_size):
+                    gate.release(min(left, self._wave_size))
+                    await trio.lowlevel.checkpoint()
+                await trio.lowlevel.checkpoint()
+                await self._midway()
         await self._open(gate)
 
     async def _open(self, gate: Gate) -> None:

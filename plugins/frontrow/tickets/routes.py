@@ -2,11 +2,13 @@
 
 import uuid
 from collections.abc import Awaitable, Callable
+from contextlib import nullcontext
 from typing import Final
 
 from pydantic import BaseModel
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, Turns, json_response
+from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.orders.service import Orders
 from plugins.frontrow.orders.store import NoOrder, Order
 from plugins.frontrow.texts import Language, language_of
@@ -72,6 +74,7 @@ class TicketRoutes:
     """The handlers."""
 
     def __init__(self, tickets: Tickets, orders: Orders, print_tickets: Print) -> None:
+        self._demo_prints = Turns("sample tickets", lambda scope: False, places=2)
         self._tickets = tickets
         self._orders = orders
         self._print = print_tickets
@@ -91,7 +94,10 @@ class TicketRoutes:
         booked = await self._booked(request)
         if not booked.tickets:
             raise HttpProblem(404, "this order has no tickets")
-        return _file(await self._print(booked, language_of(request)), b"application/pdf", b"tickets.pdf")
+        # Anybody can get a demo sale for nothing, and its PDF takes the threads that print real tickets.
+        is_demo_sale = is_demo(str(uuid.UUID(request.params["order_id"])))
+        async with self._demo_prints.take(request.scope) if is_demo_sale else nullcontext():
+            return _file(await self._print(booked, language_of(request)), b"application/pdf", b"tickets.pdf")
 
     async def calendar(self, request: Request) -> Response:
         found = calendar_file((await self._booked(request)).performance)

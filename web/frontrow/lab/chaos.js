@@ -5,47 +5,51 @@ import { VerdictMark } from "/assets/components/verdict-mark.js";
 import { html, one, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { ago, count, MISSING, toDate } from "/assets/format.js";
-import { followRun } from "../runner.js";
+import { followRun, runStampede } from "../runner.js";
 import { RunTimeline } from "./run-timeline.js";
 import { figuresOf, struckWords } from "./verdict-words.js";
 
 const URL = "/api/frontrow/chaos";
 const RUNS = "/api/frontrow/runs?limit=1";
+/** Of a run in which the host's own servers are struck. */
 const SIZE = { buyers: 20_000, seats: 500 };
 /** A run, its recovery and its verification, at their longest. */
 const TIMEOUT_MS = 300_000;
 const LOOK_MS = 250;
 
 /** @typedef {{name: string, title: string, sentence: string}} Fault */
+/** @typedef {{buyers: number, seats: number}} Size */
 
 export class Chaos {
   #bar = one("#faults", HTMLElement);
+  #part = one('[data-tab="chaos"]', HTMLElement);
   #phase = one("#chaos-phase", HTMLElement);
   #timeline = one("#chaos-timeline", RunTimeline);
   #result = one("#chaos-result", HTMLElement);
   #problem = one("#chaos-problem", ProblemNote);
   #onAudit;
-  #offered;
   /** Counts strikes: what belongs to an earlier one is not shown any more. */
   #strike = 0;
 
   /** @param {(audit: any) => void} onAudit */
   constructor(onAudit) {
     this.#onAudit = onAudit;
-    this.#offered = this.#offer();
+    const size = { buyers: Number(this.#bar.dataset.buyers), seats: Number(this.#bar.dataset.seats) };
+    for (const button of this.#bar.querySelectorAll("button")) {
+      const [title, sentence] = [...button.children].map((part) => part.textContent ?? "");
+      const fault = { name: button.dataset.fault ?? "", title: title ?? "", sentence: sentence ?? "" };
+      button.addEventListener("click", () => void this.#break(button, fault, size, (strike) => this.#strikeRun(fault, size, strike)));
+    }
+    this.#enable(true);
+    const hostFaults = document.querySelector("#host-faults .chaos-faults");
+    if (hostFaults !== null) void this.#offer(hostFaults);
   }
 
-  /** @param {string} name of a fault; ignored while another fault is running */
-  async start(name) {
-    await this.#offered;
-    this.#phase.scrollIntoView({ block: "center" });
-    for (const button of this.#bar.querySelectorAll("button")) if (button.dataset.fault === name) button.click();
-  }
-
-  async #offer() {
+  /** @param {Element} bar gets the buttons that strike the host's servers */
+  async #offer(bar) {
     try {
       const { data } = await requestJson(URL);
-      this.#bar.replaceChildren(...data.faults.map((/** @type {Fault} */ fault) => this.#button(fault)));
+      bar.replaceChildren(...data.faults.map((/** @type {Fault} */ fault) => this.#button(fault)));
     } catch (error) {
       this.#problem.show(error);
     }
@@ -53,36 +57,54 @@ export class Chaos {
 
   /** @param {Fault} fault */
   #button(fault) {
-    const button = html("button", { type: "button", class: "button button-fault", "data-fault": fault.name }, html("span", {}, fault.title), html("small", {}, fault.sentence));
-    button.addEventListener("click", () => void this.#break(fault, button));
+    const button = html("button", { type: "button", class: "button button-fault", "data-host-fault": fault.name }, html("span", {}, fault.title), html("small", {}, fault.sentence));
+    button.addEventListener("click", () => void this.#break(button, fault, SIZE, (strike) => this.#strikeHost(fault, strike)));
     return button;
   }
 
   /**
-   * @param {Fault} fault
    * @param {HTMLElement} button
+   * @param {Fault} fault
+   * @param {Size} size
+   * @param {(strike: number) => Promise<any>} run resolves to an answer like that of POST /api/frontrow/chaos
    */
-  async #break(fault, button) {
-    const strike = (this.#strike += 1);
+  async #break(button, fault, size, run) {
     this.#enable(false);
     this.#problem.show(null);
     this.#result.hidden = true;
     this.#timeline.hidden = true;
-    write(this.#phase, `${fault.title}: ${count(SIZE.buyers)} buyers are on their way …`);
+    write(this.#phase, `${fault.title}: ${count(size.buyers)} buyers are on their way …`);
     this.#phase.scrollIntoView({ block: "center" });
-    const { data: before } = await requestJson(RUNS).catch(() => ({ data: { runs: [] } }));
-    void this.#watch(before.runs[0]?.run_id ?? "", strike);
     try {
-      const { data } = await requestJson(URL, { method: "POST", body: { fault: fault.name, ...SIZE }, timeout_ms: TIMEOUT_MS });
-      this.#strike += 1;
-      this.#show(data);
+      const answer = await run((this.#strike += 1));
+      this.#show(answer);
     } catch (error) {
-      this.#strike += 1;
       this.#refused(error);
     } finally {
+      this.#strike += 1;
       this.#enable(true);
       button.focus({ preventScroll: true });
     }
+  }
+
+  /**
+   * @param {Fault} fault strikes the run alone, so no other event needs checking
+   * @param {Size} size
+   * @param {number} strike
+   */
+  async #strikeRun(fault, size, strike) {
+    const run = await runStampede({ ...size, seed: null, fault: fault.name }, this.#listeners(size, strike));
+    return { ...fault, run, struck: run.faults?.[0] ?? {}, verdict: run.verdict, recovered_ms: null };
+  }
+
+  /**
+   * @param {Fault} fault
+   * @param {number} strike
+   */
+  async #strikeHost(fault, strike) {
+    const { data: before } = await requestJson(RUNS).catch(() => ({ data: { runs: [] } }));
+    void this.#watch(before.runs[0]?.run_id ?? "", strike);
+    return (await requestJson(URL, { method: "POST", body: { fault: fault.name, ...SIZE }, timeout_ms: TIMEOUT_MS })).data;
   }
 
   /**
@@ -107,17 +129,25 @@ export class Chaos {
    * @param {number} strike
    */
   async #follow(run, strike) {
+    await followRun(run, this.#listeners(run, strike));
+    if (strike === this.#strike) write(this.#phase, "All have their verdict. Checking the invariants …");
+  }
+
+  /**
+   * @param {Size} run
+   * @param {number} strike
+   */
+  #listeners(run, strike) {
     const timeline = /** @type {any[]} */ ([]);
-    await followRun(run, {
-      onProgress: (point) => {
+    return {
+      onProgress: (/** @type {any} */ point) => {
         if (strike !== this.#strike) return;
         timeline.push(point);
-        this.#timeline.show({ ...run, timeline, elapsed_ms: point.t_ms });
+        this.#timeline.show({ ...run, timeline, faults: point.faults, elapsed_ms: point.t_ms });
         write(this.#phase, `${count((point.booked ?? 0) + (point.rejected ?? 0))} of ${count(run.buyers)} have their verdict.`);
       },
       onState: () => {},
-    });
-    if (strike === this.#strike) write(this.#phase, "All have their verdict. Checking the invariants …");
+    };
   }
 
   /** @param {any} answer */
@@ -130,22 +160,23 @@ export class Chaos {
     const known = figuresOf(answer).filter(([, value]) => value !== MISSING);
     const tally = html("dl", { class: "tally chaos-tally" }, ...known.map(([name, value]) => html("div", {}, html("dt", {}, name), html("dd", {}, value))));
     const page = run === null ? "" : html("a", { href: `/frontrow/runs/${encodeURIComponent(run.run_id)}` }, "its page");
-    const counted = audit === null ? "the events could not be checked" : `all events, checked ${ago(toDate(audit.checked_at), new Date())}`;
+    const counted = !audit ? "the events could not be checked" : `all events, checked ${ago(toDate(audit.checked_at), new Date())}`;
     const judged = html(
       "ul",
       { class: "judged" },
       html("li", {}, mark(run?.verdict ?? "unknown"), html("span", {}, "the run", page)),
-      html("li", {}, mark(audit?.verdict ?? "unknown"), html("span", {}, counted)),
+      audit === undefined ? "" : html("li", {}, mark(audit?.verdict ?? "unknown"), html("span", {}, counted)),
     );
     this.#result.replaceChildren(html("div", { class: "verdict-line" }, mark(verdict), html("p", {}, struckWords(answer))), tally, judged);
     this.#result.hidden = false;
-    if (audit !== null) this.#onAudit(audit);
+    this.#result.firstElementChild?.scrollIntoView({ block: "nearest" });
+    if (audit) this.#onAudit(audit);
   }
 
   /** @param {unknown} error */
   #refused(error) {
     if (error instanceof Problem && error.type.endsWith("not-ours")) {
-      write(this.#phase, "This host did not start these servers, so it does not break them: others may keep their data there. Run Quartet with its own (postgres and redis “embedded”), or try a fault that needs no server of its own.");
+      write(this.#phase, "This host did not start these servers, so it does not break them: others may keep their data there. Run Quartet with its own (postgres and redis “embedded”), or try a fault that strikes the run alone.");
       return;
     }
     write(this.#phase, "");
@@ -154,7 +185,7 @@ export class Chaos {
 
   /** @param {boolean} isFree */
   #enable(isFree) {
-    for (const button of this.#bar.querySelectorAll("button")) button.disabled = !isFree;
+    for (const button of this.#part.querySelectorAll("button")) button.disabled = !isFree;
   }
 }
 

@@ -9,7 +9,7 @@ import { Comparison } from "./comparison.js";
 document.head.append(html("link", { rel: "stylesheet", href: "/frontrow/lab/faults.css" }));
 const audits = new Audits();
 new Comparison();
-const chaos = new Chaos((audit) => audits.show(audit));
+new Chaos((audit) => audits.show(audit));
 
 // A link may lead to a tab: /frontrow#chaos.
 const tabs = one("#lab", TabSet);
@@ -21,9 +21,3 @@ const open = () => {
 };
 addEventListener("hashchange", open);
 open();
-
-/** @param {string} fault the name of the fault to strike a stampede with */
-export function strike(fault) {
-  tabs.show("chaos");
-  return chaos.start(fault);
-}

@@ -19,6 +19,7 @@ import trio
 from pydantic_core import from_json, to_json
 
 from host.api import OutcomeUnknown, ServiceUnavailable
+from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX, is_demo
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.orders.payments import PATH
 from plugins.frontrow.orders.simulated.ledger import Entry, Ledger
@@ -108,7 +109,8 @@ class SimulatedProvider:
 
     async def _authorise(self, document: Mapping[str, Any]) -> tuple[int, Any] | None:
         order_id, card = str(document["order_id"]), str(document.get("card", "ok"))
-        payment_id = "pay_" + hashlib.sha256(order_id.encode()).hexdigest()[:24]
+        prefix = DEMO_PAYMENT_PREFIX if is_demo(order_id) else "pay_"
+        payment_id = prefix + hashlib.sha256(order_id.encode()).hexdigest()[:24]
         amount, currency, method = document["amount"], document["currency"], document.get("method", "card")
         entry = Entry(payment_id, order_id, amount, currency, method, card)
         if card == "slow":

@@ -25,6 +25,7 @@ from plugins.frontrow.seats.box_office import BoxOffice
 from plugins.frontrow.seats.claims import SeatClaims
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
+from plugins.frontrow.stampede.retention import surplus
 from plugins.frontrow.stampede.strategies import sellers
 from plugins.frontrow.stampede.strategies.sellers import BOOKED, GAVE_UP, REJECTED, Counter, Seller
 
@@ -34,13 +35,15 @@ if TYPE_CHECKING:
 ROUNDS_MAX: Final = 3
 """Maximum rounds in total. Rejected buyers try again if their seats turn out to be free."""
 TRIALS_KEPT: Final = 50
+VISITORS_TRIALS_KEPT: Final = 3
+"""Comparisons that are kept of one visitor."""
 TRANSACTIONS_MAX: Final = 6
 """Maximum concurrent transactions per trial. The plugin's other connections stay free for customers."""
 UNSERVED: Final = "unserved"
 """Still waiting when the time was up, or the database went away."""
 _AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 
-_BEGIN: Final = "INSERT INTO frontrow.trials (id) VALUES (%s)"
+_BEGIN: Final = "INSERT INTO frontrow.trials (id, visitor) VALUES (%s, %s)"
 _SEATS: Final = """
 INSERT INTO frontrow.trial_seats (trial_id, strategy, position) SELECT %s, %s, generate_series(0, %s - 1)
 """
@@ -56,10 +59,8 @@ SELECT seat.position FROM frontrow.booking_seats AS sale JOIN frontrow.seats AS 
 """
 _SAVE: Final = "UPDATE frontrow.trials SET result = %s WHERE id = %s"
 _FORGET_SCRATCH: Final = "DELETE FROM frontrow.trial_seats WHERE trial_id = %s"
-_PRUNE: Final = """
-DELETE FROM frontrow.trials
- WHERE result IS NULL AND id <> %(newest)s
-    OR id IN (SELECT id FROM frontrow.trials ORDER BY started_at DESC, id DESC OFFSET %(kept)s)
+_PRUNE: Final = f"""
+DELETE FROM frontrow.trials WHERE result IS NULL AND id <> %(newest)s OR id IN ({surplus("frontrow.trials")})
 """
 _LATEST: Final = (
     "SELECT result FROM frontrow.trials WHERE result IS NOT NULL ORDER BY started_at DESC, id DESC LIMIT %s"
@@ -84,8 +85,8 @@ STRATEGIES: Final = (
     Strategy("advisory_lock", "Advisory lock", "One lock for the whole sale, held across the payment."),
     Strategy("redis_only", "Redis only", "SET NX decides, the database writes it down."),
     Strategy("redis_only_flushed", "Redis only, flushed", "The same, but Redis is emptied halfway.", True),
-    Strategy("two_layers", "Two layers", "SET NX decides who waits, a conditional UPDATE decides who owns."),
-    Strategy("two_layers_flushed", "Two layers, flushed", "The same, but Redis is emptied halfway.", True),
+    Strategy("two_layers", "Redis and Postgres", "SET NX decides who waits, a conditional UPDATE decides who owns."),
+    Strategy("two_layers_flushed", "Redis and Postgres, flushed", "The same, but Redis is emptied halfway.", True),
 )
 _ON_SCRATCH: Final[dict[str, Seller]] = {
     "naive": sellers.naive,
@@ -157,8 +158,10 @@ class Comparisons:
             finally:
                 self._nursery = None
 
-    async def start(self, terms: Terms) -> LiveComparison:
-        """Begin a comparison and return at once.
+    async def start(
+        self, terms: Terms, *, visitor: str = "", servers: "tuple[Postgres, Redis] | None" = None
+    ) -> LiveComparison:
+        """Begin a comparison and return at once. Its buyers use `servers`, or else the plugin's connections.
 
         Raises:
             HttpProblem: 429, another one is under way.
@@ -172,12 +175,12 @@ class Comparisons:
         head = {"comparison_id": secrets.token_hex(6), **asdict(terms), "trace_sha256": trace_sha256(trace)}
         self.live = live = LiveComparison({**head, "state": "running", "started_at": time.time(), "strategies": []})
         try:
-            await self._postgres.execute(_BEGIN, [head["comparison_id"]])
+            await self._postgres.execute(_BEGIN, [head["comparison_id"], visitor])
         except BaseException:
             live.is_over = True
             live.notify()
             raise
-        self._nursery.start_soon(self._carry_out, live, terms, trace)
+        self._nursery.start_soon(self._carry_out, live, terms, trace, servers or (self._postgres, self._redis))
         return live
 
     async def find(self, comparison_id: str) -> dict[str, Any] | None:
@@ -193,17 +196,20 @@ class Comparisons:
         """The newest comparisons that have a result, newest first."""
         return [row[0] for row in await self._postgres.fetch_all(_LATEST, [limit])]
 
-    async def _carry_out(self, live: LiveComparison, terms: Terms, trace: Sequence[SeatRequest]) -> None:
+    async def _carry_out(
+        self, live: LiveComparison, terms: Terms, trace: Sequence[SeatRequest], servers: "tuple[Postgres, Redis]"
+    ) -> None:
         comparison_id = live.document["comparison_id"]
         try:
             for strategy in STRATEGIES:
-                trial = _Trial(self._postgres, self._redis, self._namespace, self._settings, comparison_id, strategy)
+                trial = _Trial(*servers, self._namespace, self._settings, comparison_id, strategy)
                 live.document["strategies"].append(await trial.run(terms, trace))
                 live.notify()
             live.document["state"] = "done"
             await self._postgres.execute(_SAVE, [Jsonb(live.document), comparison_id])
             await self._postgres.execute(_FORGET_SCRATCH, [comparison_id])
-            await self._postgres.execute(_PRUNE, {"newest": comparison_id, "kept": TRIALS_KEPT})
+            kept = {"kept": TRIALS_KEPT, "kept_each": VISITORS_TRIALS_KEPT}
+            await self._postgres.execute(_PRUNE, {"newest": comparison_id, **kept})
         except _AWAY as error:
             live.document["state"] = live.error = f"cut short: {error}"
             self._log.warning("comparison was cut short", comparison=comparison_id, error=str(error))

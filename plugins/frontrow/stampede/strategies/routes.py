@@ -1,12 +1,23 @@
 """Comparisons of strategies over HTTP: start one, follow it as each strategy ends, read earlier ones."""
 
 import secrets
+from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import EventStream, HttpProblem, Operation, Request, Response, Router, ServiceUnavailable, json_response
+from host.api import (
+    EventStream,
+    HttpProblem,
+    Operation,
+    Request,
+    Response,
+    Router,
+    Scope,
+    ServiceUnavailable,
+    json_response,
+)
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.stampede.models import ComparisonAnswer, ComparisonRequest
 from plugins.frontrow.stampede.strategies.comparison import Comparisons, LiveComparison, Terms
@@ -24,8 +35,9 @@ OPERATIONS: Final = (
         request=ComparisonRequest,
         responses={
             202: ComparisonAnswer,
+            403: "Type “too-large”: this size needs the admin token",
             422: "Not a comparison that this host runs",
-            429: "Another comparison is under way",
+            429: "Another comparison is under way, or this address has used up its share",
             503: _AWAY,
         },
     ),
@@ -51,6 +63,10 @@ OPERATIONS: Final = (
 )
 
 
+Start = Callable[[Scope, ComparisonRequest, Terms], Awaitable[LiveComparison]]
+"""Starts the comparison of a request, within its sender's share."""
+
+
 class _Query(BaseModel):
     model_config = ConfigDict(extra="forbid")
 
@@ -66,7 +82,8 @@ def terms_of(wanted: ComparisonRequest) -> Terms:
 class ComparisonRoutes:
     """The handlers."""
 
-    def __init__(self, comparisons: Comparisons, draining: trio.Event) -> None:
+    def __init__(self, comparisons: Comparisons, draining: trio.Event, start: Start | None = None) -> None:
+        self._start = start or (lambda scope, wanted, terms: comparisons.start(terms))
         self._comparisons = comparisons
         self._draining = draining
 
@@ -78,7 +95,8 @@ class ComparisonRoutes:
         router.add("GET", COMPARISONS + "/{comparison_id}/events", self.events)
 
     async def compare(self, request: Request) -> Response:
-        live = await self._comparisons.start(terms_of(await request.json(ComparisonRequest)))
+        wanted = await request.json(ComparisonRequest)
+        live = await self._start(request.scope, wanted, terms_of(wanted))
         return json_response(live.document, 202, {"Location": f"{COMPARISONS}/{live.document['comparison_id']}"})
 
     async def latest(self, request: Request) -> Response:

@@ -1,0 +1,79 @@
+"""Deletes old demo sales with all their rows, and puts their places back on sale.
+
+Only ids in `demo_sales` are deleted, so a real order on a sample event stays. A sample that an organiser has taken
+over is left as it is. Each sale is one transaction that skips locked rows, so any number of hosts may reset at once.
+"""
+
+from typing import TYPE_CHECKING, Final
+
+from plugins.frontrow.core.checkout import FINAL
+from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.orders.statements import FREE
+from plugins.frontrow.sale.hold_service import HoldService
+from plugins.frontrow.sale.sample_shares import DEMO_SALE_S
+
+if TYPE_CHECKING:
+    from host.api import Postgres
+
+AT_ONCE_MAX: Final = 100
+INTERVAL_S: Final = 10.0
+
+# An order that is under way ends by itself, and is deleted then. Rows are locked as in a refund: the order first.
+_NEXT: Final = """
+SELECT sale.id::text, sale.event_id, sale.hold_nonce
+  FROM frontrow.demo_sales AS sale JOIN frontrow.events AS event ON event.id = sale.event_id AND event.is_sample
+ WHERE sale.created_at < clock_timestamp() - make_interval(secs => %s)
+   AND NOT EXISTS (SELECT FROM frontrow.orders WHERE id = sale.id AND state <> ALL(%s))
+ ORDER BY sale.created_at LIMIT 1 FOR UPDATE OF sale SKIP LOCKED
+"""
+_LOCK: Final = (
+    "SELECT FROM frontrow.orders WHERE id = %(id)s FOR UPDATE",
+    "SELECT FROM frontrow.bookings WHERE id = %(id)s FOR UPDATE",
+)
+_PLACES: Final = """
+SELECT ARRAY(SELECT seat_id FROM frontrow.booking_seats WHERE booking_id = %(id)s AND released_at IS NULL ORDER BY 1),
+       coalesce(max(area_id), 0), coalesce(sum(quantity), 0)::int
+  FROM frontrow.booking_areas WHERE booking_id = %(id)s AND released_at IS NULL
+"""
+# All other rows of a sale have foreign keys that cascade.
+_DELETE: Final = """
+WITH booking AS (DELETE FROM frontrow.bookings WHERE id = %(id)s RETURNING event_id, buyer),
+     counted AS (DELETE FROM frontrow.buyer_counts WHERE (event_id, buyer) IN (SELECT * FROM booking) AND places = 0),
+     known AS (DELETE FROM frontrow.orders WHERE id = %(id)s),
+     told AS (DELETE FROM frontrow.outbox WHERE booking_id = %(id)s),
+     paid AS (DELETE FROM frontrow.simulated_payments WHERE order_id = %(id)s),
+     asked AS (DELETE FROM frontrow.idempotency_keys WHERE booking_id = %(id)s)
+DELETE FROM frontrow.demo_sales WHERE id = %(id)s
+"""
+
+
+class DemoReset:
+    """Any number of tasks and hosts may use it at once."""
+
+    def __init__(self, postgres: "Postgres", hold_service: HoldService) -> None:
+        self._postgres = postgres
+        self._hold_service = hold_service
+
+    async def delete_due(self) -> int:
+        """Delete at most `AT_ONCE_MAX` demo sales that are older than `DEMO_SALE_S`. Returns how many."""
+        deleted = 0
+        while deleted < AT_ONCE_MAX and (hold := await self._delete_one()) is not None:
+            deleted += 1
+            if hold.seats or hold.area:
+                await self._hold_service.put_back_on_sale(hold)
+        return deleted
+
+    async def _delete_one(self) -> Hold | None:
+        """Returns the places that the sale still had, or None if no sale is due."""
+        async with self._postgres.transaction() as connection:
+            due = await (await connection.execute(_NEXT, [DEMO_SALE_S, list(FINAL)])).fetchone()
+            if due is None:
+                return None
+            sale_id, event_id, nonce = due
+            sale = {"id": sale_id}
+            for lock in _LOCK:
+                await connection.execute(lock, sale)
+            ((seats, area, quantity),) = await (await connection.execute(_PLACES, sale)).fetchall()
+            await connection.execute(FREE, sale)
+            await connection.execute(_DELETE, sale)
+        return Hold(event_id, tuple(seats), nonce, area, quantity)
