@@ -11,6 +11,7 @@ test("each proof's outcome is told in one line", () => {
   assert.equal(plain(OUTCOMES.frontrow?.(stampede)), "1 booked, 999 rejected, 0 oversold, in 7.12 ms.");
   const failover = { old_leader: 1, new_leader: 3, failover_ms: 250, term: 2, lost: 0, acknowledged: 1 };
   assert.equal(plain(OUTCOMES.raft?.(failover)), "n3 took over from n1 in 250 ms, in term 2. 0 of 1 acknowledged write lost.");
+  assert.match(OUTCOMES.raft?.({ ...failover, cluster: "own" }) ?? "", /lost\. These five nodes were started for you alone\.$/);
   const played = { converged: 50, seeds: 50, operations: 1200, counts: { lost: 7 }, elapsed_ms: 1500 };
   assert.equal(plain(OUTCOMES.liveboard?.(played)), "50 of 50 runs on a bad network ended equal, with 1,200 operations saved and 7 messages lost on the way, in 1.50 s.");
   const killed = { answered: 598, requests: 600, failed: 0, streams_cut_with_an_error: 2, p99_ms: 12.5 };

@@ -6,9 +6,10 @@ import { counted, span } from "./format.js";
 export const OUTCOMES = {
   frontrow: ({ booked, rejected, oversold, elapsed_ms }) =>
     `${booked} booked, ${rejected} rejected, ${oversold} oversold, in ${span(elapsed_ms)}.`,
-  raft: ({ old_leader, new_leader, failover_ms, term, lost, acknowledged }) =>
+  raft: ({ old_leader, new_leader, failover_ms, term, lost, acknowledged, cluster }) =>
     (new_leader ? `n${new_leader} took over from n${old_leader} in ${span(failover_ms)}, in term ${term}.` : `Nobody took over from n${old_leader}.`) +
-    ` ${lost} of ${counted(acknowledged, "acknowledged write")} lost.`,
+    ` ${lost} of ${counted(acknowledged, "acknowledged write")} lost.` +
+    (cluster === "own" ? " These five nodes were started for you alone." : ""),
   liveboard: ({ converged, seeds, operations, counts, elapsed_ms }) =>
     `${converged} of ${counted(seeds, "run")} on a bad network ended equal, with ${counted(operations, "operation")} saved` +
     `${typeof counts?.lost === "number" ? ` and ${counted(counts.lost, "message")} lost on the way` : ""}, in ${span(elapsed_ms)}.`,
