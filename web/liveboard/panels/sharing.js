@@ -56,7 +56,8 @@ function accessOf(about) {
 
 /** @param {any} about */
 function expiryOf({ expires_at, owned_by, demo }) {
-  if (demo) return "This is a demo board, and the host empties it regularly. Use New board for work that you want to keep.";
+  if (demo)
+    return "This is a demo board, and the host empties it regularly. Use New board for work that you want to keep.";
   if (!expires_at) return "This board does not expire.";
   const words = `This board expires on ${dayOf(expires_at * 1000)}, unless somebody opens it before then.`;
   return owned_by ? words : `${words} It has no owner, so nobody can keep or delete it.`;
