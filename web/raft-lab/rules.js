@@ -24,11 +24,14 @@ export async function showRules(showProblem) {
   }
 }
 
-/** @param {{name: string, without: string, source: string, bug: string, url: string | null}} rule */
-function row({ name, without, source, bug, url }) {
-  const said = html("p", { class: "small said", role: "status" });
-  const wish = html("span", {}, "Leave it out");
-  const button = html("button", { type: "button", class: "button button-fault button-small" }, wish, html("span", { class: "visually-hidden" }, name));
+/**
+ * Makes a button start and stop the search for a run that fails without a rule.
+ * @param {string} name of the rule
+ * @param {HTMLButtonElement} button its first span is the label
+ * @param {HTMLElement} said
+ */
+export function offerSearch(name, button, said) {
+  const wish = one("span", HTMLElement, button);
   let isSearching = false;
   button.addEventListener("click", () => {
     isSearching = !isSearching;
@@ -39,6 +42,13 @@ function row({ name, without, source, bug, url }) {
       write(wish, "Leave it out");
     });
   });
+}
+
+/** @param {{name: string, without: string, source: string, bug: string, url: string | null}} rule */
+function row({ name, without, source, bug, url }) {
+  const said = html("p", { class: "small said", role: "status" });
+  const button = html("button", { type: "button", class: "button button-fault button-small" }, html("span", {}, "Leave it out"), html("span", { class: "visually-hidden" }, name));
+  offerSearch(name, button, said);
   return html(
     "tr",
     {},
