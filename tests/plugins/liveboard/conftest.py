@@ -43,6 +43,7 @@ class Client:
         self.is_synced = False
         self.changed = trio.Event()
         self.socket: WebSocketConnection | None = None
+        self.headers: list[tuple[bytes, bytes]] = []
 
     @asynccontextmanager
     async def connected(self, url: str, room: str, *, key: str = "", password: str = "") -> AsyncIterator["Client"]:
@@ -75,6 +76,7 @@ class Client:
                     address.netloc,
                     f"/api/liveboard/rooms/{room}/socket",
                     subprotocols=["liveboard.v1"],
+                    extra_headers=self.headers,
                     max_message_size=2**24,
                     message_queue_size=1000,
                 )
