@@ -11,6 +11,7 @@ from typing import Final
 
 from host.api import Card, Command, HealthCheck, Metric, Mount, Page, PluginContext, PluginInfo, Task, hookimpl
 from plugins.raft import kv_routes
+from plugins.raft.figures import routes as figure_routes
 from plugins.raft.lab import routes, rule_routes
 from plugins.raft.lab.archive import FILE_BYTES_MAX
 from plugins.raft.process.command import NODE
@@ -56,7 +57,7 @@ def quartet_routes(ctx: PluginContext, state: RaftLab) -> Iterable[Mount | Page]
     """The API, and the page."""
     operations = routes.operations(visitors_may_break=state.settings.visitors_may_break)
     operations += kv_routes.operations(f"{routes.API}/kv", admin=True)
-    operations += rule_routes.operations(f"{routes.API}/rules")
+    operations += rule_routes.operations(f"{routes.API}/rules") + figure_routes.OPERATIONS
     yield Mount(routes.API, state.router, operations, body_bytes_max=BODY_BYTES_MAX)
     yield Mount(routes.FAILOVER, state.router, (routes.FAILOVER_OPERATION,), body_bytes_max=BODY_BYTES_MAX)
     yield Mount(

@@ -7,6 +7,7 @@ from typing import Any, Final
 import trio
 
 from host.api import Figure, PluginContext, RateLimit, Router
+from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.cluster import Cluster
@@ -44,6 +45,7 @@ class RaftLab:
         self.routes.add_to(self.router)
         KvRoutes(self.store, f"{API}/kv", self.routes.admit, shares.take).add_to(self.router)
         RuleRoutes(f"{API}/rules", shares, self.workshop).add_to(self.router)
+        FigureRoutes(ctx.is_admin).add_to(self.router)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run the lab until cancelled."""

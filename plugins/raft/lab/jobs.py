@@ -15,7 +15,6 @@ from plugins.raft.lab.frozen import NotFrozen
 from plugins.raft.lab.lessons import LESSONS
 from plugins.raft.lab.recording import Recording, decode_recording, encode_recording
 from plugins.raft.lab.replay_scene import replay_document, state_at
-from plugins.raft.lab.worker import serve
 
 
 class Made(NamedTuple):
@@ -78,7 +77,3 @@ def _refusing() -> Iterator[None]:
         yield
     except (NotFrozen, Impossible) as error:
         raise HttpProblem(422, str(error)) from None
-
-
-if __name__ == "__main__":
-    serve()

@@ -167,14 +167,19 @@ class Recorder:
         """Record an input."""
         self.add(Step(INPUT, at_us, node, clock_us, encode(event), takes), effects)
 
-    def export(self, at_us: int, seconds: float) -> Recording:
-        """Export the last `seconds` seconds, extended back to the start of a segment."""
+    def export(self, at_us: int, seconds: float, steps_max: int | None = None) -> Recording:
+        """Export the last `seconds` seconds, extended back to the start of a segment.
+
+        With `steps_max`, the oldest segments are left out until the rest fits, or only one is left.
+        """
         start_us = at_us - int(seconds * 1_000_000)
         first = 0
         for place, segment in enumerate(self._segments):
             if segment.start_us <= start_us:
                 first = place
         chosen = [self._segments[place] for place in range(first, len(self._segments))]
+        while steps_max is not None and len(chosen) > 1 and sum(len(one.steps) for one in chosen) > steps_max:
+            del chosen[0]
         steps = [step for segment in chosen for step in segment.steps]
         begin = chosen[0]
         return Recording(Segment(begin.start_us, begin.hash, begin.nodes, begin.scene, steps), self.hash, at_us)

@@ -30,6 +30,8 @@ STEPS_MAX: Final = 500
 """Steps in one answer."""
 RUN_MS_MAX: Final = 20_000
 """Longer runs compute for seconds."""
+VISITORS_STEPS_MAX: Final = 12_000
+"""Half a minute of a quiet lab has 6,000 steps. Of a busy lab a visitor gets less time, and can still replay it."""
 BRANCH_COST: Final = 5
 """Actions that a branch counts as: it computes for a good part of a second."""
 
@@ -268,9 +270,7 @@ class LabRoutes:
             await self._cluster.feed.serve(stream)
 
     async def permissions(self, request: Request) -> Response:
-        is_admin, is_open = self._ctx.is_admin(request.scope), self._cluster.settings.visitors_may_break
-        found = permissions_of(is_admin=is_admin, visitors_may_break=is_open)
-        return json_response(found, headers={"Cache-Control": "no-store"})
+        return json_response(permissions_of(self._ctx, request), headers={"Cache-Control": "no-store"})
 
     async def act(self, request: Request) -> Response:
         scope = request.scope
@@ -297,7 +297,8 @@ class LabRoutes:
     async def record(self, request: Request) -> Response:
         self._shares.take(request.scope)
         wish = await request.json(RecordRequest)
-        recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds)
+        steps_max = None if self._shares.is_admin(request.scope) else VISITORS_STEPS_MAX
+        recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds, steps_max)
         return await self._workshop.keep(request.scope, jobs.make, recording)
 
     async def recordings(self, request: Request) -> Response:

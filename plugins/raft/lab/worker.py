@@ -89,7 +89,7 @@ class Worker:
             await self._stop()
             # In a session of its own, Ctrl-C reaches only the host. The process ends when its input closes.
             self._process = await trio.lowlevel.open_process(
-                [sys.executable, "-P", "-m", f"{__package__}.jobs"],
+                [sys.executable, "-P", "-m", f"{__package__}.worker_main"],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 start_new_session=True,

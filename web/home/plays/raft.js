@@ -27,8 +27,13 @@ export async function set(place, tell) {
   function playWhenWhole() {
     const found = failoverIn(frames);
     if (!isOver || found === null || (frames.at(-1)?.t ?? 0) < found.elected + TAIL_MS) return;
+    playOrSkip(found);
+  }
+
+  /** @param {{killed: number, elected: number} | null} found */
+  function playOrSkip(found) {
     stream?.close();
-    if (matchMedia("(prefers-reduced-motion: reduce)").matches) tell(2);
+    if (found === null || matchMedia("(prefers-reduced-motion: reduce)").matches) tell(2);
     else play(found);
   }
 
@@ -79,9 +84,13 @@ export async function set(place, tell) {
           onState: ({ name }) => name === "waiting" && resolve(),
         });
       }),
-    show: () => {
+    show: ({ replay }) => {
       isOver = true;
-      playWhenWhole();
+      if (replay === undefined) return playWhenWhole();
+      // The proof ran on nodes of the visitor's own, so the shared lab's stream has seen nothing.
+      ({ state: first, frames } = replay);
+      playOrSkip(failoverIn(frames));
     },
+    stop: () => stream?.close(),
   };
 }

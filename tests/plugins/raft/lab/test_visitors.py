@@ -16,7 +16,7 @@ from host.api import HttpProblem
 from host.testing import running_host
 from plugins.raft.lab import visitor_archive, visitor_faults, visitor_keys, workshop
 from plugins.raft.lab.lessons import figure_8
-from plugins.raft.lab.recording import MARK, Step, encode_recording
+from plugins.raft.lab.recording import MARK, Recorder, Step, encode_recording
 from plugins.raft.lab.visitor_archive import VisitorArchive
 from plugins.raft.lab.worker import Limits, OverLimit, Worker
 from tests.plugins.raft.lab.test_routes import API, AWAY, PATIENT
@@ -71,7 +71,8 @@ def with_marks(count: int) -> bytes:
 
 async def test_visitor_of_a_closed_lab_gets_the_proof_on_nodes_of_its_own(tmp_path: Path) -> None:
     async with public_lab(tmp_path) as (admin, visitor, _):
-        assert (await visitor.get("/permissions")).json() == {"may_break": False, "is_admin": False, "actions": []}
+        nothing = {"may_break": False, "is_admin": False, "actions": [], "has_token": True}
+        assert (await visitor.get("/permissions")).json() == nothing
         assert {"reset", "kill", "topology"} <= set((await admin.get("/permissions")).json()["actions"])
         assert (await act(visitor, "kill", node=1)).status_code == 401
         proof = (await visitor.post("/failover", json={})).json()
@@ -218,6 +219,14 @@ async def test_worker_ends_what_never_returns_and_leaves_no_process() -> None:
         nursery.cancel_scope.cancel()
     with pytest.raises(ProcessLookupError):
         os.kill(pid, 0)
+
+
+def test_export_of_a_busy_lab_keeps_the_newest_steps_that_fit() -> None:
+    recorder = Recorder(30)
+    for at_us in range(3):
+        recorder.begin(at_us, {}, {})
+        recorder.add(Step(MARK, at_us, 0, 0, b"{}"), None)
+    assert [step.at_us for step in recorder.export(3, 30, steps_max=2).steps] == [1, 2]
 
 
 def test_visitor_evicts_only_own_recordings_and_all_have_a_limit(
