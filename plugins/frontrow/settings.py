@@ -113,7 +113,7 @@ class Settings(BaseModel):
 
     buyers_max: int = Field(100_000, ge=1, le=100_000, description="The most buyers in all running stampedes together.")
     seats_max: int = Field(1000, ge=1, le=1000, description="Seats in one stampede.")
-    runs_at_once_max: int = Field(2, ge=1, le=16, description="Stampedes at one time; more are answered 429.")
+    runs_at_once_max: int = Field(2, ge=1, le=16, description="Administrators' stampedes at one time; more get 429.")
     run_timeout: Duration = Field(120.0, gt=0, description="The longest that a stampede may take.")
     runs_kept: int = Field(200, ge=1, le=100_000, description="Runs kept with their history; older ones are deleted.")
     progress_interval: Duration = Field(0.05, gt=0, description="How often a watched stampede reports.")

@@ -103,7 +103,7 @@ function showRun(run) {
   picture.show(run, { play: true });
   outcome.show(run, { ticking: true });
   setPhase("done", `${WORDS[run.verdict ?? "unknown"]}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}.${faultWords(run)}`);
-  phase.scrollIntoView({ block: "nearest" });
+  phase.parentElement?.scrollIntoView({ block: "nearest" });
   const list = /** @type {HTMLElement} */ (document.getElementById("run-list"));
   list.prepend(runRow(run));
   while (list.children.length > RUNS_SHOWN_MAX) list.lastElementChild?.remove();
