@@ -28,26 +28,36 @@ if (document.querySelector("host-score") !== null) void retryImport(() => import
 
 /** Those that are wanted and not set up yet. @type {Set<HTMLElement>} */
 const waiting = new Set();
+/** The state of each plugin, once the host has sent it. @type {Map<string, string> | undefined} */
+let states;
 for (const section of document.querySelectorAll("[data-demo], [data-figure]")) {
   if (!(section instanceof HTMLElement) || section.querySelector("[data-said]") === null) continue;
-  void wanted([section]).then(() => waiting.add(section));
+  void wanted([section]).then(() => {
+    waiting.add(section);
+    beginWaiting();
+  });
 }
 
 follow({
   onOverview: ({ host }) => {
-    const states = new Map(host.plugins.map(({ name, state }) => [name, state]));
-    for (const section of [...waiting]) {
-      const plugin = section.dataset.plugin ?? "";
-      const state = states.get(plugin) ?? "gone";
-      if (!RUNNING.has(state)) {
-        write(saidIn(section), `${plugin} is ${state}: this can be run once it is ready.`);
-        continue;
-      }
-      waiting.delete(section);
-      void begin(section);
-    }
+    states = new Map(host.plugins.map(({ name, state }) => [name, state]));
+    beginWaiting();
   },
 });
+
+function beginWaiting() {
+  if (states === undefined) return;
+  for (const section of [...waiting]) {
+    const plugin = section.dataset.plugin ?? "";
+    const state = states.get(plugin) ?? "gone";
+    if (!RUNNING.has(state)) {
+      write(saidIn(section), `${plugin} is ${state}: this can be run once it is ready.`);
+      continue;
+    }
+    waiting.delete(section);
+    void begin(section);
+  }
+}
 
 /** @param {HTMLElement} section */
 async function begin(section) {

@@ -11,6 +11,8 @@ const RECORDING = "/writing/recordings/frontrow-strategies.json";
 const STRATEGIES = 8;
 /** One strategy may take so long before the next report. */
 const SILENCE_MS = 60_000;
+/** A visitor waits in line for up to 30 s before the comparison begins. */
+const TURN_MS = 45_000;
 
 export class Comparison {
   #form = one("#compare", HTMLFormElement);
@@ -46,10 +48,10 @@ export class Comparison {
   async #run() {
     // A disabled button would lose the keyboard's focus.
     this.#button.setAttribute("aria-disabled", "true");
-    write(this.#words, "Drawing the arrivals …");
+    write(this.#words, "Waiting for the comparison to begin …");
     const wish = Object.fromEntries([...new FormData(this.#form)].map(([name, value]) => [name, Number(value)]));
     try {
-      const { data } = await requestJson(URL, { method: "POST", body: wish });
+      const { data } = await requestJson(URL, { method: "POST", body: wish, timeout_ms: TURN_MS });
       for (const row of this.#body.rows) row.dataset.stale = "yes";
       this.#onLive();
       await this.#follow(data.comparison_id);

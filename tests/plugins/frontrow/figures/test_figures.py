@@ -12,6 +12,7 @@ from plugins.frontrow.figures.lost_answer import claim
 from plugins.frontrow.figures.models import MOVES_MAX, ClaimRequest, SaleRequest
 from plugins.frontrow.figures.scratch import Scratch, create_scratch
 from plugins.frontrow.figures.two_buyers import sell
+from plugins.frontrow.stampede.strategies.comparison import STRATEGIES
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.recordings.frontrow import FIGURES, RECORDINGS
 
@@ -138,3 +139,8 @@ async def test_eager_visitor_fills_only_their_own_places(postgres_url, redis_url
         for address in ["203.0.113.1"] * (routes.PLACES + 1) + ["203.0.113.2"]:
             nursery.start_soon(press, address)
     assert sorted(answers) == [("203.0.113.1", 200)] * routes.PLACES + [("203.0.113.1", 429), ("203.0.113.2", 200)]
+
+
+def test_recorded_comparison_has_the_strategies_of_today():
+    [recorded] = (each.stored()["strategies"] for each in RECORDINGS if not each.is_deterministic)
+    assert [(each["title"], each["idea"]) for each in recorded] == [(each.title, each.idea) for each in STRATEGIES]
