@@ -18,6 +18,8 @@ from host.http.rate_limits import SECOND_NS
 
 SHARE_MS: Final = RateLimit(per_s=100, burst=40_000)
 """A visitor's running time in milliseconds: 40 seconds at once, and then a tenth of the time."""
+CHARGE_MAX_MS: Final = 5_000
+"""The most that one request is charged. One that takes longer met a busy machine, which is not this visitor's fault."""
 WAITING_MAX: Final = 64
 WAIT_MAX_S: Final = 30.0
 _SOON: Final = {"Retry-After": "5"}
@@ -64,7 +66,7 @@ class Turns:
                 try:
                     yield
                 finally:
-                    self._used_ms.charge(scope, (trio.current_time() - began_s) * 1000)
+                    self._used_ms.charge(scope, min((trio.current_time() - began_s) * 1000, CHARGE_MAX_MS))
 
     @contextmanager
     def _place(self, visitor: str) -> Iterator[None]:

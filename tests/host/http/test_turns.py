@@ -56,6 +56,11 @@ async def test_eager_visitor_gets_a_tenth_of_the_time_after_the_burst(autojump_c
     assert 135 <= sum(done) <= 145
 
 
+async def test_visitor_is_not_locked_out_by_presses_that_a_busy_machine_made_slow(autojump_clock):
+    turns = proofs()
+    assert [await press(turns, visitor(1), 25) for _ in range(8)] == [None] * 8
+
+
 async def test_administrator_has_no_share_and_uses_up_nobody_elses(autojump_clock):
     turns, done = proofs(), []
     with trio.move_on_after(1001):
