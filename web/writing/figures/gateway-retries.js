@@ -8,9 +8,8 @@ export default async function (figure) {
   followChoices(figure, "retries", (run) => {
     figure.root.querySelectorAll(".load").forEach((chart, which) => {
       const { bars, retries, failed_requests } = run.loads[which];
-      chart.querySelectorAll("rect.retry").forEach((bar, at) => {
-        bar.setAttribute("height", bars[at][1]);
-      });
+      const lines = /** @type {number[][]} */ (bars).map(([first, retried], at) => `M${at}.5 ${first}v${retried}`);
+      one(".retry", SVGElement, chart).setAttribute("d", lines.join(""));
       write(one("[data-retries]", HTMLElement, chart), String(retries));
       write(one("[data-failed]", HTMLElement, chart), String(failed_requests));
     });
