@@ -73,7 +73,7 @@ if (proof !== null) {
 let stream = new Stream(`${API[source]}/events`, { onEvent: heard, onState: showLink });
 setInterval(() => showLink(stream.state), 1000);
 
-void wanted([...document.querySelectorAll(".break, budget-proof, gateway-playground, #client-code")]).then(async () => {
+void wanted([...document.querySelectorAll(".break, budget-proof, gateway-playground, #client-code")].filter((part) => part instanceof HTMLElement)).then(async () => {
   below = await retryImport(() => import("./below.js"));
   below.enable(RUNNING.has(pluginState));
   if (lastStatus !== null) below.show(lastStatus);
