@@ -113,7 +113,7 @@ class TestVisitorWhoMayOnlyWatch:
         )
 
         prove(page.locator("#proof"))
-        expect(page.locator("[data-sentence]")).to_contain_text("On nodes of your own")
+        expect(page.locator("[data-sentence]")).to_contain_text("took over from")
         expect(page.locator(".rewound")).to_have_text("Your own nodes, at 1/10 speed.")
 
         page.locator("#expert > summary").click()
@@ -122,6 +122,7 @@ class TestVisitorWhoMayOnlyWatch:
             expect(page.locator("#expert tab-set button:not([role=tab]):visible")).to_have_count(0)
         page.get_by_role("button", name="Simulate faults").click()
         expect(page.locator("#phase")).to_have_text("A recording.")
+        expect(page.locator("#replay-where")).not_to_contain_text("step 0 of")
 
     def test_signing_in_brings_the_buttons(self, open_page: Open) -> None:
         page = visit(open_page)

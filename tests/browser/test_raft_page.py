@@ -367,6 +367,7 @@ def test_a_restarted_host_is_noted_after_the_page_has_reconnected(open_page: Ope
     page.goto("/raft-lab#expert")
 
     expect(page.locator("#restarted")).to_be_visible()
+    expect(page.locator("#caption")).to_contain_text("Last seen:")
     expect(page.get_by_role("log", name="What happened")).to_contain_text("The host was restarted")
 
 

@@ -45,7 +45,7 @@ export class Deck {
     this.#offer("#quick-lesson", "Preparing the lesson …", async () => ({
       text: await watchRun({ lesson: "figure-8" }),
     }));
-    this.#offer("#quick-run", "Simulating …", async () => ({ text: await watchRun({ link: SIMULATED_RUN }) }));
+    this.#offer("#quick-run", "Simulating …", async () => ({ text: await watchRun({ link: SIMULATED_RUN }, true) }));
   }
 
   /** @param {number} node is killed, or restarted if it does not run */
@@ -111,12 +111,11 @@ export class Deck {
   async #prove() {
     const press = this.#presses;
     const { data } = await requestJson(`${API}/failover`, { method: "POST", body: {}, timeout_ms: PROOF_TIMEOUT_MS });
-    const isOwn = data.cluster === "own";
     if (press === this.#presses && data.term !== null) {
-      if (isOwn) this.#rewind.ownFailover(data.replay);
+      if (data.cluster === "own") this.#rewind.ownFailover(data.replay);
       else this.#rewind.failover(data.term);
     }
-    return { text: `${isOwn ? "On nodes of your own, " : ""}${OUTCOMES.raft?.(data)}`, verdict: data.verdict };
+    return { text: OUTCOMES.raft?.(data) ?? "", verdict: data.verdict };
   }
 
   async #write() {

@@ -79,7 +79,7 @@ export class Lab {
     const rest_s = heals_at === null || heals_at === undefined ? null : Math.max(0, Math.round((heals_at - this.#model.document.t) / 1000));
     write(one("#viewers", HTMLElement), `${counted(viewers, "page")} ${viewers === 1 ? "watches" : "watch"}.`);
     const kept = `${lost} of ${counted(acknowledged, "acknowledged write")} lost.`;
-    write(one("#heals", HTMLElement), rest_s === null ? kept : `Heals by itself in ${rest_s} s.`);
+    write(one("#heals", HTMLElement), rest_s === null ? kept : `Heals by itself in ${rest_s > 90 ? `${Math.round(rest_s / 60)} min` : `${rest_s} s`}.`);
   }
 
   /** @param {readonly import("./model.js").RaftEvent[]} events */

@@ -113,7 +113,7 @@ export class NodePanel {
     const faults = (/** @type {typeof PROCESS} */ list) =>
       list
         .filter(([, , , { action }]) => may(String(action)) && (!isAny || !NOT_FOR_LEADER.has(String(action))))
-        .map(([label, effect, lasts, body]) => ({ label, effect, lasts, url: ACTIONS, body: { ...body, node: this.#target } }));
+        .map(([label, effect, lasts, body]) => ({ label, effect, lasts: may("admin") || lasts === AT_ONCE ? lasts : "heals by itself", url: ACTIONS, body: { ...body, node: this.#target } }));
     const process = faults(isAny ? PROCESS : [...PROCESS, REMOVE]);
     one("#node-faults", FaultBar).offer(process, null);
     one("#disk-faults", FaultBar).offer(faults(DISK_AND_CLOCK), null);

@@ -106,6 +106,7 @@ function narrate(text, action) {
 async function replay(id) {
   const phase = one("#phase", HTMLElement);
   phase.textContent = "Loading the recording …";
+  write(one("#caption", HTMLElement), "");
   try {
     const { Replay } = await import("./replay.js");
     const { offerBranch } = await import("./branch.js");
@@ -128,6 +129,10 @@ async function replay(id) {
     await player.load(id);
     offerBranch(player, begin);
     begin();
+    if (new URLSearchParams(location.search).has("play")) {
+      one("#replay-speed", HTMLSelectElement).value = "0.25";
+      one("#replay-play", HTMLButtonElement).click();
+    }
   } catch (error) {
     phase.textContent = "The recording did not load.";
     showProblem(error);
@@ -157,7 +162,8 @@ function show() {
   ring.show(rewind.model ?? model);
   logs.show(rewind.model ?? model);
   checks.show(model.document.checks);
-  write(one("#caption", HTMLElement), situation(rewind.model ?? model));
+  const isCurrent = lab === null || rewind.model !== null || stage.dataset.link === "live";
+  write(one("#caption", HTMLElement), `${isCurrent ? "" : "Last seen: "}${situation(rewind.model ?? model)}`);
   const { latest } = (rewind.model ?? model).document;
   if (lab !== null && latest !== undefined) narrate(latest.text, latest.action ?? null);
   lab?.show();
@@ -177,6 +183,7 @@ function show() {
 /** @param {string} name of the connection's state */
 function linked(name) {
   if (stage.dataset.link !== name && name !== "live" && name !== "stale") ring.clear();
+  if (stage.dataset.link !== name) isDirty = true;
   stage.dataset.link = name;
   enable();
 }

@@ -103,7 +103,10 @@ export class Replay {
     this.#slider.max = String(data.frames.length);
     this.#showHash();
     this.#indexEvents();
-    this.#jump(0);
+    one("#replay", HTMLFieldSetElement).disabled = false;
+    // A lesson opens after its nodes have started, just before the first chapter.
+    const first = document.querySelector(".is-lesson") === null ? undefined : this.#chapters[0];
+    this.#jump(first === undefined ? 0 : this.#frameAt(first) - 1);
   }
 
   #showHash() {

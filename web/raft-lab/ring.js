@@ -36,6 +36,7 @@ export class RaftRing extends HTMLElement {
 
   connectedCallback() {
     this.setAttribute("role", "img");
+    if (!this.hasAttribute("aria-label")) this.setAttribute("aria-label", "The ring of nodes, still empty.");
     this.#svg.replaceChildren(this.#lines, this.#flights.group, this.#nodes);
     this.replaceChildren(this.#svg);
     this.#svg.addEventListener("click", (event) => this.#pressed(event));
