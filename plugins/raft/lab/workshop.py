@@ -88,8 +88,7 @@ class Workshop:
         """The file of the recording in a request's path. Raises HttpProblem 404, 429."""
         self._count_read(request.scope)
         name = request.params["id"]
-        found = await self._on_disk(self._visitor_archive.read, name)
-        return found or await self._on_disk(self._archive.read, name)
+        return await self._on_disk(lambda: self._visitor_archive.read(name) or self._archive.read(name))
 
     async def latest(self, scope: Scope) -> list[dict[str, Any]]:
         """List recordings, newest first. A visitor sees the site's and its own, an administrator all."""

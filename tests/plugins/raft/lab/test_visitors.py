@@ -174,6 +174,7 @@ async def test_each_visitor_has_a_share_and_the_administrator_none(tmp_path: Pat
         assert [(await act(http, "heal")).status_code for http in (second, admin, admin, admin)] == [200] * 4
 
 
+@pytest.mark.slow
 async def test_visitors_recordings_work_and_replace_nobodys(tmp_path: Path) -> None:
     async with public_lab(tmp_path) as (_, eager, second):
         lesson = (await second.post("/runs", json={"lesson": "figure-8"})).json()["id"]
