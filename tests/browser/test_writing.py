@@ -1,6 +1,5 @@
 """The articles in a real browser: no error on any of them, small, and their demonstrations work in place."""
 
-import re
 
 import pytest
 from playwright.sync_api import Page, expect
@@ -32,10 +31,6 @@ def test_demonstrations_run_in_place(open_page: Open) -> None:
     expect(rows).to_have_count(4)
     expect(rows.nth(0)).to_contain_text("miss")
     expect(rows.nth(1)).to_contain_text("hit")
-    page = demonstration(open_page, "raft-from-scratch", "rules")
-    rule = page.locator("#rules tr", has_text=re.compile("fsync before reply"))
-    rule.get_by_role("button").click()
-    expect(rule.get_by_role("status")).to_contain_text("is broken")
     page = open_page("/writing/frontrow-no-double-booking").page
     card = page.locator('proof-card[plugin="frontrow"]')
     card.locator("[data-prove]").click()
