@@ -7,7 +7,9 @@ WEB = Path(__file__).parents[2] / "web"
 RULE = re.compile(r"([^{}]+)\{([^{}]*)\}")
 COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 DASHES = re.compile(r"\b(dashed|dotted|stroke-dasharray:(?! none))")
-FAULT = re.compile(r"fault|fail|down|dead|cut|lost|refused|network|split|half_open|link-odd|life-dashed|diagram \.dashed")
+FAULT = re.compile(
+    r"fault|fail|down|dead|cut|lost|refused|network|split|half_open|link-odd|life-dashed|diagram \.dashed"
+)
 """The words by which selectors name a fault. The last three are a bad link, a degraded plugin and a failure's path."""
 
 
