@@ -1,6 +1,5 @@
 """The articles in a real browser: no error on any of them, small, and their demonstrations work in place."""
 
-
 import pytest
 from playwright.sync_api import Page, expect
 

@@ -4,7 +4,6 @@ import "/assets/components/proof-card.js";
 import { one, write } from "/assets/dom.js";
 import { explain } from "/assets/fetch.js";
 import "/assets/host-figures.js";
-import { fromPlugin } from "/assets/from-plugin.js";
 import { follow } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 
@@ -15,10 +14,6 @@ import { retryImport, wanted } from "/assets/wanted.js";
 
 /** @type {Record<string, Demo>} */
 const DEMOS = {
-  rules: async (_, say) => {
-    const { showRules } = await fromPlugin("/raft-lab/rules.js");
-    await showRules((/** @type {unknown} */ error) => say(inWords(error)));
-  },
   cache: async (section, say) => (await import("./ask.js")).ask(section, say),
   crash: async (section, say) => (await import("./crash.js")).crash(section, say),
 };

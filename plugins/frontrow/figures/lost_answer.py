@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.figures.models import ClaimMove, ClaimRequest, Outcome, Step, Verdict, Who
+from plugins.frontrow.figures.models import ClaimMove, ClaimMoves, FigureOutcome, FigureStep, Verdict, Who
 from plugins.frontrow.figures.scratch import SETTINGS, Scratch
 from plugins.frontrow.seats.box_office import BOOKED, SOLD, UNKNOWN, BoxOffice, new_nonce
 from plugins.frontrow.seats.claims import SeatClaims
@@ -36,10 +36,10 @@ class _Network:
         return self.rows
 
 
-async def claim(scratch: Scratch, wanted: ClaimRequest) -> Outcome:
+async def claim(scratch: Scratch, wanted: ClaimMoves) -> FigureOutcome:
     """Carry out the moves. The buyers have no holds, as when Redis is away, so that Postgres alone decides."""
     told: dict[Who, str] = {"ada": "", "ben": ""}
-    steps: list[Step] = []
+    steps: list[FigureStep] = []
     first_id, losses = str(uuid.uuid4()), 0
     for move in wanted.moves:
         if move not in _offers(told, losses):
@@ -62,7 +62,7 @@ async def claim(scratch: Scratch, wanted: ClaimRequest) -> Outcome:
         losses += move in _LOSSES
     sold_to = await scratch.sold_to()
     verdict, summary = _judge(told, sold_to)
-    return Outcome(
+    return FigureOutcome(
         strategy=wanted.strategy,
         moves=list(wanted.moves),
         steps=steps,
@@ -84,14 +84,14 @@ def _offers(told: dict[Who, str], losses: int) -> dict[str, str]:
     return offers
 
 
-def _steps(who: Who, words: str, rows: int | None, told: str) -> list[Step]:
+def _steps(who: Who, words: str, rows: int | None, told: str) -> list[FigureStep]:
     if rows is None:
-        return [Step(who=who, text=words), Step(who="network", text="The claim is lost")]
-    sent = Step(who=who, text=f"{words}: {'1 row' if rows else '0 rows'}")
+        return [FigureStep(who=who, text=words), FigureStep(who="network", text="The claim is lost")]
+    sent = FigureStep(who=who, text=f"{words}: {'1 row' if rows else '0 rows'}")
     if told == UNKNOWN:
-        return [sent, Step(who="network", text="The answer is lost")]
+        return [sent, FigureStep(who="network", text="The answer is lost")]
     if told == BOOKED and not rows:
-        return [sent, Step(who=who, text="Ada finds booking 1")]
+        return [sent, FigureStep(who=who, text="Ada finds booking 1")]
     return [sent]
 
 

@@ -15,33 +15,33 @@ ClaimMove = Literal["answered", "request_lost", "answer_lost", "ben"]
 Verdict = Literal["open", "holds", "broke"]
 
 
-class SaleRequest(StrictBody):
+class SaleMoves(StrictBody):
     """A buyer's name lets that buyer take the next step, if one is left. `flush` makes Redis forget the seat."""
 
     strategy: Literal["naive", "redis_only", "two_layers"]
     moves: list[SaleMove] = Field(max_length=MOVES_MAX)
 
 
-class ClaimRequest(StrictBody):
+class ClaimMoves(StrictBody):
     """What the network does to each of Ada's claims, and when Ben claims. `strategy` is the booking id of a retry."""
 
     strategy: Literal["new_id", "same_id"]
     moves: list[ClaimMove] = Field(max_length=MOVES_MAX)
 
 
-class Step(BaseModel):
+class FigureStep(BaseModel):
     """A move that had an effect."""
 
     who: Who | Literal["network", "redis"]
     text: str
 
 
-class Outcome(BaseModel):
+class FigureOutcome(BaseModel):
     """The state after the last move. `redis` and `sold_to` are read from the servers."""
 
     strategy: str
     moves: list[str]
-    steps: list[Step]
+    steps: list[FigureStep]
     buyers: dict[Who, str] = Field(description="What each buyer knows.")
     redis: str
     sold_to: list[str]

@@ -18,7 +18,7 @@ from host.api import (
     json_response,
 )
 from plugins.frontrow.figures.lost_answer import claim
-from plugins.frontrow.figures.models import ClaimRequest, Outcome, SaleRequest
+from plugins.frontrow.figures.models import ClaimMoves, FigureOutcome, SaleMoves
 from plugins.frontrow.figures.scratch import Scratch, open_scratch
 from plugins.frontrow.figures.two_buyers import sell
 
@@ -26,28 +26,28 @@ FIGURES: Final = "/api/frontrow/figures"
 RUN_TIMEOUT_S: Final = 5.0
 PLACES: Final = 4
 """Runs of one address that may wait at a time. Several readers may share an address."""
-_ANSWERS: Final[dict[int, str | type[Outcome]]] = {
-    200: Outcome,
+_ANSWERS: Final[dict[int, str | type[FigureOutcome]]] = {
+    200: FigureOutcome,
     404: "The demo is switched off",
     422: "An unknown move, or too many",
     429: "Too many runs from your address",
     503: "Postgres or Redis is away",
 }
-_Wanted = TypeVar("_Wanted", SaleRequest, ClaimRequest)
+_Wanted = TypeVar("_Wanted", SaleMoves, ClaimMoves)
 
 OPERATIONS: Final = (
     Operation(
         "POST",
         f"{FIGURES}/sale",
         "Step two buyers through the sale of a scratch seat, for the article",
-        request=SaleRequest,
+        request=SaleMoves,
         responses=_ANSWERS,
     ),
     Operation(
         "POST",
         f"{FIGURES}/claim",
         "Claim a scratch seat over a network that loses messages, for the article",
-        request=ClaimRequest,
+        request=ClaimMoves,
         responses=_ANSWERS,
     ),
 )
@@ -67,13 +67,13 @@ class FigureRoutes:
         router.add("POST", f"{FIGURES}/claim", self.claim)
 
     async def sale(self, request: Request) -> Response:
-        return await self._run(request, sell, await request.json(SaleRequest))
+        return await self._run(request, sell, await request.json(SaleMoves))
 
     async def claim(self, request: Request) -> Response:
-        return await self._run(request, claim, await request.json(ClaimRequest))
+        return await self._run(request, claim, await request.json(ClaimMoves))
 
     async def _run(
-        self, request: Request, figure: Callable[[Scratch, _Wanted], Awaitable[Outcome]], wanted: _Wanted
+        self, request: Request, figure: Callable[[Scratch, _Wanted], Awaitable[FigureOutcome]], wanted: _Wanted
     ) -> Response:
         async with self._turns.take(request.scope):
             try:

@@ -11,7 +11,7 @@ import trio
 
 from host.api import ServiceUnavailable
 from plugins.frontrow.core.trace import SeatRequest
-from plugins.frontrow.figures.models import Outcome, SaleRequest, Step, Verdict, Who
+from plugins.frontrow.figures.models import FigureOutcome, FigureStep, SaleMoves, Verdict, Who
 from plugins.frontrow.figures.scratch import SETTINGS, STRATEGY, Scratch
 from plugins.frontrow.seats.box_office import BoxOffice
 from plugins.frontrow.seats.claims import SeatClaims
@@ -65,7 +65,7 @@ class _Buyer(Counter):
         return ("wants the seat", "may pay", "has paid")[self.steps]
 
 
-async def sell(scratch: Scratch, wanted: SaleRequest) -> Outcome:
+async def sell(scratch: Scratch, wanted: SaleMoves) -> FigureOutcome:
     """Carry out the moves. Errors of the servers come in an exception group."""
     sale = _Sale(scratch, wanted.strategy)
     async with trio.open_nursery() as nursery:
@@ -77,7 +77,7 @@ async def sell(scratch: Scratch, wanted: SaleRequest) -> Outcome:
         nursery.cancel_scope.cancel("the reader has made no more moves")
     sold_to = await scratch.sold_to()
     verdict, summary = sale.judge(sold_to)
-    return Outcome(
+    return FigureOutcome(
         strategy=wanted.strategy,
         moves=list(wanted.moves),
         steps=sale.steps,
@@ -98,7 +98,7 @@ class _Sale:
         self._flushes = 0
         self._meanings: dict[bytes | str | None, str] = {None: "not used" if strategy == "naive" else "no key"}
         self.redis = self._meanings[None]
-        self.steps: list[Step] = []
+        self.steps: list[FigureStep] = []
         self.buyers = {
             who: _Buyer(scratch.trial_id, STRATEGY, scratch.postgres, 0, trio.Semaphore(1)) for who in _BUYERS
         }
@@ -123,7 +123,7 @@ class _Sale:
         self._flushes += 1
         await self._scratch.forget()
         self.redis = self._meanings[await self._scratch.redis_value()]
-        self.steps.append(Step(who="redis", text="Redis forgets the key"))
+        self.steps.append(FigureStep(who="redis", text="Redis forgets the key"))
 
     async def step(self, who: Who) -> None:
         buyer, statements = self.buyers[who], self._claims.statements_total
@@ -139,7 +139,7 @@ class _Sale:
         if self._strategy != "naive":
             # A hold's value is random. A new one can only come from this step.
             self.redis = self._meanings.setdefault(await self._scratch.redis_value(), meaning)
-        self.steps.append(Step(who=who, text=f"{who.title()} {self._what_happened(buyer, has_claimed)}"))
+        self.steps.append(FigureStep(who=who, text=f"{who.title()} {self._what_happened(buyer, has_claimed)}"))
 
     def _what_happened(self, buyer: _Buyer, has_claimed: bool) -> str:
         if buyer.steps == 1 and self._strategy == "naive":

@@ -9,7 +9,7 @@ import trio
 from host.api import HttpProblem, OutcomeUnknown
 from plugins.frontrow.figures import routes
 from plugins.frontrow.figures.lost_answer import claim
-from plugins.frontrow.figures.models import MOVES_MAX, ClaimRequest, SaleRequest
+from plugins.frontrow.figures.models import MOVES_MAX, ClaimMoves, SaleMoves
 from plugins.frontrow.figures.scratch import Scratch, create_scratch
 from plugins.frontrow.figures.two_buyers import sell
 from plugins.frontrow.stampede.strategies.comparison import STRATEGIES
@@ -87,9 +87,9 @@ async def test_recordings_equal_a_new_run_which_leaves_nothing_behind(front_row,
 
 async def test_one_transaction_shows_the_same_as_statements_that_each_commit(front_row, client):
     for route, figure, wanted in (
-        ("sale", sell, SaleRequest(strategy="naive", moves=["ada", "ben"] * 3)),
-        ("sale", sell, SaleRequest(strategy="two_layers", moves=["ada", "flush", *["ben"] * 3, "ada", "ada"])),
-        ("claim", claim, ClaimRequest(strategy="same_id", moves=["answer_lost", "ben", "answer_lost", "answered"])),
+        ("sale", sell, SaleMoves(strategy="naive", moves=["ada", "ben"] * 3)),
+        ("sale", sell, SaleMoves(strategy="two_layers", moves=["ada", "flush", *["ben"] * 3, "ada", "ada"])),
+        ("claim", claim, ClaimMoves(strategy="same_id", moves=["answer_lost", "ben", "answer_lost", "answered"])),
     ):
         committed = await figure(await create_scratch(front_row.ctx.postgres, front_row.ctx.redis, "test"), wanted)
         assert (await post(client, route, wanted.strategy, wanted.moves)).json() == committed.model_dump()
