@@ -54,7 +54,7 @@ export class StampedeForm {
       isValid &&= message === "";
       values[name] = field.value === "" ? null : Number(field.value);
     }
-    return isValid ? /** @type {Wish} */ (values) : null;
+    return isValid ? /** @type {Omit<Wish, "fault">} */ (values) : null;
   }
 
   /** @param {Wish} wish is put into the fields */

@@ -17,13 +17,16 @@ if TYPE_CHECKING:
 
 AT_ONCE_MAX: Final = 100
 INTERVAL_S: Final = 10.0
+QUIET_S: Final = 300.0
+"""How long an order must be unchanged. Until then the provider may still be reporting its payment."""
 
 # An order that is under way ends by itself, and is deleted then. Rows are locked as in a refund: the order first.
 _NEXT: Final = """
 SELECT sale.id::text, sale.event_id, sale.hold_nonce
   FROM frontrow.demo_sales AS sale JOIN frontrow.events AS event ON event.id = sale.event_id AND event.is_sample
  WHERE sale.created_at < clock_timestamp() - make_interval(secs => %s)
-   AND NOT EXISTS (SELECT FROM frontrow.orders WHERE id = sale.id AND state <> ALL(%s))
+   AND NOT EXISTS (SELECT FROM frontrow.orders WHERE id = sale.id
+                      AND (state <> ALL(%s) OR changed_at > clock_timestamp() - make_interval(secs => %s)))
  ORDER BY sale.created_at LIMIT 1 FOR UPDATE OF sale SKIP LOCKED
 """
 _LOCK: Final = (
@@ -66,7 +69,7 @@ class DemoReset:
     async def _delete_one(self) -> Hold | None:
         """Returns the places that the sale still had, or None if no sale is due."""
         async with self._postgres.transaction() as connection:
-            due = await (await connection.execute(_NEXT, [DEMO_SALE_S, list(FINAL)])).fetchone()
+            due = await (await connection.execute(_NEXT, [DEMO_SALE_S, list(FINAL), QUIET_S])).fetchone()
             if due is None:
                 return None
             sale_id, event_id, nonce = due

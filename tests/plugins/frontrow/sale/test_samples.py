@@ -9,11 +9,14 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.orders.demo_reset import DemoReset
 from plugins.frontrow.sale.sample_shares import PLACES_MAX
 from plugins.frontrow.sale.samples import sample_venue
-from tests.plugins.frontrow.conftest import open_front_row
+from tests.plugins.frontrow.conftest import eventually, open_front_row
 from tests.plugins.frontrow.visitors import client_of, only_loopback
 
 OPENING_NIGHT = 1
 AGE = "UPDATE frontrow.demo_sales SET created_at = created_at - interval '31 minutes'"
+ALL_REPORTED = """
+SELECT bool_and((SELECT count(*) FROM frontrow.payment_events WHERE order_id = orders.id) >= 2) FROM frontrow.orders
+"""
 TABLES = "SELECT tablename FROM pg_tables WHERE schemaname = 'frontrow' AND tablename NOT IN ('audits', 'relay_turn')"
 
 
@@ -67,7 +70,12 @@ async def rows(site):
 
 
 async def reset(site):
-    await site.ctx.postgres.execute(AGE)
+    postgres = site.ctx.postgres
+    await eventually(lambda: postgres.fetch_value(ALL_REPORTED))
+    await postgres.execute(AGE)
+    await DemoReset(postgres, site.sale.hold_service).delete_due()
+    assert await postgres.fetch_value("SELECT count(*) FROM frontrow.orders WHERE frontrow.is_demo(id)") > 1
+    await postgres.execute("UPDATE frontrow.orders SET changed_at = changed_at - interval '31 minutes'")
     async with trio.open_nursery() as nursery:
         for _ in range(3):
             nursery.start_soon(DemoReset(site.ctx.postgres, site.sale.hold_service).delete_due)

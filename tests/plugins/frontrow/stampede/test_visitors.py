@@ -7,6 +7,7 @@ import trio
 
 from plugins.frontrow.stampede.demo.faults import DEMO_FAULTS
 from plugins.frontrow.stampede.run_store import VISITORS_RUNS_KEPT
+from tests.needs import missing
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.visitors import client_of, only_loopback
 
@@ -61,6 +62,8 @@ async def test_visitor_pushes_out_only_their_own_runs(site):
 
 @pytest.mark.parametrize("fault", DEMO_FAULTS)
 async def test_fault_strikes_its_run_and_nothing_else(site, fault):
+    if fault not in site.stampede.demos.faults:
+        missing("there is no redis-server on the PATH: apt install redis-server")
     redis, postgres, office = site.ctx.redis, site.ctx.postgres, site.seats.box_office
     await redis.set("a real hold", "stays")
     server = (await redis.info("server"))["run_id"]
