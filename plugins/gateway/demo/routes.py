@@ -20,6 +20,8 @@ from host.api import (
 from plugins.gateway.admin.inner_client import CHAT
 from plugins.gateway.admin.proof import ProofRequest
 from plugins.gateway.admin.routes import BASE, NO_PROVIDER, require_demo
+from plugins.gateway.api.http_input import headers_by_name, media_type
+from plugins.gateway.api.operations import ERRORS
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.demo.budget_proof import PATH as BUDGET_PROOF
 from plugins.gateway.demo.budget_proof import BudgetProofRequest, prove_budget
@@ -62,7 +64,11 @@ DEMO_OPERATIONS: Final = (
         "POST",
         f"{DEMO}/chat/completions",
         "Ask your demo gateway, as at /v1/chat/completions",
-        responses={200: "The answer, or a stream of events", **_REFUSALS},
+        responses={
+            200: "The answer, or a stream of events",
+            **_REFUSALS,
+            **{status: ERRORS[status] for status in (400, 403, 429, 502, 503, 504)},
+        },
     ),
     Operation(
         "POST",
@@ -131,7 +137,10 @@ class DemoRoutes:
 
     async def chat(self, request: Request) -> None:
         """Answer a chat request."""
-        async with self.visits.using(self._admit(request)) as visit:
+        visitor = self._admit(request)
+        if not media_type(headers_by_name(request.scope["headers"])).startswith(b"application/json"):
+            raise HttpProblem(415, "send the request as application/json")
+        async with self.visits.using(visitor) as visit:
             await self._shares.serve(visit.api, {**request.scope, "path": CHAT}, request.receive, request.send)
 
     async def set_fault(self, request: Request) -> Response:

@@ -78,7 +78,7 @@ class Visit:
     def _check_body(self, exchange: Exchange, body: dict[str, Any]) -> None:
         if exchange.model not in self._models:
             message = f"The model {exchange.model[:200]!r} does not exist in the demo. Try demo or simulated/story."
-            raise ApiError(404, "model_not_found", message, param="model")
+            raise ApiError(400, "model_not_found", message, param="model")
         self._shares.charge(exchange, body)
 
 

@@ -75,7 +75,7 @@ async def test_no_button_changes_the_real_gateway_or_reaches_its_providers(tmp_p
         said = [(each.headers["x-quartet-provider"], each.headers["x-quartet-cache"]) for each in answers]
         assert said == [("simulated-b", "miss"), ("simulated-b", "hit")]
         for model in ("a/m", "ab", "proof", "simulated/made-up"):
-            assert (await post(http, f"{DEMO}/chat/completions", question(model=model))).status_code == 404
+            assert (await post(http, f"{DEMO}/chat/completions", question(model=model))).status_code == 400
         assert await records(http) == before
         assert scripted.names == ["a"]
 
