@@ -12,7 +12,7 @@ SHOW: Final = Operation(
     "GET",
     "/api/liveboard/storage",
     "The storage in use, its limits, and the 100 largest boards and visitors.",
-    responses={200: "Bytes as they count towards the limits."},
+    responses={200: "Bytes as they count towards the limits.", 400: "The visitor is no address."},
     parameters=(
         {"name": "visitor", "in": "query", "description": "Only this address's boards.", "schema": {"type": "string"}},
     ),
