@@ -49,16 +49,36 @@ async def test_second_visitor_waits_for_one_press_of_an_eager_one(autojump_clock
         nursery.cancel_scope.cancel()
 
 
-async def test_eager_visitor_gets_a_tenth_of_the_time_after_the_burst(autojump_clock):
+async def test_eager_visitor_gets_a_fifth_of_the_time_in_all_lines_together(autojump_clock):
     done = []
     with trio.move_on_after(1000):
-        await keep_pressing(proofs(), visitor(1), 5, done)
-    assert 135 <= sum(done) <= 145
+        async with trio.open_nursery() as nursery:
+            for _ in range(4):
+                nursery.start_soon(keep_pressing, proofs(), visitor(1), 5, done)
+    assert 255 <= sum(done) <= 265
+
+
+async def test_visitor_works_in_one_line_at_a_time_and_keeps_nobody_waiting_in_the_others(autojump_clock):
+    first, second, apart = proofs(), proofs(), proofs(share_ms=RateLimit(per_s=1000, burst=10_000))
+    ended_at = {}
+
+    async def timed(name, turns, scope):
+        assert await press(turns, scope, 3) is None
+        ended_at[name] = trio.current_time()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(timed, "first", first, visitor(1))
+        await trio.sleep(0.5)
+        nursery.start_soon(timed, "second", second, visitor(1))
+        nursery.start_soon(timed, "apart", apart, visitor(1))
+        await trio.sleep(0.5)
+        nursery.start_soon(timed, "other visitor", second, visitor(2))
+    assert ended_at == {"first": 3, "apart": 3.5, "other visitor": 4, "second": 7}
 
 
 async def test_visitor_is_not_locked_out_by_presses_that_a_busy_machine_made_slow(autojump_clock):
     turns = proofs()
-    assert [await press(turns, visitor(1), 25) for _ in range(8)] == [None] * 8
+    assert [await press(turns, visitor(1), 25) for _ in range(12)] == [None] * 12
 
 
 async def test_administrator_has_no_share_and_uses_up_nobody_elses(autojump_clock):
