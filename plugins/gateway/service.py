@@ -11,6 +11,7 @@ import trio
 
 from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport
 from plugins.gateway.admin.dashboard import Dashboard
+from plugins.gateway.admin.proof import Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
 from plugins.gateway.admin.routes import AdminRoutes, require_demo
@@ -32,6 +33,7 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.demo.keyless import Keyless
 from plugins.gateway.demo.routes import DemoRoutes
+from plugins.gateway.demo.sandbox import SIMULATED as SIMULATED
 from plugins.gateway.demo.sandbox import simulated_providers
 from plugins.gateway.keys.admission import Admission
 from plugins.gateway.keys.limits import LocalLimits, SharedLimits
@@ -123,7 +125,9 @@ class Gateway:
         self.current = generation(settings, self._shared)
         self._retries_refused_before = 0
         self.keyless = Keyless(settings, self._shared, workers.below("keyless"), ctx.draining)
-        self.demo = DemoRoutes(ctx, lambda: self.settings)
+        self.demo = DemoRoutes(ctx, lambda: self.settings, self.admission.administrator)
+        self.proof = Proof(self._serve_real, self.simulated.get("proof-primary"))
+        """The failover proof in the real gateway, for programs that embed it. No route runs it."""
         connect = connect_directly if self.proxy is None else self.proxy.connect
         opener = SessionOpener(connect, lambda: self.settings.clocks.connect, self.telemetry.upstream_failed)
         self.realtime = Realtime(
@@ -140,7 +144,16 @@ class Gateway:
             self.keyed.add("POST", "/mcp", self.mcp.serve)
         stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current)
         self._dashboard = Dashboard(stats, PublicView(self.simulated), workers)
-        self.admin = AdminRoutes(ctx, self._dashboard, workers, self.store, self.keys, self.simulated)
+        self.admin = AdminRoutes(
+            ctx,
+            self._dashboard,
+            workers,
+            self.store,
+            None,
+            self.keys,
+            self.simulated,
+            self.keyless.sandbox.shared.store,
+        )
         self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin)
         router, is_admin = self.admin.router, self.admin.is_admin
         self.spend = SpendRoutes(ctx, self.keys, router, is_admin)
@@ -224,6 +237,9 @@ class Gateway:
     async def demo_refusal(self, scope: Scope, receive: Receive, send: Send) -> None:
         """An app for the paths of a demo that is off."""
         require_demo(self.settings)
+
+    def _serve_real(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
+        return self.current.api(scope, receive, send)
 
     def _bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None) -> None:
         if tenant != VISITORS:

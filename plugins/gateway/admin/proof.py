@@ -12,7 +12,7 @@ from typing import Annotated, Any, Final
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import ASGIApp
+from host.api import ASGIApp, HttpProblem
 from plugins.gateway.admin.inner_client import InnerClient
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
@@ -21,6 +21,7 @@ ROUTE: Final = "proof"
 STREAM_EVERY: Final = 4
 """Every Nth request is streamed."""
 KEPT_SAMPLES: Final = 10
+SIMULATED_OFF: Final = "the simulated providers are off: set plugins.gateway.simulated.enabled"
 _TEXT: Final = "the provider that answers this may die any moment"
 
 
@@ -46,16 +47,26 @@ class _Tally:
 
 
 class Proof:
-    """Runs the proof against `api`, whose route `ROUTE` begins with `primary`. One run at a time may use `primary`."""
+    """Runs the proof against `api`, whose route `ROUTE` begins with `primary`, one run at a time."""
 
-    def __init__(self, api: ASGIApp, primary: SimulatedProvider) -> None:
+    def __init__(self, api: ASGIApp, primary: SimulatedProvider | None) -> None:
         self.latest: dict[str, Any] | None = None
         self._api = api
         self._primary = primary
+        self._is_running = False
 
     async def run(self, request: ProofRequest) -> dict[str, Any]:
-        """Run it and return its result."""
+        """Run it and return its result.
+
+        Raises:
+            HttpProblem: 429 while another runs, 409 when the simulated providers are switched off.
+        """
         primary = self._primary
+        if primary is None:
+            raise HttpProblem(409, SIMULATED_OFF)
+        if self._is_running:
+            raise HttpProblem(429, "the proof is already running", headers={"Retry-After": "5"})
+        self._is_running = True
         began = trio.current_time()
         tally = _Tally()
         primary.heal()
@@ -67,6 +78,7 @@ class Proof:
                     nursery.start_soon(self._ask, number, tally)
         finally:
             primary.heal()
+            self._is_running = False
         self.latest = _result(request, tally, (trio.current_time() - began) * 1000)
         return self.latest
 

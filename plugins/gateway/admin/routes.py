@@ -6,6 +6,7 @@ from typing import Any, Final
 from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, changed
+from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyManager, NewKey
@@ -89,7 +90,7 @@ def require_demo(settings: Settings) -> None:
 
 
 class AdminRoutes:
-    """The handlers, over one run of the gateway."""
+    """The handlers, over one run of the gateway. The plugin passes no `proof`, because its demo has that route."""
 
     def __init__(
         self,
@@ -97,13 +98,17 @@ class AdminRoutes:
         dashboard: Dashboard,
         workers: Workers,
         store: Store,
+        proof: Proof | None,
         keys: KeyManager,
         simulated: dict[str, SimulatedProvider],
+        visitors_store: Store | None = None,
     ) -> None:
         self._ctx = ctx
         self._dashboard = dashboard
         self._workers = workers
         self._store = store
+        self._visitors_store = visitors_store
+        self._proof = proof
         self._keys = keys
         self._simulated = simulated
         workers.register("set_fault", self._set_fault)
@@ -112,6 +117,8 @@ class AdminRoutes:
         add = self.router.add
         add("GET", f"{BASE}/stats", self.stats)
         add("GET", f"{BASE}/events", self.events)
+        if proof is not None:
+            add("POST", f"{BASE}/proof", self.prove)
         add("POST", f"{BASE}/simulated/{{name}}/fault", self.set_fault)
         add("POST", f"{BASE}/heal", self.heal)
         add("POST", f"{BASE}/cache/clear", self.clear_cache)
@@ -156,6 +163,12 @@ class AdminRoutes:
         """Whether an administrator asks."""
         return self._ctx.is_admin(request.scope)
 
+    async def prove(self, request: Request) -> Response:
+        """Run the proof that was passed."""
+        if self._proof is None:
+            raise HttpProblem(404, "these routes have no proof")
+        return json_response(await self._proof.run(await request.json(ProofRequest)))
+
     async def set_fault(self, request: Request) -> Response:
         """Give a simulated provider a fault."""
         require_demo(self._ctx.config)
@@ -190,7 +203,7 @@ class AdminRoutes:
         return json_response({"forgotten": sum(await self._workers.call_all("clear_cache"))})
 
     async def _clear_memory(self) -> int:
-        return self._store.memory.clear()
+        return sum(store.memory.clear() for store in (self._store, self._visitors_store) if store is not None)
 
     async def list_keys(self, request: Request) -> Response:
         """The keys, never their texts."""

@@ -11,7 +11,6 @@ from typing import Any, Final
 import trio
 
 from host.api import Receive, Scope, Send
-from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.response_routes import VISITORS, Responses
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.config.settings import Settings
@@ -53,7 +52,7 @@ class Keyless:
         """Whether the real gateway would let this request in, but only to simulated models."""
         if TENANT in scope:
             return False
-        headers = headers_by_name(scope["headers"])
+        headers = dict(scope["headers"])
         try:
             return self._admission.identify(headers).is_open and not self._admission.may_spend(scope, headers)
         except ApiError:

@@ -18,7 +18,7 @@ from host.api import (
     json_response,
 )
 from plugins.gateway.admin.inner_client import CHAT
-from plugins.gateway.admin.proof import ProofRequest
+from plugins.gateway.admin.proof import SIMULATED_OFF, ProofRequest
 from plugins.gateway.admin.routes import BASE, NO_PROVIDER, require_demo
 from plugins.gateway.api.http_input import headers_by_name, media_type
 from plugins.gateway.api.operations import ERRORS
@@ -27,6 +27,7 @@ from plugins.gateway.demo.budget_proof import PATH as BUDGET_PROOF
 from plugins.gateway.demo.budget_proof import BudgetProofRequest, prove_budget
 from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import Visit, Visits
+from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.simulated.faults import Fault
 
 PROOF: Final = f"{BASE}/proof"
@@ -84,10 +85,10 @@ DEMO_OPERATIONS: Final = (
 class DemoRoutes:
     """The handlers. One worker must get all their requests, and `visits.run` must run."""
 
-    def __init__(self, ctx: PluginContext, settings: Callable[[], Settings]) -> None:
+    def __init__(self, ctx: PluginContext, settings: Callable[[], Settings], administrator: Administrator) -> None:
         self._ctx = ctx
         self._settings = settings
-        self._shares = Shares(ctx.is_admin)
+        self._shares = Shares(administrator.has_sent)
         self._turns = Turns("proofs", ctx.is_admin)
         self.visits = Visits(lambda: Visit(settings().simulated, self._shares, ctx.draining))
         self.router = Router()
@@ -168,7 +169,7 @@ class DemoRoutes:
         settings = self._settings()
         require_demo(settings)
         if not settings.has_demo:
-            raise HttpProblem(409, "the simulated providers are off: set plugins.gateway.simulated.enabled")
+            raise HttpProblem(409, SIMULATED_OFF)
         return client_in(request.scope)
 
     def _require_admin(self, request: Request, limit: str) -> None:

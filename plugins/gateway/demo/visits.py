@@ -5,6 +5,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from typing import Any, Final
 
+import structlog
 import trio
 
 from host.api import HttpProblem
@@ -23,12 +24,14 @@ from plugins.gateway.upstream.pipeline import Pipeline
 from plugins.gateway.workers import Workers
 
 VISITS_MAX: Final = 64
-"""At the limit, a newcomer replaces the visit that has been idle longest."""
+"""At the limit, a newcomer replaces the visit that has been idle longest, and a watched one last."""
 IDLE_MIN_S: Final = 5.0
 """A visit that was used this recently is not replaced."""
 KEPT_S: Final = 300.0
 """A visit ends when nobody has used or watched it for this long."""
 CACHE_BYTES_MAX: Final = 2**20
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
 class Visit:
@@ -129,10 +132,22 @@ class Visits:
     async def _serve(
         self, visitor: str, visit: Visit, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
-        async with trio.open_nursery() as nursery:
-            await nursery.start(visit.run)
-            self._visits[visitor] = visit
-            task_status.started()
+        has_started = False
+        try:
+            async with trio.open_nursery() as nursery:
+                await nursery.start(visit.run)
+                self._visits[visitor] = visit
+                has_started = True
+                task_status.started()
+        except Exception:
+            if not has_started:
+                raise
+            # A provider may find its port taken after a fault. That must not restart the real gateway.
+            log.exception("a demo gateway has failed, and its visitor gets a new one")
+        finally:
+            visit.ended.set()
+            if self._visits.get(visitor) is visit:
+                del self._visits[visitor]
 
     def _end_idlest(self) -> None:
         latest = trio.current_time() - IDLE_MIN_S
@@ -140,4 +155,4 @@ class Visits:
         if not idle:
             detail = f"{VISITS_MAX} other visitors are using the demo; try again in 5 s"
             raise HttpProblem(429, detail, headers={"Retry-After": "5"})
-        min(idle, key=lambda visit: visit.used_at).ended.set()
+        min(idle, key=lambda visit: (visit.viewers > 0, visit.used_at)).ended.set()

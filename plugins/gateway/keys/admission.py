@@ -12,19 +12,22 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final
 
-from host.api import HttpProblem, Scope
+from host.api import Scope
 from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.usage import NANO
+from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.providers.targets import Route
 
 PREFIX: Final = "sk-quartet-"
 """How the text of a key begins that was made at run time."""
 TENANT: Final = "quartet.gateway.tenant"
 """In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
+_MAY_SPEND: Final = "quartet.gateway.may_spend"
+"""In the scope of a request that was found to be the administrator's, so that it is checked only once."""
 NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
 NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
@@ -121,7 +124,7 @@ class Admission:
         teams: Mapping[str, TeamSettings] | None = None,
         open_tenant: str = "",
     ) -> None:
-        self._authorize = authorize
+        self.administrator = Administrator(authorize)
         self._mark = mark
         self._has_had_keys = mark is not None and mark.exists()
         self._require_keys = require_keys
@@ -219,7 +222,7 @@ class Admission:
                 raise ApiError(401, "invalid_api_key", f"The key {tenant} was revoked, or it has expired")
             return named
         shown = _shown(headers)
-        key = self._by_digest.get(_digest(shown)) if shown else None
+        key = self._by_digest.get(_digest(shown)) if shown and self._by_digest else None
         if self.awaits_stored_keys and (key is None or key.needs_reservations or (key.team_name and key.team is None)):
             raise ApiError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
         if key is None and not self.needs_keys and not shown.startswith(PREFIX.encode()):
@@ -271,16 +274,15 @@ class Admission:
 
     def check_spender(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
         """Like `may_spend`, but raises `ApiError` 401 or 403."""
-        if TENANT in scope:
+        if _MAY_SPEND in scope or TENANT in scope:
             return
         if _is_foreign_page(headers):
             # Any site could have its visitors' browsers spend this machine's money.
             raise ApiError(403, "key_required", "Pages of other sites need a key of this gateway: configure one")
-        try:
-            self._authorize(scope)
-        except HttpProblem:
+        if not self.administrator.has_sent(scope):
             message = "This gateway has no keys configured, so only its administrator may use real providers"
-            raise ApiError(401, "key_required", message) from None
+            raise ApiError(401, "key_required", message)
+        scope[_MAY_SPEND] = True
 
 
 def key_of(name: str, settings: KeySettings, digest: bytes) -> Key:

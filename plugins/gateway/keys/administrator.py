@@ -1,0 +1,42 @@
+"""Recognises the administrator among requests whose `Authorization` header may hold any text.
+
+A client that cannot do without a key sends the same placeholder with each request. The host counts every wrong token as
+a guess, but a repetition tells its sender nothing new. So each text is shown to the host until it was found wrong once.
+"""
+
+import hashlib
+from collections import OrderedDict
+from collections.abc import Callable
+from typing import Final
+
+from host.api import HttpProblem, Scope
+
+WRONG_TOKENS_MAX: Final = 4096
+"""The oldest is forgotten beyond this, and counts as a guess again."""
+
+
+class Administrator:
+    """`authorize` is the host's check, whose token stays the same while the host runs."""
+
+    def __init__(self, authorize: Callable[[Scope], None]) -> None:
+        self._authorize = authorize
+        self._wrong: OrderedDict[bytes, None] = OrderedDict()
+
+    def has_sent(self, scope: Scope) -> bool:
+        """Whether this is the administrator's request."""
+        if self._wrong and _digest(scope) in self._wrong:
+            return False
+        try:
+            self._authorize(scope)
+        except HttpProblem as problem:
+            # Only this refusal says that the text was compared. After a 429 it may be the right one.
+            if problem.status == 403 and "WWW-Authenticate" in problem.headers:
+                self._wrong[_digest(scope)] = None
+                if len(self._wrong) > WRONG_TOKENS_MAX:
+                    self._wrong.popitem(last=False)
+            return False
+        return True
+
+
+def _digest(scope: Scope) -> bytes:
+    return hashlib.sha256(dict(scope["headers"]).get(b"authorization", b"")).digest()
