@@ -6,19 +6,17 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Figure, PluginContext, RateLimit, Router
+from host.api import Figure, PluginContext, Router
 from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
+from plugins.raft.lab.archive import Archive
 from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.cluster import Cluster
 from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.operate import Operator
 from plugins.raft.lab.routes import API, LabRoutes
 from plugins.raft.lab.rule_routes import RuleRoutes
-from plugins.raft.lab.shares import Shares
 from plugins.raft.lab.topologies import Player
-from plugins.raft.lab.visitors import Visitors
-from plugins.raft.lab.workshop import Workshop
 from plugins.raft.settings import Settings
 
 KEEP_INTERVAL_S: Final = 1.0
@@ -37,14 +35,13 @@ class RaftLab:
         self.store = LabStore(self.cluster, settings.request_timeout)
         self.operator = Operator(self.cluster, self.store, settings.request_timeout)
         self.player = Player(self.cluster, self.operator)
-        shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst))
-        self.visitors = Visitors(ctx, self.operator, self.store, shares)
-        self.workshop = Workshop(ctx.data_dir / "recordings", settings.recordings_kept, shares)
-        self.routes = LabRoutes(ctx, self.operator, self.player, shares, self.visitors, self.workshop)
+        archive = Archive(ctx.data_dir / "recordings", settings.recordings_kept)
+        self.routes = LabRoutes(ctx, self.cluster, self.operator, self.store, self.player, archive)
+        self.visitors, self.workshop = self.routes.visitors, self.routes.workshop
         self.router = Router()
         self.routes.add_to(self.router)
-        KvRoutes(self.store, f"{API}/kv", self.routes.admit, shares.take).add_to(self.router)
-        RuleRoutes(f"{API}/rules", shares, self.workshop).add_to(self.router)
+        KvRoutes(self.store, f"{API}/kv", self.routes.admit, self.routes.shares.take).add_to(self.router)
+        RuleRoutes(f"{API}/rules", workshop=self.workshop).add_to(self.router)
         FigureRoutes(ctx.is_admin).add_to(self.router)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-from pydantic_core import to_json
+from pydantic_core import PydanticSerializationError, to_json
 
 from host.api import HttpProblem
 from plugins.raft.lab.archive import summary_of
@@ -77,3 +77,5 @@ def _refusing() -> Iterator[None]:
         yield
     except (NotFrozen, Impossible) as error:
         raise HttpProblem(422, str(error)) from None
+    except PydanticSerializationError:
+        raise HttpProblem(422, "the recording holds a value that cannot be shown") from None

@@ -218,14 +218,15 @@ def decode_recording(data: bytes) -> Recording:
     document = frozen.decode(plain, format)
     try:
         _, start_us, end_us, begin_hash, end_hash, nodes, scene, steps = document
+        # Without the view, a number in place of a hash would become that many bytes.
         segment = Segment(
             int(start_us),
-            bytes(begin_hash),
+            bytes(memoryview(begin_hash)),
             {int(number): RecordedNode(*lab_node) for number, lab_node in nodes.items()},
             dict(scene),
             [Step(*step) for step in steps],
         )
-        return Recording(segment, bytes(end_hash), int(end_us))
+        return Recording(segment, bytes(memoryview(end_hash)), int(end_us))
     except (TypeError, ValueError, AttributeError) as error:
         raise NotFrozen(f"the recording has the wrong form: {error}") from None
 

@@ -7,13 +7,26 @@ from typing import Any, Final, Literal
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from host.api import (
+    EventStream,
+    HttpProblem,
+    Operation,
+    PluginContext,
+    RateLimit,
+    Request,
+    Response,
+    Router,
+    json_response,
+)
 from plugins.raft.lab import actions, jobs
-from plugins.raft.lab.archive import parsed
+from plugins.raft.lab.archive import Archive, parsed
 from plugins.raft.lab.branch_request import BranchRequest
+from plugins.raft.lab.clients import LabStore
+from plugins.raft.lab.cluster import Cluster
 from plugins.raft.lab.lessons import LESSONS
 from plugins.raft.lab.operate import Operator
 from plugins.raft.lab.permissions import VISITORS_ACTIONS, Permissions, permissions_of
+from plugins.raft.lab.rate_limit import Bucket
 from plugins.raft.lab.replay_scene import block_of, steps_between
 from plugins.raft.lab.runs import recording_of
 from plugins.raft.lab.shares import Shares
@@ -218,24 +231,27 @@ def operations(*, visitors_may_break: bool) -> tuple[Operation, ...]:
 
 
 class LabRoutes:
-    """The handlers."""
+    """The handlers. Their owner runs `visitors.run` and `workshop.run`. A `bucket` limits all callers together."""
 
     def __init__(
         self,
         ctx: PluginContext,
+        cluster: Cluster,
         operator: Operator,
+        store: LabStore,
         player: Player,
-        shares: Shares,
-        visitors: Visitors,
-        workshop: Workshop,
+        archive: Archive,
+        bucket: Bucket | None = None,
     ) -> None:
         self._ctx = ctx
-        self._cluster = operator.cluster
+        self._cluster = cluster
         self._operator = operator
         self._player = player
-        self._shares = shares
-        self._visitors = visitors
-        self._workshop = workshop
+        settings = cluster.settings
+        self.shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst), bucket)
+        self.visitors = Visitors(ctx, operator, store, self.shares)
+        self.computing = trio.CapacityLimiter(1)
+        self.workshop = Workshop(archive, ctx.data_dir / "recordings" / "visitors", self.shares, self.computing)
         self.nursery: trio.Nursery | None = None
 
     def add_to(self, router: Router) -> None:
@@ -260,6 +276,7 @@ class LabRoutes:
     def admit(self, request: Request) -> None:
         """Let an administrator's request in that changes the lab. Raises HttpProblem 401, 403 or 429."""
         self._ctx.require_admin(request.scope)
+        self.shares.take(request.scope)
         self._operator.touch()
 
     async def state(self, request: Request) -> Response:
@@ -276,11 +293,12 @@ class LabRoutes:
         scope = request.scope
         if not self._cluster.settings.visitors_may_break:
             self._ctx.require_admin(scope)
-        self._shares.take(scope)
+        self.shares.take(scope)
         wish = (await request.json(actions.Wish, 16 * 1024)).root
-        if wish.action in VISITORS_ACTIONS and (visitor := self._shares.visitor(scope)) is not None:
-            return json_response(await self._visitors.act(scope, visitor, wish))
-        self.admit(request)
+        if wish.action in VISITORS_ACTIONS and (visitor := self.shares.visitor(scope)) is not None:
+            return json_response(await self.visitors.act(scope, visitor, wish))
+        self._ctx.require_admin(scope)
+        self._operator.touch()
         if isinstance(wish, actions.PlayTopology):
             assert self.nursery is not None
             return json_response(await self._player.play(wish.name, self.nursery))
@@ -291,18 +309,18 @@ class LabRoutes:
         return json_response([{name: getattr(topology, name) for name in fields} for topology in TOPOLOGIES])
 
     async def failover(self, request: Request) -> Response:
-        self._shares.take(request.scope)
-        return json_response(await self._visitors.prove(request.scope))
+        self.shares.take(request.scope)
+        return json_response(await self.visitors.prove(request.scope))
 
     async def record(self, request: Request) -> Response:
-        self._shares.take(request.scope)
+        self.shares.take(request.scope)
         wish = await request.json(RecordRequest)
-        steps_max = None if self._shares.is_admin(request.scope) else VISITORS_STEPS_MAX
+        steps_max = None if self.shares.is_admin(request.scope) else VISITORS_STEPS_MAX
         recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds, steps_max)
-        return await self._workshop.keep(request.scope, jobs.make, recording)
+        return await self.workshop.keep(request.scope, jobs.make, recording)
 
     async def recordings(self, request: Request) -> Response:
-        return json_response(await self._workshop.latest(request.scope))
+        return json_response(await self.workshop.latest(request.scope))
 
     async def replay(self, request: Request) -> Response:
         return await self._show(request, jobs.replay, request.params["id"])
@@ -317,12 +335,12 @@ class LabRoutes:
 
     async def run(self, request: Request) -> Response:
         """Make a recording of a run of the simulation, or of a lesson: the same wish gives the same recording."""
-        self._shares.take(request.scope)
+        self.shares.take(request.scope)
         wish = await request.json(RunRequest, 16 * 1024)
         if wish.lesson:
             if wish.lesson not in LESSONS:
                 raise HttpProblem(422, f"there is no lesson {wish.lesson[:40]!r}; there are {', '.join(LESSONS)}")
-            return await self._workshop.keep(request.scope, jobs.make, jobs.lesson, wish.lesson, is_lesson=True)
+            return await self.workshop.keep(request.scope, jobs.make, jobs.lesson, wish.lesson, is_lesson=True)
         try:
             plan = decode_link(wish.link)
         except LinkError as error:
@@ -331,32 +349,32 @@ class LabRoutes:
             raise HttpProblem(422, "the page cannot show a wide run: use `quartet raft sim --link`")
         if plan.duration_ms + plan.settle_ms > RUN_MS_MAX:
             raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
-        return await self._workshop.keep(request.scope, jobs.make, recording_of, plan)
+        return await self.workshop.keep(request.scope, jobs.make, recording_of, plan)
 
     async def state_of(self, request: Request) -> Response:
         return await self._show(request, jobs.state, request.query_as(_StateQuery).step)
 
     async def file(self, request: Request) -> Response:
-        data = await self._workshop.file(request)
+        data = await self.workshop.file(request)
         disposition = f'attachment; filename="raft-{request.params["id"]}.raft"'.encode()
         headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", disposition)]
         return Response(200, data, headers)
 
     async def branch(self, request: Request) -> Response:
-        self._shares.take(request.scope, BRANCH_COST)
+        self.shares.take(request.scope, BRANCH_COST)
         wish = await request.json(BranchRequest, 16 * 1024)
-        file = await self._workshop.file(request)
-        return await self._workshop.keep(request.scope, jobs.branch, file, request.params["id"], wish)
+        file = await self.workshop.file(request)
+        return await self.workshop.keep(request.scope, jobs.branch, file, request.params["id"], wish)
 
     async def replay_file(self, request: Request) -> Response:
-        self._shares.take(request.scope)
-        file = await self._workshop.upload(request)
+        self.shares.take(request.scope)
+        file = await self.workshop.upload(request)
         if request.query.get("keep", "") not in ("", "0"):
-            return await self._workshop.keep(request.scope, jobs.make, parsed, file)
-        return await self._workshop.show(request.scope, jobs.replay, file, None)
+            return await self.workshop.keep(request.scope, jobs.make, parsed, file)
+        return await self.workshop.show(request.scope, jobs.replay, file, None)
 
     async def _show(self, request: Request, view: Callable[..., Any], *arguments: Any) -> Response:
-        return await self._workshop.show(request.scope, view, await self._workshop.file(request), *arguments)
+        return await self.workshop.show(request.scope, view, await self.workshop.file(request), *arguments)
 
     async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The page's initial content, shown before its script runs."""

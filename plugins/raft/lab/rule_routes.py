@@ -4,12 +4,13 @@ A search is asked for in bouts, each bounded in time: whoever asks sees how it g
 """
 
 import time
+from collections.abc import Callable
 from typing import Any, Final
 
+import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import HttpProblem, Operation, Request, Response, Router, json_response
-from plugins.raft.lab.shares import Shares
 from plugins.raft.lab.workshop import Workshop
 from plugins.raft.sim.link import SEED_MAX, encode_link
 from plugins.raft.sim.rules import RULES, Rule, rule_named
@@ -62,11 +63,21 @@ def operations(prefix: str) -> tuple[Operation, ...]:
 
 
 class RuleRoutes:
-    """The handlers."""
+    """The handlers. `take` is called before each bout, and raises HttpProblem 429 when there were too many.
 
-    def __init__(self, prefix: str, shares: Shares, workshop: Workshop) -> None:
+    A bout computes in the `workshop`, within the caller's share. Without one, it computes in a thread of `limiter`.
+    """
+
+    def __init__(
+        self,
+        prefix: str,
+        take: Callable[[], None] | None = None,
+        limiter: trio.CapacityLimiter | None = None,
+        workshop: Workshop | None = None,
+    ) -> None:
         self._prefix = prefix
-        self._shares = shares
+        self._take = take
+        self._limiter = limiter
         self._workshop = workshop
 
     def add_to(self, router: Router) -> None:
@@ -82,8 +93,13 @@ class RuleRoutes:
             rule = rule_named(request.params["name"])
         except ValueError as error:
             raise HttpProblem(404, str(error)) from None
-        self._shares.take(request.scope)
+        if self._take is not None:
+            self._take()
+        if self._workshop is not None:
+            self._workshop.shares.take(request.scope)
         wish = await request.json(SearchRequest)
+        if self._workshop is None:
+            return json_response(await trio.to_thread.run_sync(bout, rule, wish.first, limiter=self._limiter))
         return json_response(await self._workshop.compute(request.scope, bout, rule, wish.first))
 
 

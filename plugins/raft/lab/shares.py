@@ -10,18 +10,20 @@ from weakref import WeakValueDictionary
 import trio
 
 from host.api import ClientLimiter, HttpProblem, PluginContext, RateLimit, Scope, Turns, client_in
+from plugins.raft.lab.rate_limit import Bucket
 
 WAITING_MAX: Final = 8
 """A visitor's requests behind its running one. The page fetches three blocks of a recording at once."""
 
 
 class Shares:
-    """Names visitors, and counts their requests."""
+    """Names visitors, and counts their requests. A `bucket` also limits all callers together."""
 
-    def __init__(self, ctx: PluginContext, actions: RateLimit) -> None:
+    def __init__(self, ctx: PluginContext, actions: RateLimit, bucket: Bucket | None = None) -> None:
         self.is_admin = ctx.is_admin
         self._actions = ClientLimiter(actions, "requests to the lab")
         self._burst = actions.burst
+        self._bucket = bucket
         self._secret = secrets.token_bytes(16)
 
     def visitor(self, scope: Scope) -> str | None:
@@ -34,6 +36,8 @@ class Shares:
         """Count a request. Raises HttpProblem 429."""
         if not self.is_admin(scope):
             self._actions.take(scope, min(cost, self._burst))
+        if self._bucket is not None:
+            self._bucket.take(cost)
 
 
 class Line:

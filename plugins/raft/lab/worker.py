@@ -5,6 +5,7 @@ could stop them. The kernel ends a process when its processor time is over, what
 """
 
 import contextlib
+import os
 import pickle
 import resource
 import signal
@@ -22,7 +23,9 @@ from host.api import HttpProblem
 ANSWER_TIMEOUT_S: Final = 600.0
 IDLE_S: Final = 300.0
 """An idle process ends after this time. The next job waits about a second for a new one."""
+HOST_CHECK_INTERVAL_S: Final = 0.5
 _LENGTH: Final = struct.Struct("<Q")
+_OUT_OF_MEMORY: Final = pickle.dumps(("memory", None))
 
 Result = TypeVar("Result")
 
@@ -39,16 +42,18 @@ class OverLimit(Exception):
 
 
 class Worker:
-    """Runs one job at a time in a process that starts when needed. `run` must be running."""
+    """Runs one job at a time in a process that starts when needed. Without `run`, it lasts as long as the host."""
 
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
         self._lock = trio.Lock()
         self._process: trio.Process | None = None
         self._used_at_s = 0.0
+        self._has_ended = False
 
     async def run(self) -> None:
-        """End the process when it is idle, and when cancelled."""
+        """End the process when it is idle, and when cancelled. Later jobs are then refused."""
+        self._has_ended = False
         try:
             while True:
                 await trio.sleep(IDLE_S / 10)
@@ -56,6 +61,7 @@ class Worker:
                     if trio.current_time() - self._used_at_s > IDLE_S:
                         await self._stop()
         finally:
+            self._has_ended = True
             await self._stop()
 
     async def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
@@ -63,7 +69,7 @@ class Worker:
 
         Raises:
             OverLimit: the job needed too much.
-            HttpProblem: the function raised it; or 503, when something else ended the process.
+            HttpProblem: the function raised it; or 503, when the process does not start or something else ended it.
         """
         job = await trio.to_thread.run_sync(pickle.dumps, (function, arguments, self._limits))
         async with self._lock:
@@ -87,13 +93,9 @@ class Worker:
     async def _exchange(self, job: bytes) -> bytearray:
         if self._process is None or self._process.poll() is not None:
             await self._stop()
-            # In a session of its own, Ctrl-C reaches only the host. The process ends when its input closes.
-            self._process = await trio.lowlevel.open_process(
-                [sys.executable, "-P", "-m", f"{__package__}.worker_main"],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                start_new_session=True,
-            )
+            self._process = await _start()
+        if self._has_ended:  # Checked last, because `run` can end while the process starts.
+            raise _unavailable("has ended")
         process = self._process
         assert process.stdio is not None
         try:
@@ -103,8 +105,7 @@ class Worker:
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             if await process.wait() == -signal.SIGPROF:
                 raise OverLimit(f"{self._limits.processor_s:g} s of processor time") from None
-            detail = "the process that computes replays has ended; try again"
-            raise HttpProblem(503, detail, headers={"Retry-After": "1"}) from None
+            raise _unavailable("has ended") from None
 
     async def _stop(self) -> None:
         process, self._process = self._process, None
@@ -116,30 +117,56 @@ class Worker:
                 await process.wait()
 
 
-def serve() -> None:
-    """Be the process: answer the jobs from standard input until it closes."""
+async def _start() -> trio.Process:
+    # In a session of its own, Ctrl-C reaches only the host.
+    command = [sys.executable, "-P", "-m", f"{__package__}.worker_main", str(os.getpid())]
+    try:
+        return await trio.lowlevel.open_process(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True
+        )
+    except OSError as error:
+        raise _unavailable(f"does not start ({error.strerror})") from None
+
+
+def _unavailable(what: str) -> HttpProblem:
+    return HttpProblem(503, f"the process that computes replays {what}; try again", headers={"Retry-After": "1"})
+
+
+def serve(host_pid: int) -> None:
+    """Be the process: answer the jobs from standard input until it closes or the host is gone."""
+
+    def end_without_host(*_: object) -> None:
+        if os.getppid() != host_pid:
+            os._exit(0)
+
+    signal.signal(signal.SIGALRM, end_without_host)
+    signal.setitimer(signal.ITIMER_REAL, HOST_CHECK_INTERVAL_S, HOST_CHECK_INTERVAL_S)
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    # A library that runs out of memory aborts, and each core file would be as large as the limit.
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     jobs, answers = sys.stdin.buffer, sys.stdout.buffer
     sys.stdout = sys.stderr
     while head := jobs.read(_LENGTH.size):
-        answer = pickle.dumps(_outcome(*pickle.loads(jobs.read(*_LENGTH.unpack(head)))))
-        answers.write(_LENGTH.pack(len(answer)) + answer)
+        answer = _outcome(*pickle.loads(jobs.read(*_LENGTH.unpack(head))))
+        answers.writelines((_LENGTH.pack(len(answer)), answer))
         answers.flush()
+    signal.setitimer(signal.ITIMER_REAL, 0)
 
 
-def _outcome(function: Callable[..., Any], arguments: tuple[Any, ...], limits: Limits) -> tuple[str, Any]:
+def _outcome(function: Callable[..., Any], arguments: tuple[Any, ...], limits: Limits) -> bytes:
     if limits.memory_bytes:
         with contextlib.suppress(ValueError, OSError):  # macOS refuses it, and so does a lower limit of the operator's.
             resource.setrlimit(resource.RLIMIT_AS, (limits.memory_bytes, limits.memory_bytes))
     # SIGPROF has no handler, so it also ends a computation that never returns to the interpreter.
     signal.setitimer(signal.ITIMER_PROF, limits.processor_s)
     try:
-        return "result", function(*arguments)
+        return pickle.dumps(("result", function(*arguments)))
     except HttpProblem as problem:
-        return "problem", (problem.status, problem.detail)
+        return pickle.dumps(("problem", (problem.status, problem.detail)))
     except MemoryError:
-        return "memory", None
+        return _OUT_OF_MEMORY
     except Exception:
-        return "error", traceback.format_exc()
+        return pickle.dumps(("error", traceback.format_exc()))
     finally:
         signal.setitimer(signal.ITIMER_PROF, 0)
 

@@ -27,13 +27,14 @@ Result = TypeVar("Result")
 
 
 class Workshop:
-    """Visitors share one worker and administrators another, so neither waits for the other. `run` must be running."""
+    """Visitors share one worker and administrators another, so neither waits for the other."""
 
-    def __init__(self, folder: Path, kept: int, shares: Shares) -> None:
-        self._shares = shares
-        self._archive = Archive(folder, kept)
-        self._visitor_archive = VisitorArchive(folder / "visitors")
-        self._disk = trio.CapacityLimiter(1)
+    def __init__(self, archive: Archive, visitors_folder: Path, shares: Shares, disk: trio.CapacityLimiter) -> None:
+        """`disk` lets one thread at a time use the archives."""
+        self.shares = shares
+        self._archive = archive
+        self._visitor_archive = VisitorArchive(visitors_folder)
+        self._disk = disk
         self._admin_worker = Worker(Limits())
         self._visitor_worker = Worker(VISITORS_LIMITS)
         self._line = Line("replays and searches", shares, SHARE_MS)
@@ -47,7 +48,7 @@ class Workshop:
 
     async def compute(self, scope: Scope, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call a function in the caller's worker. Raises HttpProblem: 403 beyond a visitor's limits, 429."""
-        if self._shares.is_admin(scope):
+        if self.shares.is_admin(scope):
             return await self._admin_worker.call(function, *arguments)
         try:
             async with self._line.take(scope):
@@ -63,7 +64,7 @@ class Workshop:
 
     async def keep(self, scope: Scope, job: Callable[..., Any], *arguments: Any, is_lesson: bool = False) -> Response:
         """Make a recording with `jobs.make` or `jobs.branch`, and keep it. Lessons belong to the site."""
-        owner = None if is_lesson else self._shares.visitor(scope)
+        owner = None if is_lesson else self.shares.visitor(scope)
         name, file, answer = await self.compute(scope, job, owner is None, *arguments)
         self._check_size(scope, file, VISITORS_FILE_BYTES_MAX, "a recording")
         self._check_size(scope, answer, VISITORS_ANSWER_BYTES_MAX, "an answer")
@@ -75,7 +76,7 @@ class Workshop:
 
     async def upload(self, request: Request) -> bytes:
         """The file in a request's body."""
-        if self._shares.is_admin(request.scope):
+        if self.shares.is_admin(request.scope):
             return await request.body(FILE_BYTES_MAX)
         try:
             return await request.body(VISITORS_FILE_BYTES_MAX)
@@ -93,16 +94,16 @@ class Workshop:
     async def latest(self, scope: Scope) -> list[dict[str, Any]]:
         """List recordings, newest first. A visitor sees the site's and its own, an administrator all."""
         self._count_read(scope)
-        found = await self._on_disk(self._visitor_archive.latest, self._shares.visitor(scope))
+        found = await self._on_disk(self._visitor_archive.latest, self.shares.visitor(scope))
         found += await self._on_disk(self._archive.latest)
         return sorted(found, key=lambda recording: recording["age_s"])
 
     def _count_read(self, scope: Scope) -> None:
-        if not self._shares.is_admin(scope):
+        if not self.shares.is_admin(scope):
             self._reads.take(scope)
 
     def _check_size(self, scope: Scope, data: bytes, bytes_max: int, what: str) -> None:
-        if len(data) > bytes_max and not self._shares.is_admin(scope):
+        if len(data) > bytes_max and not self.shares.is_admin(scope):
             raise _needs_token(f"{bytes_max >> 20} MiB for {what}")
 
     async def _on_disk(self, function: Callable[..., Result], *arguments: Any) -> Result:

@@ -1,0 +1,80 @@
+"""The process that computes replays: its limits, and that it ends with whoever started it."""
+
+import os
+import resource
+import signal
+import subprocess
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+import pytest
+import trio
+
+from host.api import HttpProblem
+from plugins.raft.lab.worker import Limits, OverLimit, Worker
+
+HOST_WITH_AN_ENDLESS_JOB = f"""
+import trio
+from {Worker.__module__} import Limits, Worker
+trio.run(Worker(Limits()).call, exec, "import os; print(os.getpid(), flush=True)\\nwhile True: pass", {{}})
+"""
+
+
+@asynccontextmanager
+async def running(worker: Worker) -> AsyncIterator[Worker]:
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(worker.run)
+        yield worker
+        nursery.cancel_scope.cancel()
+
+
+@pytest.mark.slow
+def test_busy_process_ends_when_its_host_is_killed() -> None:
+    with subprocess.Popen([sys.executable, "-c", HOST_WITH_AN_ENDLESS_JOB], stderr=subprocess.PIPE) as host:
+        assert host.stderr is not None
+        pid = int(host.stderr.readline())
+        host.kill()
+        try:
+            # Both processes hold this pipe, so it closes when both have ended.
+            assert host.communicate(timeout=20)[1] == b""
+        except subprocess.TimeoutExpired:
+            os.kill(pid, signal.SIGKILL)
+            raise
+
+
+@pytest.mark.slow
+async def test_process_that_dies_leaves_no_core_file_and_is_replaced() -> None:
+    before = resource.getrlimit(resource.RLIMIT_CORE)
+    resource.setrlimit(resource.RLIMIT_CORE, (before[1], before[1]))
+    try:
+        async with running(Worker(Limits())) as worker:
+            assert (await worker.call(resource.getrlimit, resource.RLIMIT_CORE))[0] == 0
+            with pytest.raises(HttpProblem, match="503"):
+                await worker.call(signal.raise_signal, signal.SIGKILL)
+            assert await worker.call(abs, -1) == 1
+    finally:
+        resource.setrlimit(resource.RLIMIT_CORE, before)
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the limit on memory")
+async def test_job_beyond_the_memory_limit_is_refused() -> None:
+    async with running(Worker(Limits(memory_bytes=768 << 20))) as worker:
+        # The second result fits, but its copy for the answer does not.
+        for size in (800 << 20, 400 << 20):
+            with pytest.raises(OverLimit, match="768 MiB"):
+                await worker.call(bytes, size)
+
+
+async def test_stopped_worker_starts_no_process() -> None:
+    async with running(Worker(Limits())) as worker:
+        await trio.lowlevel.checkpoint()
+    with pytest.raises(HttpProblem, match="503"):
+        await worker.call(os.getpid)
+
+
+async def test_process_that_cannot_start_is_a_clear_refusal(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "executable", os.devnull)
+    with pytest.raises(HttpProblem, match="503"):
+        await Worker(Limits()).call(os.getpid)
