@@ -78,6 +78,9 @@ from host.units import Duration as Duration
 from host.units import Size as Size
 
 if TYPE_CHECKING:
+    from host.child_process import ChildProcess as ChildProcess
+    from host.child_process import JobLimits as JobLimits
+    from host.child_process import OverLimit as OverLimit
     from host.http.cached_document import CachedDocument as CachedDocument
     from host.http.cached_document import KeptDocument as KeptDocument
     from host.http.client.body import Reply as Reply
@@ -94,6 +97,7 @@ if TYPE_CHECKING:
     from host.http.serve import serve as serve
     from host.http.template_cache import TemplateCache as TemplateCache
     from host.http.turns import Turns as Turns
+    from host.services.embedded.binaries import is_redis_installed as is_redis_installed
     from host.services.embedded.redis import run_embedded_redis as run_embedded_redis
     from host.services.postgres import Postgres as Postgres
     from host.services.redis import Redis as Redis
@@ -105,6 +109,9 @@ API_VERSION = "1.3"
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {
     "CachedDocument": ".http.cached_document",
+    "ChildProcess": ".child_process",
+    "JobLimits": ".child_process",
+    "OverLimit": ".child_process",
     "Clocks": ".http.client.clocks",
     "ClientLimiter": ".http.client_limiter",
     "GuessLimiter": ".http.guess_limiter",
@@ -121,6 +128,7 @@ _LATE = {
     "Turns": ".http.turns",
     "client_in": ".http.client_limiter",
     "clock_of": ".http.client.clocks",
+    "is_redis_installed": ".services.embedded.binaries",
     "open_client": ".http.client.transport",
     "run_embedded_redis": ".services.embedded.redis",
     "TemplateCache": ".http.template_cache",

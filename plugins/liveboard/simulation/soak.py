@@ -23,7 +23,7 @@ _HAPPENED: Final = {
 
 
 def play(seed: int, seeds: int) -> dict[str, Any]:
-    """Play these seeds, and say what they came to. For a thread: it takes some 10 ms a seed."""
+    """Play these seeds, and say what they came to. It takes some 10 ms a seed."""
     started = time.perf_counter()
     outcomes: list[Outcome] = [simulate(each) for each in range(seed, seed + seeds)]
     broken = [outcome for outcome in outcomes if outcome.faults]

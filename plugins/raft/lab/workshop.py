@@ -6,14 +6,13 @@ from typing import Any, Final, TypeVar
 
 import trio
 
-from host.api import ClientLimiter, HttpProblem, RateLimit, Request, Response, Scope
+from host.api import ChildProcess, ClientLimiter, HttpProblem, JobLimits, OverLimit, RateLimit, Request, Response, Scope
 from plugins.raft.lab import jobs
 from plugins.raft.lab.archive import FILE_BYTES_MAX, Archive
 from plugins.raft.lab.shares import Line, Shares
 from plugins.raft.lab.visitor_archive import VisitorArchive
-from plugins.raft.lab.worker import Limits, OverLimit, Worker
 
-VISITORS_LIMITS: Final = Limits(processor_s=4, memory_bytes=768 * 1024 * 1024)
+VISITORS_LIMITS: Final = JobLimits(processor_s=4, memory_bytes=768 * 1024 * 1024)
 """For one request. The page's largest requests take about a second."""
 VISITORS_FILE_BYTES_MAX: Final = 2 * 1024 * 1024
 VISITORS_ANSWER_BYTES_MAX: Final = 8 * 1024 * 1024
@@ -35,8 +34,8 @@ class Workshop:
         self._archive = archive
         self._visitor_archive = VisitorArchive(visitors_folder)
         self._disk = disk
-        self._admin_worker = Worker(Limits())
-        self._visitor_worker = Worker(VISITORS_LIMITS)
+        self._admin_worker = ChildProcess(JobLimits())
+        self._visitor_worker = ChildProcess(VISITORS_LIMITS)
         self._line = Line("replays and searches", shares, SHARE_MS)
         self._reads = ClientLimiter(REPLAYS_OF_A_CLIENT, "replays")
 

@@ -12,13 +12,12 @@ import httpx
 import pytest
 import trio
 
-from host.api import HttpProblem
+from host.api import ChildProcess, HttpProblem, JobLimits, OverLimit
 from host.testing import running_host
 from plugins.raft.lab import visitor_archive, visitor_faults, visitor_keys, workshop
 from plugins.raft.lab.lessons import figure_8
 from plugins.raft.lab.recording import MARK, Recorder, Step, encode_recording
 from plugins.raft.lab.visitor_archive import VisitorArchive
-from plugins.raft.lab.worker import Limits, OverLimit, Worker
 from tests.plugins.raft.lab.test_routes import API, AWAY, PATIENT
 
 TOKEN = "an-admin-token-that-nobody-guesses"
@@ -197,7 +196,7 @@ async def test_visitors_recordings_work_and_replace_nobodys(tmp_path: Path) -> N
 
 @pytest.mark.slow
 async def test_press_beyond_a_limit_needs_the_token(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(workshop, "VISITORS_LIMITS", Limits(processor_s=0.02))
+    monkeypatch.setattr(workshop, "VISITORS_LIMITS", JobLimits(processor_s=0.02))
     file = with_marks(3000)
     async with public_lab(tmp_path) as (admin, visitor, _):
         for content, limit in ((file, "0.02 s of processor time"), (bytes(2 * 1024 * 1024 + 1), "2 MiB")):
@@ -210,7 +209,7 @@ async def test_press_beyond_a_limit_needs_the_token(tmp_path: Path, monkeypatch:
 
 @pytest.mark.slow
 async def test_worker_ends_what_never_returns_and_leaves_no_process() -> None:
-    worker = Worker(Limits(processor_s=0.2))
+    worker = ChildProcess(JobLimits(processor_s=0.2))
     async with trio.open_nursery() as nursery:
         nursery.start_soon(worker.run)
         with pytest.raises(OverLimit):

@@ -1,7 +1,7 @@
-"""A child process for replays and simulations.
+"""A child process for long computations, such as replays and simulations.
 
-They are pure Python, so in a thread they would take the interpreter from the event loop of all plugins, and nothing
-could stop them. The kernel ends a process when its processor time is over, whatever an uploaded file makes it compute.
+In a thread, pure Python would take the interpreter from the event loop of all plugins, and nothing could stop it.
+The kernel ends a process when its processor time is over, whatever an uploaded file makes it compute.
 """
 
 import contextlib
@@ -18,7 +18,7 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 import trio
 
-from host.api import HttpProblem
+from host.errors import HttpProblem
 
 ANSWER_TIMEOUT_S: Final = 600.0
 IDLE_S: Final = 300.0
@@ -30,7 +30,7 @@ _OUT_OF_MEMORY: Final = pickle.dumps(("memory", None))
 Result = TypeVar("Result")
 
 
-class Limits(NamedTuple):
+class JobLimits(NamedTuple):
     """What one job may use; 0 is no limit. Only Linux enforces the limit on memory."""
 
     processor_s: float = 0
@@ -41,11 +41,11 @@ class OverLimit(Exception):
     """A job needed more than its limits allow. The message names the limit."""
 
 
-class Worker:
+class ChildProcess:
     """Runs one job at a time in a process that starts when needed. Without `run`, it lasts as long as the host."""
 
-    def __init__(self, limits: Limits) -> None:
-        self._limits = limits
+    def __init__(self, limits: JobLimits | None = None) -> None:
+        self._limits = limits or JobLimits()
         self._lock = trio.Lock()
         self._process: trio.Process | None = None
         self._used_at_s = 0.0
@@ -86,7 +86,7 @@ class Worker:
         if kind == "problem":
             raise HttpProblem(*value)
         if kind == "error":
-            raise RuntimeError(f"a job of the lab failed: {value}")
+            raise RuntimeError(f"a job failed in the child process: {value}")
         result: Result = value
         return result
 
@@ -119,7 +119,7 @@ class Worker:
 
 async def _start() -> trio.Process:
     # In a session of its own, Ctrl-C reaches only the host.
-    command = [sys.executable, "-P", "-m", f"{__package__}.worker_main", str(os.getpid())]
+    command = [sys.executable, "-P", "-m", f"{__package__}.child_process_main", str(os.getpid())]
     try:
         return await trio.lowlevel.open_process(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True
@@ -129,7 +129,7 @@ async def _start() -> trio.Process:
 
 
 def _unavailable(what: str) -> HttpProblem:
-    return HttpProblem(503, f"the process that computes replays {what}; try again", headers={"Retry-After": "1"})
+    return HttpProblem(503, f"the process that computes this {what}; try again", headers={"Retry-After": "1"})
 
 
 def serve(host_pid: int) -> None:
@@ -153,7 +153,7 @@ def serve(host_pid: int) -> None:
     signal.setitimer(signal.ITIMER_REAL, 0)
 
 
-def _outcome(function: Callable[..., Any], arguments: tuple[Any, ...], limits: Limits) -> bytes:
+def _outcome(function: Callable[..., Any], arguments: tuple[Any, ...], limits: JobLimits) -> bytes:
     if limits.memory_bytes:
         with contextlib.suppress(ValueError, OSError):  # macOS refuses it, and so does a lower limit of the operator's.
             resource.setrlimit(resource.RLIMIT_AS, (limits.memory_bytes, limits.memory_bytes))

@@ -1,4 +1,4 @@
-"""The process that computes replays: its limits, and that it ends with whoever started it."""
+"""The process for long computations: its limits, and that it ends with whoever started it."""
 
 import os
 import resource
@@ -11,18 +11,17 @@ from contextlib import asynccontextmanager
 import pytest
 import trio
 
-from host.api import HttpProblem
-from plugins.raft.lab.worker import Limits, OverLimit, Worker
+from host.api import ChildProcess, HttpProblem, JobLimits, OverLimit
 
 HOST_WITH_AN_ENDLESS_JOB = f"""
 import trio
-from {Worker.__module__} import Limits, Worker
-trio.run(Worker(Limits()).call, exec, "import os; print(os.getpid(), flush=True)\\nwhile True: pass", {{}})
+from {ChildProcess.__module__} import JobLimits, ChildProcess
+trio.run(ChildProcess(JobLimits()).call, exec, "import os; print(os.getpid(), flush=True)\\nwhile True: pass", {{}})
 """
 
 
 @asynccontextmanager
-async def running(worker: Worker) -> AsyncIterator[Worker]:
+async def running(worker: ChildProcess) -> AsyncIterator[ChildProcess]:
     async with trio.open_nursery() as nursery:
         nursery.start_soon(worker.run)
         yield worker
@@ -48,7 +47,7 @@ async def test_process_that_dies_leaves_no_core_file_and_is_replaced() -> None:
     before = resource.getrlimit(resource.RLIMIT_CORE)
     resource.setrlimit(resource.RLIMIT_CORE, (before[1], before[1]))
     try:
-        async with running(Worker(Limits())) as worker:
+        async with running(ChildProcess(JobLimits())) as worker:
             assert (await worker.call(resource.getrlimit, resource.RLIMIT_CORE))[0] == 0
             with pytest.raises(HttpProblem, match="503"):
                 await worker.call(signal.raise_signal, signal.SIGKILL)
@@ -60,7 +59,7 @@ async def test_process_that_dies_leaves_no_core_file_and_is_replaced() -> None:
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the limit on memory")
 async def test_job_beyond_the_memory_limit_is_refused() -> None:
-    async with running(Worker(Limits(memory_bytes=768 << 20))) as worker:
+    async with running(ChildProcess(JobLimits(memory_bytes=768 << 20))) as worker:
         # The second result fits, but its copy for the answer does not.
         for size in (800 << 20, 400 << 20):
             with pytest.raises(OverLimit, match="768 MiB"):
@@ -68,7 +67,7 @@ async def test_job_beyond_the_memory_limit_is_refused() -> None:
 
 
 async def test_stopped_worker_starts_no_process() -> None:
-    async with running(Worker(Limits())) as worker:
+    async with running(ChildProcess(JobLimits())) as worker:
         await trio.lowlevel.checkpoint()
     with pytest.raises(HttpProblem, match="503"):
         await worker.call(os.getpid)
@@ -77,4 +76,4 @@ async def test_stopped_worker_starts_no_process() -> None:
 async def test_process_that_cannot_start_is_a_clear_refusal(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", os.devnull)
     with pytest.raises(HttpProblem, match="503"):
-        await Worker(Limits()).call(os.getpid)
+        await ChildProcess(JobLimits()).call(os.getpid)
