@@ -12,6 +12,7 @@ import httpx
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
+from host.http.writing import ARTICLES
 from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
@@ -115,6 +116,23 @@ def test_each_page_works_below_a_path(context: BrowserContext, site: Site, stop:
     assert_below(visit, site)
     allowed = [f"the server responded with a status of {status}" for status in stop.refusals]
     assert [fault for fault in visit.faults if not any(part in fault for part in allowed)] == []
+
+
+@pytest.mark.parametrize("slug", [article.slug for article in ARTICLES if article.voice])
+def test_each_figure_runs_below_a_path(context: BrowserContext, site: Site, slug: str) -> None:
+    visit = visit_to(context, f"{site.below}/writing/{slug}")
+    figures = visit.page.locator(".interactive").all()
+    assert figures
+    for figure in figures:
+        figure.scroll_into_view_if_needed()
+        expect(figure).to_have_attribute("data-is", "ready")
+        if figure.get_by_role("slider").count():
+            figure.get_by_role("slider").press("Home")
+        else:
+            figure.get_by_role("button", disabled=False).first.click()
+        expect(figure.locator("[data-source]")).to_have_text("Live run")
+    assert_below(visit, site)
+    assert visit.faults == []
 
 
 def test_what_a_page_shows_to_copy_has_the_whole_address(context: BrowserContext, site: Site) -> None:

@@ -1,8 +1,9 @@
 """The figures of the Raft article in a real browser."""
 
 import pytest
-from playwright.sync_api import Locator, Page, expect
+from playwright.sync_api import Locator, Page, Route, expect
 
+from tests.browser.axe import Axe
 from tests.browser.conftest import Open
 
 pytestmark = pytest.mark.browser
@@ -14,6 +15,12 @@ def figure(page: Page, name: str) -> Locator:
     expect(found).to_have_attribute("data-is", "ready")
     expect(found).to_contain_text("Recorded run")
     return found
+
+
+def test_article_is_accessible_before_its_figures_are_set_up(open_page: Open) -> None:
+    page = open_page("/writing/raft-from-scratch").page
+    expect(page.locator("#raft-rules button").first).to_be_disabled()
+    assert Axe().violations(page) == []
 
 
 def test_each_figure_goes_on_from_its_recording(open_page: Open) -> None:
@@ -38,4 +45,36 @@ def test_each_figure_goes_on_from_its_recording(open_page: Open) -> None:
     rule = figure(page, "rules").locator("tr", has_text="fsync before reply")
     expect(rule).to_contain_text("CommitDurable broke after 1 seed")
     rule.get_by_role("button").click()
+    expect(rule.get_by_role("status")).to_contain_text("CommitDurable is broken")
+
+
+def test_slider_goes_back_to_what_is_drawn_when_its_run_is_refused(open_page: Open) -> None:
+    page = open_page("/writing/raft-from-scratch", width=390, height=600, allowed=("429",)).page
+    vote = figure(page, "vote")
+    slider = vote.get_by_role("slider")
+    slider.press("End")
+    expect(vote).to_contain_text("is ignored")
+    page.route("**/figures/vote", lambda route: route.fulfill(status=429, json={"detail": "too many"}))
+    slider.evaluate("slider => slider.scrollIntoView({block: 'end'})")
+    slider.press("Home")
+    expect(vote.locator("[data-said]")).to_contain_text("Too many")
+    expect(vote.locator("[data-said]")).to_be_in_viewport(ratio=1)
+    expect(slider).to_have_value("320")
+    expect(vote).to_contain_text("The vote takes 320 ms")
+
+
+def test_search_that_is_stopped_and_started_again_runs_once(open_page: Open) -> None:
+    page = open_page("/writing/raft-from-scratch").page
+    rule = figure(page, "rules").locator("tr", has_text="fsync before reply")
+    held: list[Route] = []
+
+    def hold(route: Route) -> None:
+        held.append(route)
+
+    page.route("**/search", hold)
+    rule.get_by_role("button").click(click_count=3)
+    # The browser reports requests in order, so every search has been seen once this one is answered.
+    page.evaluate("fetch('/livez').then((answer) => answer.status)")
+    assert len(held) == 1
+    held[0].continue_()
     expect(rule.get_by_role("status")).to_contain_text("CommitDurable is broken")

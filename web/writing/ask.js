@@ -1,8 +1,9 @@
 // The cache, seen by a client: one question, asked twice; then by two at once.
 
 import { html, one } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
+import { offer } from "./demo-button.js";
 
 const URL_PATH = "/api/gateway/demo/chat/completions";
 const TIMEOUT_MS = 60_000;
@@ -14,24 +15,15 @@ const TIMEOUT_MS = 60_000;
 export async function ask(section, say) {
   const button = one("button", HTMLButtonElement, section);
   const rows = one("tbody", HTMLTableSectionElement, section);
-  button.disabled = false;
-  button.addEventListener("click", async () => {
-    button.disabled = true;
+  offer(button, say, async () => {
     rows.replaceChildren();
     say("Asking …");
-    try {
-      const alone = `What does a gateway keep? (${mark()})`;
-      rows.append(row("first", await answerTo(alone)), row("again", await answerTo(alone)));
-      const together = `And when two ask at once? (${mark()})`;
-      const both = await Promise.all([answerTo(together), answerTo(together)]);
-      rows.append(...both.map((answer) => row("at once", answer)));
-      say("");
-    } catch (error) {
-      const { headline, detail, next } = explain(error);
-      say(`${headline}. ${detail} ${next}`);
-    } finally {
-      button.disabled = false;
-    }
+    const alone = `What does a gateway keep? (${mark()})`;
+    rows.append(row("first", await answerTo(alone)), row("again", await answerTo(alone)));
+    const together = `And when two ask at once? (${mark()})`;
+    const both = await Promise.all([answerTo(together), answerTo(together)]);
+    rows.append(...both.map((answer) => row("at once", answer)));
+    say("");
   });
 }
 

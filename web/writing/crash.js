@@ -1,9 +1,10 @@
 // A plugin is killed under the eyes of the reader: it comes back by itself, and the others stay where they were.
 
 import { html, one } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { requestJson } from "/assets/fetch.js";
 import { counted, span } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
+import { offer } from "./demo-button.js";
 
 const PLUGIN = "liveboard";
 const URL_PATH = "/api/liveboard/faults/crash";
@@ -20,27 +21,18 @@ export async function crash(section, say) {
   const button = one("button", HTMLButtonElement, section);
   const { data: allowed } = await requestJson("/api/liveboard/faults");
   if (!allowed.may_crash_service) return explainRefusal(button, allowed.may_crash_board);
-  button.disabled = false;
-  button.addEventListener("click", async () => {
-    button.disabled = true;
-    try {
-      const before = await plugins();
-      const began_ms = performance.now();
-      await requestJson(URL_PATH, { method: "POST", body: {} });
-      say("Killed. Waiting for the supervisor …");
-      const after = await restarted(restartsOf(before, PLUGIN));
-      const others = after.filter(({ name }) => name !== PLUGIN);
-      const hit = others.filter(({ name, restarts }) => (restarts ?? 0) !== restartsOf(before, name));
-      say(
-        `${PLUGIN} was back after ${span(performance.now() - began_ms)}. ` +
-          (hit.length === 0 ? `None of the ${counted(others.length, "other plugin")} was restarted.` : `Restarted with it: ${hit.map(({ name }) => name).join(", ")}.`),
-      );
-    } catch (error) {
-      const { headline, detail, next } = explain(error);
-      say(`${headline}. ${detail} ${next}`);
-    } finally {
-      button.disabled = false;
-    }
+  offer(button, say, async () => {
+    const before = await plugins();
+    const began_ms = performance.now();
+    await requestJson(URL_PATH, { method: "POST", body: {} });
+    say("Killed. Waiting for the supervisor …");
+    const after = await restarted(restartsOf(before, PLUGIN));
+    const others = after.filter(({ name }) => name !== PLUGIN);
+    const hit = others.filter(({ name, restarts }) => (restarts ?? 0) !== restartsOf(before, name));
+    say(
+      `${PLUGIN} was back after ${span(performance.now() - began_ms)}. ` +
+        (hit.length === 0 ? `None of the ${counted(others.length, "other plugin")} was restarted.` : `Restarted with it: ${hit.map(({ name }) => name).join(", ")}.`),
+    );
   });
 }
 

@@ -2,10 +2,10 @@
 
 import "/assets/components/proof-card.js";
 import { one, write } from "/assets/dom.js";
-import { explain } from "/assets/fetch.js";
 import "/assets/host-figures.js";
 import { follow } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
+import { inWords } from "./failures.js";
 
 /**
  * A part of a page, set up once its plugin runs and somebody is about to look.
@@ -83,10 +83,4 @@ async function setUpFigure(root) {
 /** @param {HTMLElement} section */
 function saidIn(section) {
   return one("[data-said]", HTMLElement, section);
-}
-
-/** @param {unknown} error */
-function inWords(error) {
-  const { headline, detail, next } = explain(error);
-  return `${headline}. ${detail} ${next}`;
 }

@@ -1,7 +1,8 @@
 // What the script of an interactive figure gets: its element, its recording, and a way to run the real code.
 
 import { one, write } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { requestJson } from "/assets/fetch.js";
+import { inWords } from "../failures.js";
 
 export class Figure {
   /** The newest call of `run`, and the request that is under way. */
@@ -61,8 +62,7 @@ export class Figure {
       this.showLive();
       return data;
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      this.say(`${headline}. ${detail} ${next}`);
+      this.say(inWords(error));
       return null;
     }
   }

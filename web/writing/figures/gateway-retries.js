@@ -1,11 +1,11 @@
 // The figure of the calls that a failing provider receives, without and with the retry budget.
 
 import { one, write } from "/assets/dom.js";
-import { followChoices } from "./gateway-choices.js";
+import { followChoices } from "./choices.js";
 
 /** @param {import("./figure.js").Figure} figure */
 export default async function (figure) {
-  followChoices(figure, "retries", (run) => {
+  followChoices(figure, "/api/gateway/figures/retries", (run) => {
     figure.root.querySelectorAll(".load").forEach((chart, which) => {
       const { bars, retries, failed_requests } = run.loads[which];
       const lines = /** @type {number[][]} */ (bars).map(([first, retried], at) => `M${at}.5 ${first}v${retried}`);

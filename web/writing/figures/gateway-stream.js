@@ -1,11 +1,11 @@
 // The figure of a stream that stops at a token of the reader's choice.
 
 import { html, one } from "/assets/dom.js";
-import { followChoices } from "./gateway-choices.js";
+import { followChoices } from "./choices.js";
 
 /** @param {import("./figure.js").Figure} figure */
 export default async function (figure) {
-  followChoices(figure, "stream", (run) => {
+  followChoices(figure, "/api/gateway/figures/stream", (run) => {
     for (const [name, pieces] of Object.entries(run.lanes)) {
       const tokens = pieces.map((/** @type {{text: string, kind: string}} */ { text, kind }) =>
         html(kind === "unsent" ? "s" : "span", { "data-kind": kind }, text),

@@ -1,24 +1,21 @@
 // An election over time. The reader delays the deciding vote, and the host runs the real nodes again.
 
-import { one, svg, write } from "/assets/dom.js";
+import { one, svg } from "/assets/dom.js";
+import { followChoices } from "./choices.js";
 
 /** The top of each node's lane and its height, in pixels, as in the article's template. */
 const [LANES, HEIGHT] = [[0, 22, 126], 24];
 
 /** @param {import("./figure.js").Figure} figure */
 export default async function (figure) {
-  const slider = one("input", HTMLInputElement, figure.root);
-  slider.addEventListener("input", async () => {
-    write(one("[data-delay]", HTMLElement, figure.root), slider.value);
-    const run = await figure.run("/api/raft/figures/vote", { delay_ms: Number(slider.value) });
-    if (run === null) return;
+  followChoices(figure, "/api/raft/figures/vote", (run) => {
     /** @param {number} ms */
     const x = (ms) => `${(100 * ms) / run.end_ms}%`;
     one("[data-drawing]", SVGGElement, figure.root).replaceChildren(
       ...run.roles.map((/** @type {any} */ role) => span(role, x)),
       ...run.messages.flatMap((/** @type {any} */ message) => flight(message, x)),
     );
-    write(one(".narration", HTMLElement, figure.root), run.narration);
+    return `${run.delay_ms} ms`;
   });
 }
 
