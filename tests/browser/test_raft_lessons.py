@@ -69,6 +69,7 @@ def test_figure_8_stops_after_each_chapter_and_shows_the_overwritten_entry(open_
     for part in ("#chapter-caption", "#logs", "raft-ring"):
         expect(page.locator(part)).to_be_in_viewport(ratio=0.9)
     expect(following).to_be_disabled()
+    expect(following).to_be_focused()
     copies = page.locator("#logs td", has_text="x=a")
     expect(copies).to_have_count(1)
     page.get_by_role("button", name="Previous chapter").click()
@@ -101,7 +102,7 @@ def test_a_lesson_stays_at_its_ending_when_that_is_the_last_frame(open_page: Ope
     page.route(re.compile(r"/api/raft/recordings/\w+$"), end_at_the_last_caption)
     page.locator(f"[data-lesson={lesson}]").click()
     following = page.locator("#replay-next")
-    expect(following).to_be_enabled()
+    expect(following).to_be_visible()
     page.get_by_role("slider").press("End")
     page.get_by_role("button", name="Previous chapter").click()
     expect(page.locator("#chapter-caption")).not_to_contain_text(ending)

@@ -57,7 +57,7 @@ function failureWords(error) {
   const said = detail.replace(/^N(?=\d)/, "n");
   if (status === 429) return `${said} ${next}`;
   // A cluster without a leader answers 503 although the lab runs, and these refusals have no field to correct.
-  if (status === 503) return `${said} Try again.`;
+  if (status === 503) return /\b(try again|wait)\b/i.test(said) ? said : `${said} Try again.`;
   return status === 409 || status === 422 ? said : `${headline}. ${said} ${next}`;
 }
 

@@ -66,7 +66,7 @@ function cell({ commit, snapshot, log, last }, index, truth, isFirstRow) {
   const apart = isApart(entry, truth);
   classes.push("entry", `term-${term % HUES}`, isCommitted ? "is-committed" : "is-open", apart ? "is-apart" : "");
   const title = `entry ${index} of term ${term}: ${text}${isCommitted ? "" : " (not known to be committed)"}${apart ? ` (differs from the ${truth?.isLeader ? "leader’s" : "newest"} log)` : ""}`;
-  return html("td", { class: classes.filter(Boolean).join(" "), title }, html("b", {}, apart ? `≠${term}` : String(term)), " ", html("span", {}, shortened(text)));
+  return html("td", { class: classes.filter(Boolean).join(" "), title }, html("b", {}, apart ? `≠${term}` : String(term)), " ", html("span", {}, ...shortened(text)));
 }
 
 /**
@@ -74,5 +74,7 @@ function cell({ commit, snapshot, log, last }, index, truth, isFirstRow) {
  * @param {string} text
  */
 function shortened(text) {
-  return OWN_WRITE.test(text) ? "" : text.replace(/^put (guest-\w+\/)?/, "");
+  // A phone's cell has room for one word.
+  if (text === "new term") return ["new", html("span", { class: "wide-only" }, " term")];
+  return OWN_WRITE.test(text) ? [] : [text.replace(/^put (guest-\w+\/)?/, "")];
 }

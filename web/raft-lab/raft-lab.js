@@ -74,6 +74,9 @@ function began(state) {
   if (timelineData.bands.length === 0) timelineData.begin(events);
   tell(events);
   if (isAnother) one("#restarted", HTMLElement).hidden = false;
+  // A slow device rests between frames, and would show its buttons beside an empty ring meanwhile.
+  ring.show(model);
+  logs.show(model);
 }
 
 /** @param {any} delta */

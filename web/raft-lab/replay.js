@@ -173,8 +173,9 @@ export class Replay {
   #showChapter(t) {
     const chapter = this.#events.findLast((event) => event.kind === "scenario" && event.t <= t);
     write(this.#caption, chapter === undefined ? "Press “Next chapter” to start. The player stops after each chapter." : `${chapter.text}.`);
-    this.#previous.disabled = chapter === undefined;
-    this.#next.disabled = this.#chapters.every((at) => at <= t);
+    // Unlike `disabled`, this keeps the keyboard's focus on the button at either end.
+    this.#previous.ariaDisabled = String(chapter === undefined);
+    this.#next.ariaDisabled = String(this.#chapters.every((at) => at <= t));
   }
 
   #start() {

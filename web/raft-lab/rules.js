@@ -32,15 +32,16 @@ export async function showRules(showProblem) {
  */
 export function offerSearch(name, button, said) {
   const wish = one("span", HTMLElement, button);
-  let isSearching = false;
-  button.addEventListener("click", () => {
-    isSearching = !isSearching;
-    write(wish, isSearching ? "Stop" : "Leave it out");
-    if (!isSearching) return;
-    void search(name, said, () => isSearching).finally(() => {
-      isSearching = false;
-      write(wish, "Leave it out");
-    });
+  let [isWanted, isSearching] = [false, false];
+  button.addEventListener("click", async () => {
+    isWanted = !isWanted;
+    write(wish, isWanted ? "Stop" : "Leave it out");
+    // A search that was stopped and still waits for its answer goes on, so that there are never two.
+    if (isSearching) return;
+    isSearching = true;
+    await search(name, said, () => isWanted);
+    [isWanted, isSearching] = [false, false];
+    write(wish, "Leave it out");
   });
 }
 
@@ -88,7 +89,7 @@ async function search(name, said, isWanted) {
       );
       return;
     }
-    write(said, `Nothing broke in ${counted(first, "seed")}.`);
+    write(said, first === 0 ? "Stopped." : `${isWanted() ? "" : "Stopped. "}Nothing broke in ${counted(first, "seed")}.`);
   } catch (error) {
     tellFailure(said, error);
   }
