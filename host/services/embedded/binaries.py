@@ -1,6 +1,7 @@
 """Finding the server programs: the Postgres of conda-forge first, so that every machine has the tested version."""
 
 import logging
+import os
 import re
 import shutil
 import subprocess
@@ -102,6 +103,12 @@ def find_redis(owner: Owner) -> RedisBinary:
     )
 
 
+def is_redis_installed() -> bool:
+    """Whether this machine has a Redis or Valkey, its own or the one that Quartet installs. Nothing is downloaded."""
+    found = any(os.access(program, os.X_OK) for program in _redis_system_programs())
+    return found or conda_forge.is_installed("valkey-server", VALKEY_MAJOR)
+
+
 def _postgres_folders(data_version: int | None, last: Path | None, failures: list[str]) -> Iterator[Path]:
     """Folders that may have a Postgres, best first; why conda-forge's is not among them goes into `failures`."""
     if last is not None and not last.is_relative_to(conda_forge.PROGRAMS):
@@ -134,14 +141,18 @@ def _postgres_system_folders() -> Iterator[Path]:
 
 
 def _redis_programs(failures: list[str]) -> Iterator[Path]:
+    yield from _redis_system_programs()
+    for programs in _of_conda_forge("valkey-server", VALKEY_MAJOR, failures):
+        yield programs / "valkey-server"
+
+
+def _redis_system_programs() -> Iterator[Path]:
     for name in _REDIS_NAMES:
         if program := shutil.which(name):
             # Not resolved: in Debian it is a link to redis-check-rdb, which goes by the name it is called under.
             yield Path(program).absolute()
         for folder in _REDIS_DIRS:
             yield Path(folder) / name
-    for programs in _of_conda_forge("valkey-server", VALKEY_MAJOR, failures):
-        yield programs / "valkey-server"
 
 
 def _trailing_number(path: Path) -> int:

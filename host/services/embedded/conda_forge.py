@@ -53,6 +53,11 @@ def install(program: str, major: int) -> Path:
     return folder / "bin"
 
 
+def is_installed(program: str, major: int) -> bool:
+    """Whether `install` would find the program without a download."""
+    return os.path.exists(_mark(_folder(program, major)))
+
+
 def _folder(program: str, major: int) -> Path:
     return PROGRAMS / f"{program}-{major}-{hashlib.sha256(LOCK.read_bytes()).hexdigest()[:8]}"
 

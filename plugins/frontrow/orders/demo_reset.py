@@ -7,6 +7,7 @@ over is left as it is. Each sale is one transaction that skips locked rows, so a
 from typing import TYPE_CHECKING, Final
 
 from plugins.frontrow.core.checkout import FINAL
+from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.sale.hold_service import HoldService
@@ -21,12 +22,15 @@ QUIET_S: Final = 300.0
 """How long an order must be unchanged. Until then the provider may still be reporting its payment."""
 
 # An order that is under way ends by itself, and is deleted then. Rows are locked as in a refund: the order first.
+# A host of an earlier release knows no demo sales, and may have sent one to the real provider. That order stays.
 _NEXT: Final = """
 SELECT sale.id::text, sale.event_id, sale.hold_nonce
   FROM frontrow.demo_sales AS sale JOIN frontrow.events AS event ON event.id = sale.event_id AND event.is_sample
  WHERE sale.created_at < clock_timestamp() - make_interval(secs => %s)
    AND NOT EXISTS (SELECT FROM frontrow.orders WHERE id = sale.id
-                      AND (state <> ALL(%s) OR changed_at > clock_timestamp() - make_interval(secs => %s)))
+                      AND (state <> ALL(%s) OR changed_at > clock_timestamp() - make_interval(secs => %s)
+                           OR NOT starts_with(payment_id, %s)))
+   AND NOT EXISTS (SELECT FROM frontrow.stripe_sessions WHERE order_id = sale.id)
  ORDER BY sale.created_at LIMIT 1 FOR UPDATE OF sale SKIP LOCKED
 """
 _LOCK: Final = (
@@ -60,18 +64,17 @@ class DemoReset:
     async def delete_due(self) -> int:
         """Delete at most `AT_ONCE_MAX` demo sales that are older than `DEMO_SALE_S`. Returns how many."""
         deleted = 0
-        while deleted < AT_ONCE_MAX and (hold := await self._delete_one()) is not None:
+        while deleted < AT_ONCE_MAX and await self._delete_one():
             deleted += 1
-            if hold.seats or hold.area:
-                await self._hold_service.put_back_on_sale(hold)
         return deleted
 
-    async def _delete_one(self) -> Hold | None:
-        """Returns the places that the sale still had, or None if no sale is due."""
+    async def _delete_one(self) -> bool:
+        """Returns whether a sale was due."""
         async with self._postgres.transaction() as connection:
-            due = await (await connection.execute(_NEXT, [DEMO_SALE_S, list(FINAL), QUIET_S])).fetchone()
+            values = [DEMO_SALE_S, list(FINAL), QUIET_S, DEMO_PAYMENT_PREFIX]
+            due = await (await connection.execute(_NEXT, values)).fetchone()
             if due is None:
-                return None
+                return False
             sale_id, event_id, nonce = due
             sale = {"id": sale_id}
             for lock in _LOCK:
@@ -79,4 +82,7 @@ class DemoReset:
             ((seats, area, quantity),) = await (await connection.execute(_PLACES, sale)).fetchall()
             await connection.execute(FREE, sale)
             await connection.execute(_DELETE, sale)
-        return Hold(event_id, tuple(seats), nonce, area, quantity)
+        # A sale that was abandoned, declined or refunded has no places.
+        if seats or quantity:
+            await self._hold_service.put_back_on_sale(Hold(event_id, tuple(seats), nonce, area, quantity))
+        return True

@@ -51,15 +51,13 @@ class Orders:
 
 
 async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats, sale: Sale) -> Orders:
-    """Start the checkout, and the simulated provider with a listener for its reports where it is needed."""
+    """Start the checkout, and the simulated provider with a listener for its reports."""
     settings: Settings = ctx.config
     secret = payment_secret(settings, seats.installation)
     is_simulated = settings.stripe_key is None and not settings.payment_url
-    simulated: SimulatedProvider | None = None
-    simulated_url = ""
-    if is_simulated or settings.demo:
-        simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
-        simulated_url = await nursery.start(simulated.run)
+    # It also runs with `demo = false`, because demo sales from before may still be paid or refunded.
+    simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
+    simulated_url = await nursery.start(simulated.run)
     transport = TrioTransport()
     nursery.start_soon(_close_at_the_end, transport)
     online: PaymentProvider
@@ -76,10 +74,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         status.probe_with(generic)
     if not is_simulated:
         nursery.start_soon(status.run)
-        if simulated is not None:
-            online = DemoPaymentProvider(
-                online, HttpPaymentProvider(transport, simulated_url, settings.payment_timeout)
-            )
+        online = DemoPaymentProvider(online, HttpPaymentProvider(transport, simulated_url, settings.payment_timeout))
     provider = DeskPaymentProvider(online)
     store = OrderStore(ctx.postgres)
     checkout = Checkout(sale.hold_service, store, provider, sale.venues, ctx.postgres, settings, ctx.log)
@@ -99,13 +94,12 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     routes.add_to(router)
     stripe_secret = settings.stripe_webhook_secret.reveal().encode() if settings.stripe_webhook_secret else None
     StripeWebhooks(checkout, ctx.postgres, stripe_secret, seats.clock, ctx.log, status).add_to(router)
-    if simulated is not None:
 
-        async def accept_report(method: str, target: str, headers: Mapping[str, str], body: bytes) -> tuple[int, Any]:
-            return await routes.receive(headers, body)
+    async def accept_report(method: str, target: str, headers: Mapping[str, str], body: bytes) -> tuple[int, Any]:
+        return await routes.receive(headers, body)
 
-        port: int = await nursery.start(lambda **started: serve_loopback(accept_report, **started))
-        simulated.notify_url = f"http://127.0.0.1:{port}/"
+    port: int = await nursery.start(lambda **started: serve_loopback(accept_report, **started))
+    simulated.notify_url = f"http://127.0.0.1:{port}/"
     return Orders(checkout, free_bookings, simulated if is_simulated else None, invoices, status)
 
 

@@ -13,6 +13,7 @@ from host.api import (
     Request,
     Response,
     Router,
+    client_in,
     json_response,
 )
 from plugins.frontrow import problems
@@ -33,6 +34,7 @@ from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.search_results import SearchResults
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.sale.venues import SeatMap, VenueExists, Venues
+from plugins.frontrow.sale.watcher_places import WatcherPlaces
 
 VENUES: Final = "/api/frontrow/venues"
 SCHEMA: Final = "/api/frontrow/venue-schema"
@@ -147,6 +149,7 @@ class EventRoutes:
         shares: SampleShares | None = None,
     ) -> None:
         self._shares = shares
+        self._watcher_places = WatcherPlaces(WATCHERS_MAX)
         self._drafts = drafts
         self._performances = performances
         self._live_maps = maps
@@ -299,12 +302,11 @@ class EventRoutes:
 
     async def changes(self, request: Request) -> None:
         live = await self._find(request)
-        if self._live_maps.watchers >= WATCHERS_MAX:
-            text = "too many watch the maps now"
-            raise HttpProblem(503, text, headers={"Retry-After": "5"})
-        async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
-            sees_drafts = self._drafts.may_see(request.scope)
-            await self._live_maps.watch(live.event.event_id, stream, stream.last_event_id, sees_drafts=sees_drafts)
+        event_id, sees_drafts = live.event.event_id, self._drafts.may_see(request.scope)
+        with self._watcher_places.take(client_in(request.scope)) as place:
+            async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
+                with place:
+                    await self._live_maps.watch(event_id, stream, stream.last_event_id, sees_drafts=sees_drafts)
 
     async def best(self, request: Request) -> Response:
         key = key_of(request)

@@ -32,6 +32,7 @@ LISTED_SEATS: Final = RateLimit(per_s=2000, burst=100_000)
 BEGUN_S: Final = 15.0
 """How long a sale counts that has no order and no booking yet."""
 
+_IS_SAMPLE: Final = "SELECT is_sample FROM frontrow.events WHERE id = %s"
 _LOCK: Final = "SELECT pg_advisory_xact_lock(hashtextextended('frontrow visitor ' || %s, 0))"
 _BEGIN: Final = """
 INSERT INTO frontrow.demo_sales (id, event_id, visitor, hold_nonce, places)
@@ -107,6 +108,10 @@ class SampleShares:
         if not (visitor := self.visitor_at(scope, await self._venues.seat_map(hold.event_id))):
             return sale_id
         self._sales.take(scope)
+        # An organiser may have taken the sample over in another worker, which this one's seat map does not know yet.
+        if not await self._postgres.fetch_value(_IS_SAMPLE, [hold.event_id]):
+            self._venues.forget(hold.event_id)
+            return sale_id
         sale_id, places = as_demo(sale_id), _places(hold)
         values = {"id": sale_id, "event": hold.event_id, "visitor": visitor, "nonce": hold.nonce, "places": places}
         async with self._postgres.transaction() as connection:

@@ -10,13 +10,13 @@ from typing import Final, TypeVar, cast
 import structlog
 import trio
 
-from host.api import HttpProblem, PluginContext, Scope, Turns
+from host.api import HttpProblem, PluginContext, Scope, Turns, is_redis_installed
 from plugins.frontrow.seats.box_office import BoxOffice, ClaimQueue
 from plugins.frontrow.seats.claims import SeatClaims
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.stampede.demo.faults import DEMO_FAULTS, DemoFault, EndingClaims, Striker
 from plugins.frontrow.stampede.demo.limits import COMPARISON_MAX, STAMPEDE_MAX, check_size
-from plugins.frontrow.stampede.demo.stand import CONNECTIONS_MAX, can_start_redis, open_stand
+from plugins.frontrow.stampede.demo.stand import CONNECTIONS_MAX, open_stand
 from plugins.frontrow.stampede.models import ComparisonRequest, StampedeRequest
 from plugins.frontrow.stampede.runs import Apart, LiveRun, RunService
 from plugins.frontrow.stampede.strategies.comparison import Comparisons, LiveComparison, Terms
@@ -51,7 +51,7 @@ class Demos:
         self._comparisons = comparisons
         self._run_line = _Line(nursery, Turns("stampedes", ctx.is_admin), ctx.log)
         self._comparison_line = _Line(nursery, Turns("comparisons", ctx.is_admin), ctx.log)
-        has_program = can_start_redis(ctx)
+        has_program = is_redis_installed()
         self.faults = {name: each for name, each in DEMO_FAULTS.items() if has_program or not each.has_own_redis}
         """The faults that this host can strike."""
 

@@ -3,7 +3,6 @@
 So a demo never queues before a real claim or a real hold, and its failures reach no real breaker and no health check.
 """
 
-import shutil
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
@@ -31,11 +30,6 @@ class Stand:
     nursery: trio.Nursery
 
 
-def can_start_redis(ctx: PluginContext) -> bool:
-    """Whether this machine has a Redis program. One that serves on a unix socket runs here."""
-    return ctx.redis.address.path is not None or any(map(shutil.which, ("redis-server", "valkey-server")))
-
-
 @asynccontextmanager
 async def open_stand(ctx: PluginContext, *, has_own_redis: bool = False) -> AsyncIterator[Stand]:
     """The stand for the block. Only one at a time may have its own Redis.
@@ -47,9 +41,12 @@ async def open_stand(ctx: PluginContext, *, has_own_redis: bool = False) -> Asyn
         pid: Callable[[], int | None] = _no_pid
         redis = ctx.redis.apart()
         if has_own_redis:
+            folder = ctx.data_dir / "demo"
+            # Every start appends to the log, so visitors could fill the disk with it.
+            await trio.Path(folder / "redis.log").unlink(missing_ok=True)
             try:
                 server = await nursery.start(
-                    lambda **started: run_embedded_redis(ctx.data_dir / "demo", settings=_OWN_REDIS, **started)
+                    lambda **started: run_embedded_redis(folder, settings=_OWN_REDIS, **started)
                 )
             except HostError as error:
                 ctx.log.warning("a demo's Redis does not start", error=str(error))

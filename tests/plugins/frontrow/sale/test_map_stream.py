@@ -14,6 +14,7 @@ from plugins.frontrow.sale.map_stream import FRAMES_KEPT, WAVE, MapStreams, Watc
 from tests.plugins.frontrow.conftest import eventually, open_front_row
 from tests.plugins.frontrow.shop import Shop, opened
 from tests.plugins.frontrow.small_venue import hold
+from tests.plugins.frontrow.visitors import client_of
 
 
 @pytest.fixture
@@ -24,7 +25,8 @@ async def shop(front_row):
 class Watcher:
     """A client of the stream: collects events and knows what the map is by them."""
 
-    def __init__(self):
+    def __init__(self, address="203.0.113.1"):
+        self.address = address
         self.events, self.letters, self.areas, self.text = [], [], {}, ""
         self.gone = trio.Event()
 
@@ -32,6 +34,7 @@ class Watcher:
         headers = [(b"last-event-id", last_seen.encode())] if last_seen else []
         path = f"/api/frontrow/events/{shop.event_id}/changes"
         scope = {"type": "http", "method": "GET", "path": path, "headers": headers, "query_string": b""}
+        scope["client"] = (self.address, 1)
 
         async def receive():
             await self.gone.wait()
@@ -70,8 +73,8 @@ async def nursery():
         opened_one.cancel_scope.cancel("the test is over")
 
 
-async def watch(nursery, shop, last_seen=""):
-    watcher = Watcher()
+async def watch(nursery, shop, last_seen="", address="203.0.113.1"):
+    watcher = Watcher(address)
     await nursery.start(watcher.run, shop, last_seen)
 
     async def has_begun():
@@ -355,3 +358,27 @@ async def test_watcher_that_comes_while_the_plugin_ends_is_let_go(shop):
             plugin.cancel_scope.cancel()
         ended.set()
     assert maps.watchers == 0
+
+
+async def test_address_with_all_places_for_watchers_gives_way_to_others(postgres_url, redis_url, tmp_path, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.sale.event_routes.WATCHERS_MAX", 4)
+    async with open_front_row(postgres_url, redis_url, tmp_path) as front_row, trio.open_nursery() as nursery:
+        shop = await opened(front_row)
+
+        async def are_served(watchers, total):
+            return front_row.sale.maps.watchers == total and all(each.events for each in watchers)
+
+        eager = [await watch(nursery, shop) for _ in range(4)]
+        await eventually(lambda: are_served(eager, 4))
+        buyers = [await watch(nursery, shop, address="203.0.113.2") for _ in range(2)]
+        await eventually(lambda: are_served(buyers, 4))
+        for number in (1, 2):
+            refused = await client_of(front_row, number).get(f"/events/{shop.event_id}/changes")
+            assert (refused.status_code, refused.headers["retry-after"]) == (503, "5")
+        for each in (*eager, *buyers):
+            each.gone.set()
+        await eventually(lambda: are_served([], 0))
+        await trio.testing.wait_all_tasks_blocked()
+        again = [await watch(nursery, shop) for _ in range(4)]
+        await eventually(lambda: are_served(again, 4))
+        nursery.cancel_scope.cancel()

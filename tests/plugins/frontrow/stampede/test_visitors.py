@@ -5,6 +5,8 @@ from dataclasses import asdict
 import pytest
 import trio
 
+from host.api import is_redis_installed
+from host.services.embedded import binaries, conda_forge
 from plugins.frontrow.stampede.demo.faults import DEMO_FAULTS
 from plugins.frontrow.stampede.run_store import VISITORS_RUNS_KEPT
 from tests.needs import missing
@@ -63,7 +65,7 @@ async def test_visitor_pushes_out_only_their_own_runs(site):
 @pytest.mark.parametrize("fault", DEMO_FAULTS)
 async def test_fault_strikes_its_run_and_nothing_else(site, fault):
     if fault not in site.stampede.demos.faults:
-        missing("there is no redis-server on the PATH: apt install redis-server")
+        missing("there is no Redis or Valkey on this machine: apt install redis-server")
     redis, postgres, office = site.ctx.redis, site.ctx.postgres, site.seats.box_office
     await redis.set("a real hold", "stays")
     server = (await redis.info("server"))["run_id"]
@@ -83,6 +85,25 @@ async def test_fault_strikes_its_run_and_nothing_else(site, fault):
     assert redis.statistics().connections_lost_total == 0
     assert office.holds.breaker.state == "closed"
     assert not any((asdict(office.tally) | asdict(office.holds.tally)).values())
+
+
+def test_valkey_that_quartet_installed_counts_as_a_redis_to_kill(monkeypatch, tmp_path):
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr(binaries, "_REDIS_DIRS", ())
+    monkeypatch.setattr(conda_forge, "PROGRAMS", tmp_path)
+    monkeypatch.setattr(conda_forge, "_download", lambda *wanted: None)
+    assert not is_redis_installed()
+    conda_forge.install("valkey-server", binaries.VALKEY_MAJOR)
+    assert is_redis_installed()
+
+
+async def test_log_of_a_runs_own_redis_does_not_grow_with_the_presses(site):
+    log = site.ctx.data_dir / "demo" / "redis.log"
+    log.parent.mkdir()
+    log.write_text("an earlier run\n")
+    answer = await client_of(site, 1).post("/stampede", json=SMALL | {"fault": "redis-flush"})
+    assert answer.status_code == 200, answer.text
+    assert "an earlier run" not in log.read_text()
 
 
 async def test_real_work_gets_all_its_connections_while_a_stampede_waits_for_locks(site):
