@@ -55,7 +55,6 @@ async def books(site):
     return entries, await Payouts(postgres).outstanding(), (await client_of(site).get("/orders.csv")).text
 
 
-@pytest.mark.slow
 async def test_two_workers_reset_changed_demo_sales_and_leave_every_other_row_as_it_was(
     site, postgres_url, redis_url, tmp_path, monkeypatch
 ):
