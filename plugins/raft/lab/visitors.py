@@ -10,12 +10,12 @@ from typing import Any, Final
 
 import trio
 
-from host.api import ClientLimiter, PluginContext, RateLimit, Scope, Turns
+from host.api import ClientLimiter, HttpProblem, PluginContext, RateLimit, Scope, Turns
 from plugins.raft.lab import actions
 from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.failover import prove_failover, prove_on_own_cluster
 from plugins.raft.lab.operate import Operator
-from plugins.raft.lab.shares import Line, Shares
+from plugins.raft.lab.shares import PLACES, Shares
 from plugins.raft.lab.visitor_faults import VisitorFaults
 from plugins.raft.lab.visitor_keys import VisitorKeys, check_size
 
@@ -42,7 +42,7 @@ class Visitors:
         hasty = LabStore(cluster, timeout_s)
         self._keys = VisitorKeys(Operator(cluster, hasty, timeout_s), hasty)
         self._limiter = ClientLimiter(FAULTS, "faults and repairs")
-        self._line = Line("actions", shares, SHARE_MS)
+        self._line = Turns("actions", shares.is_admin, places=PLACES, share_ms=SHARE_MS)
         self._own_clusters = Turns("proofs", ctx.is_admin)
         self._lock = trio.Lock()
 
@@ -78,12 +78,24 @@ class Visitors:
         self._limiter.take(scope, thing=False)
         if settings.visitors_may_break and settings.nodes >= 3 and 2 * settings.election_timeout < WAIT_S:
             async with self._turn(scope):
-                await self.faults.give_way(None)
-                # What is still broken is an administrator's doing, and stays.
-                if not self._operator.is_broken:
-                    return await prove_failover(self._cluster, self._operator, self._store)
+                if (document := await self._prove_on_shared_lab()) is not None:
+                    return document
         async with self._own_clusters.take(scope):
             return await prove_on_own_cluster(self._ctx.data_dir / "proof", self._ctx.threads)
+
+    async def _prove_on_shared_lab(self) -> dict[str, Any] | None:
+        """Return None if the lab gave no verdict, as it may just after other visitors' faults."""
+        await self.faults.give_way(None)
+        # What is still broken is an administrator's doing, and stays.
+        if self._operator.is_broken:
+            return None
+        try:
+            document = await prove_failover(self._cluster, self._operator, self._store)
+        except HttpProblem as problem:
+            if problem.status != 503:
+                raise
+            return None
+        return None if document["verdict"] == "unknown" else document
 
     @asynccontextmanager
     async def _turn(self, scope: Scope) -> AsyncIterator[None]:

@@ -6,10 +6,21 @@ from typing import Any, Final, TypeVar
 
 import trio
 
-from host.api import ChildProcess, ClientLimiter, HttpProblem, JobLimits, OverLimit, RateLimit, Request, Response, Scope
+from host.api import (
+    ChildProcess,
+    ClientLimiter,
+    HttpProblem,
+    JobLimits,
+    OverLimit,
+    RateLimit,
+    Request,
+    Response,
+    Scope,
+    Turns,
+)
 from plugins.raft.lab import jobs
 from plugins.raft.lab.archive import FILE_BYTES_MAX, Archive
-from plugins.raft.lab.shares import Line, Shares
+from plugins.raft.lab.shares import PLACES, Shares
 from plugins.raft.lab.visitor_archive import VisitorArchive
 
 VISITORS_LIMITS: Final = JobLimits(processor_s=4, memory_bytes=768 * 1024 * 1024)
@@ -36,7 +47,7 @@ class Workshop:
         self._disk = disk
         self._admin_worker = ChildProcess(JobLimits())
         self._visitor_worker = ChildProcess(VISITORS_LIMITS)
-        self._line = Line("replays and searches", shares, SHARE_MS)
+        self._line = Turns("replays and searches", shares.is_admin, places=PLACES, share_ms=SHARE_MS)
         self._reads = ClientLimiter(REPLAYS_OF_A_CLIENT, "replays")
 
     async def run(self) -> None:

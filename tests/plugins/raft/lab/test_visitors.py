@@ -117,6 +117,18 @@ async def test_visitor_may_do_nothing_that_loses_data_or_stays(tmp_path: Path, m
         assert await down(visitor) == {1}
 
 
+async def test_proof_moves_to_nodes_of_its_own_when_the_shared_lab_has_no_leader(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def without_leader(*_: Any) -> None:
+        raise HttpProblem(503, "nobody leads a majority now")
+
+    monkeypatch.setattr("plugins.raft.lab.visitors.prove_failover", without_leader)
+    async with public_lab(tmp_path, visitors_may_break=True) as (_, visitor, _):
+        proof = (await visitor.post("/failover", json={})).json()
+    assert (proof["verdict"], proof["cluster"]) == ("holds", "own")
+
+
 async def test_own_faults_stop_a_write_and_those_of_others_give_way(tmp_path: Path) -> None:
     async with public_lab(tmp_path, visitors_may_break=True) as (_, first, second):
         for node in (1, 2, 3):
