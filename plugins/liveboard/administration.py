@@ -1,9 +1,11 @@
 """The administrator's routes: see what takes the storage, and delete any board."""
 
 from collections.abc import Callable
+from contextlib import suppress
+from ipaddress import ip_address
 from typing import Final
 
-from host.api import HttpProblem, Operation, Request, Response, Router, Scope, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, Scope, client_in, json_response
 from plugins.liveboard.owners import delete_room
 from plugins.liveboard.rooms import Rooms
 from plugins.liveboard.storage import Storage
@@ -14,7 +16,7 @@ SHOW: Final = Operation(
     "The storage in use, its limits, and the 100 largest boards and visitors.",
     responses={200: "Bytes as they count towards the limits.", 400: "The visitor is no address."},
     parameters=(
-        {"name": "visitor", "in": "query", "description": "Only this address's boards.", "schema": {"type": "string"}},
+        {"name": "visitor", "in": "query", "description": "An address or a pseudonym.", "schema": {"type": "string"}},
     ),
     admin=True,
 )
@@ -44,7 +46,10 @@ class Administration:
         self._require_admin(request.scope)
         visitor = request.query.get("visitor")
         if visitor is not None and not visitor.isprintable():
-            raise HttpProblem(400, "visitor must be an address, as this route lists them")
+            raise HttpProblem(400, "visitor must be an address, or a pseudonym that this route lists")
+        with suppress(ValueError):
+            # An IPv6 address is counted with its network.
+            visitor = client_in({"client": (str(ip_address(visitor or "")), 0)})
         await self._storage.save()
         usage = self._storage.usage
         return json_response(

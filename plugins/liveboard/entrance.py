@@ -1,6 +1,6 @@
 """Accepts a WebSocket, checks its hello, key, password and shares, and starts its session."""
 
-from typing import Final
+from typing import Any, Final
 
 import trio
 
@@ -19,7 +19,6 @@ from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.room import CLOSE_BASE, Room
 from plugins.liveboard.rooms import DOWN, NoRoom, RoomEnded, Rooms, RoomsFull
 from plugins.liveboard.session import Session, check_space, claim, next_message, read
-from plugins.liveboard.storage import Storage
 
 SUBPROTOCOL: Final = "liveboard.v1"
 BYE_S: Final = 5.0
@@ -31,10 +30,10 @@ VISITOR_SOCKETS_MIN: Final = 2000
 class WebSocketHandler:
     """Where clients come in: the handler of the WebSocket."""
 
-    def __init__(self, rooms: Rooms, storage: Storage, passwords: Passwords) -> None:
+    def __init__(self, rooms: Rooms, passwords: Passwords, logger: Any) -> None:
         self.rooms = rooms
         self.passwords = passwords
-        self.storage = storage
+        self.logger = logger
         self.settings = rooms.settings
 
     async def serve(self, request: Request) -> None:
@@ -68,7 +67,7 @@ class WebSocketHandler:
                     visitors.place(visitor, room.id, clients_max - clients_max // 10),
                     self.rooms.memory.hold(room, visitor),
                 ):
-                    await Session(self.rooms, self.storage, room, hello, role, socket).run()
+                    await Session(self, room, hello, role, socket).run()
         except HttpProblem as problem:
             raise Goodbye(f.ByeReason.FULL, problem.detail, _wait_ms(problem)) from None
 

@@ -148,7 +148,6 @@ class Subscriber:
     spawn: Spawn
     on_end: Callable[[], None]
     version: int = PROTOCOL_VERSION
-    visitor: str = ""
     rev: int | None = None
     controls: deque[WebSocketFrame] = field(default_factory=deque)
     sending_since: float | None = None
@@ -165,6 +164,7 @@ class Subscriber:
     _unsent: WebSocketFrame | None = None
     _writer: trio.CancelScope | None = None
     _is_over: bool = False
+    visitor: str = field(default="", kw_only=True)
 
     def control(self, frame: bytes) -> None:
         """Send this client a frame of its own, before all others."""

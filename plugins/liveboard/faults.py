@@ -9,11 +9,12 @@ from host.api import (
     HostError,
     HttpProblem,
     Operation,
-    PluginContext,
     RateLimit,
     Request,
     Response,
     Router,
+    Scope,
+    Siblings,
     json_response,
 )
 from plugins.liveboard.demo import is_demo, require_demo
@@ -62,16 +63,15 @@ class KilledOnPurpose(HostError):
 class Faults:
     """One run of the service, until somebody kills it: its boards are forgotten and its sockets drop.
 
-    `admit` returns the row of a request that may draw in its room, or raises `HttpProblem`.
+    `require_admin` raises `HttpProblem` for a caller who may not kill it.
     """
 
-    def __init__(self, ctx: PluginContext, rooms: Rooms, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
-        self.settings: Settings = ctx.config
-        self._ctx = ctx
-        self._rooms = rooms
-        self._admit = admit
-        limit = RateLimit(1 / (self.settings.crash_interval or 1), BOARD_CRASHES_AT_ONCE)
-        self._crashes = Share(limit, "crashes", ctx.is_admin)
+    def __init__(
+        self, settings: Settings, siblings: Siblings, require_admin: Callable[[Scope], None] = lambda scope: None
+    ) -> None:
+        self.settings = settings
+        self._siblings = siblings
+        self._require_admin = require_admin
         self._up_since_s: float | None = None
         self._killed = trio.Event()
 
@@ -80,9 +80,7 @@ class Faults:
         self._killed.set()
 
     def add_to(self, router: Router) -> None:
-        router.get(FAULTS_PATH)(self.show)
         router.post(CRASH_PATH)(self.crash)
-        router.post(BOARD_CRASH_PATH)(self.crash_board)
 
     async def run(self) -> None:
         """Wait to be killed.
@@ -94,28 +92,43 @@ class Faults:
         await self._killed.wait()
         raise KilledOnPurpose("killed by an administrator")
 
-    async def show(self, request: Request) -> Response:
-        is_allowed = self.settings.demo and self.settings.crash_interval > 0
-        may_crash_service = is_allowed and self._ctx.is_admin(request.scope)
-        return json_response({"may_crash_service": may_crash_service, "may_crash_board": is_allowed})
-
     async def crash(self, request: Request) -> Response:
         require_demo(self.settings)
-        self._ctx.require_admin(request.scope)
-        self._check_allowed()
+        self._require_admin(request.scope)
+        _check_allowed(self.settings)
         # The host gives a plugin up that dies too often: one that was killed is left alone for a while.
         wait_s = self.settings.crash_interval - (trio.current_time() - (self._up_since_s or trio.current_time()))
         if wait_s > 0:
             headers = {"Retry-After": str(round(wait_s + 0.5))}
             raise HttpProblem(429, f"Liveboard has just started; try again in {wait_s:.0f} s", headers=headers)
-        await self._ctx.siblings.ask({"kill": True})
+        await self._siblings.ask({"kill": True})
         self.kill()
         return json_response({}, status=202)
+
+
+class BoardFaults:
+    """What a visitor may break. `admit` returns the row of a request that may draw there, or raises `HttpProblem`."""
+
+    def __init__(self, rooms: Rooms, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
+        self.settings = rooms.settings
+        self._rooms = rooms
+        self._admit = admit
+        limit = RateLimit(1 / (self.settings.crash_interval or 1), BOARD_CRASHES_AT_ONCE)
+        self._crashes = Share(limit, "crashes", rooms.visitors.is_admin)
+
+    def add_to(self, router: Router) -> None:
+        router.get(FAULTS_PATH)(self.show)
+        router.post(BOARD_CRASH_PATH)(self.crash_board)
+
+    async def show(self, request: Request) -> Response:
+        is_allowed = self.settings.demo and self.settings.crash_interval > 0
+        may_crash_service = is_allowed and self._rooms.visitors.is_admin(request.scope)
+        return json_response({"may_crash_service": may_crash_service, "may_crash_board": is_allowed})
 
     async def crash_board(self, request: Request) -> Response:
         require_demo(self.settings)
         row = await self._admit(request)
-        self._check_allowed()
+        _check_allowed(self.settings)
         if not is_demo(row, self.settings):
             raise HttpProblem(403, "only a demo board can be crashed; try it on /liveboard")
         self._crashes.take(request.scope)
@@ -123,6 +136,7 @@ class Faults:
         await self._rooms.changed(row.id)
         return json_response({}, status=202)
 
-    def _check_allowed(self) -> None:
-        if self.settings.crash_interval == 0:
-            raise HttpProblem(403, "this host does not let anybody crash Liveboard (crash_interval = 0)")
+
+def _check_allowed(settings: Settings) -> None:
+    if settings.crash_interval == 0:
+        raise HttpProblem(403, "this host does not let anybody crash Liveboard (crash_interval = 0)")

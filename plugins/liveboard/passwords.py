@@ -8,12 +8,13 @@ as a keyed digest, so loading images needs no further hashing. A visitor hashes 
 import hmac
 import secrets
 from collections import OrderedDict
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import trio
 
-from host.api import GuessLimiter, HttpProblem, Request, Scope
+from host.api import ClientLimiter, GuessLimiter, HttpProblem, Request, Scope
 from plugins.liveboard import access
 from plugins.liveboard.core.frames import EDIT
 from plugins.liveboard.store import RoomRow
@@ -28,18 +29,32 @@ HASHES_WAITING_MAX: Final = 50
 REMEMBERED_MAX: Final = 1000
 
 
-class Passwords:
-    """The passwords of all boards on this host."""
+class _LocalGuesses:
+    """Counts wrong guesses like `GuessLimiter`, but in memory."""
 
-    def __init__(self, postgres: "Postgres", visitors: Visitors) -> None:
-        self._visitors = visitors
-        self._guesses = GuessLimiter(postgres, "liveboard.guesses")
+    def __init__(self) -> None:
+        self._failures = ClientLimiter()
+
+    async def attempt(self, scope: Scope, thing: str, is_right: Callable[[], Awaitable[bool]]) -> bool:
+        self._failures.take(scope, thing=thing)
+        if was_right := await is_right():
+            self._failures.charge(scope, -1, thing)
+        return was_right
+
+
+class Passwords:
+    """The passwords of all boards on this host. Without `postgres`, wrong guesses are counted in this process."""
+
+    def __init__(self, postgres: "Postgres | None" = None, visitors: Visitors | None = None) -> None:
+        self._visitors = visitors or Visitors(lambda scope: True)
+        self._guesses = _LocalGuesses() if postgres is None else GuessLimiter(postgres, "liveboard.guesses")
         self._hashing = trio.CapacityLimiter(HASHES_AT_ONCE)
         self._key = secrets.token_bytes(32)
         self._right: OrderedDict[bytes, None] = OrderedDict()
 
-    async def hash(self, password: str, scope: Scope) -> bytes:
+    async def hash(self, password: str, scope: Scope | None = None) -> bytes:
         """Hash a password for storage. Raises `HttpProblem` 429 or 503 if there are too many."""
+        scope = scope or {"type": "http", "headers": []}
         async with self._visitors.line(scope, "hash"):
             self._check_room(scope)
             return await trio.to_thread.run_sync(access.hash_password, password, limiter=self._hashing)

@@ -9,7 +9,17 @@ from typing import Any, Final
 
 import trio
 
-from host.api import HttpProblem, Operation, Request, Response, Router, ServiceUnavailable, Turns, json_response
+from host.api import (
+    ChildProcess,
+    HttpProblem,
+    Operation,
+    Request,
+    Response,
+    Router,
+    ServiceUnavailable,
+    Turns,
+    json_response,
+)
 from plugins.liveboard import access
 from plugins.liveboard.certificates import certified, public_key, signed
 from plugins.liveboard.core.frames import EDIT, VIEW
@@ -22,7 +32,7 @@ from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.room import Room
 from plugins.liveboard.rooms import NoRoom, RoomEnded, Rooms
 from plugins.liveboard.simulation.soak import play
-from plugins.liveboard.storage import WHY_FULL, Storage
+from plugins.liveboard.storage import WHY_FULL
 from plugins.liveboard.store import LINKS, LOAD_ROWS, RoomRow
 from plugins.liveboard.titles import RENAME, renamer
 from plugins.liveboard.usage import IMAGE_ROW_BYTES
@@ -30,7 +40,9 @@ from plugins.liveboard.viewers import without_deleted
 
 ROOMS_LISTED_MAX: Final = 200
 PART_CHARS: Final = 64 * 1024
-"""About how much of a certificate is sent at a time."""
+"""About how much of a certificate or an image is sent at a time."""
+TRANSFERS_AT_ONCE: Final = 16
+"""Images of one visitor in memory, in each direction. Further transfers wait without theirs."""
 _IMAGE_HEADERS: Final = (
     # A name is a hash, so what is behind it never changes; a key may be needed to see it, so no shared cache keeps it.
     (b"cache-control", b"private, max-age=31536000, immutable"),
@@ -120,18 +132,14 @@ class RoomRoutes:
     """The handlers. A key is shown in the header `x-liveboard-key`, a room's password in `x-liveboard-password`."""
 
     def __init__(
-        self,
-        rooms: Rooms,
-        storage: Storage,
-        passwords: Passwords,
-        threads: trio.CapacityLimiter,
-        figures: Callable[[], dict[str, Any]],
+        self, rooms: Rooms, passwords: Passwords, threads: trio.CapacityLimiter, figures: Callable[[], dict[str, Any]]
     ) -> None:
         self.rooms = rooms
         self.passwords = passwords
         self.threads = threads
         self._figures = figures
-        self._storage = storage
+        self._storage = rooms.storage
+        self.simulator = ChildProcess()
         self._proofs = Turns("proofs", rooms.visitors.is_admin)
         # One image at a time is counted and stored, so that simultaneous uploads cannot pass a limit together.
         self._storing = trio.Lock()
@@ -163,7 +171,7 @@ class RoomRoutes:
         wish: RoomRequest = await request.json(RoomRequest)
         name = access.new_room_name()
         async with self.rooms.visitors.line(request.scope, "open"):
-            visitor = await self.rooms.admit_new(request.scope)
+            visitor = await self.rooms.admit_maker(request.scope)
             password = await self.passwords.hash(wish.password, request.scope) if wish.password else None
             row = await self.rooms.store.create_room(
                 name,
@@ -262,6 +270,10 @@ class RoomRoutes:
 
     async def put_image(self, request: Request) -> Response:
         row = await self._admit(request, role=EDIT)
+        async with self.rooms.visitors.line(request.scope, "receive", TRANSFERS_AT_ONCE):
+            return await self._receive_image(request, row)
+
+    async def _receive_image(self, request: Request, row: RoomRow) -> Response:
         settings, counts = self.rooms.settings, self.rooms.image_counts
         data = await request.body(settings.image_bytes_max)
         kind = image_type(data)
@@ -297,16 +309,17 @@ class RoomRoutes:
         self._storage.refund(row, visitor, size)
         return f"the images of a room may take {bytes_max} bytes"
 
-    async def image(self, request: Request) -> Response:
+    async def image(self, request: Request) -> None:
         row = await self._admit(request)
         try:
             sha256 = bytes.fromhex(request.params["sha256"])
         except ValueError:
             raise HttpProblem(404, "there is no such image") from None
-        found = await self.rooms.store.image(row.id, sha256)
-        if found is None:
-            raise HttpProblem(404, "there is no such image")
-        return Response(200, found[1], [(b"content-type", found[0].encode()), *_IMAGE_HEADERS])
+        async with self.rooms.visitors.line(request.scope, "send", TRANSFERS_AT_ONCE):
+            found = await self.rooms.store.image(row.id, sha256)
+            if found is None:
+                raise HttpProblem(404, "there is no such image")
+            await _send_image(request, *found)
 
     async def figures(self, request: Request) -> Response:
         return json_response(self._figures())
@@ -317,7 +330,7 @@ class RoomRoutes:
         if wish.seeds > VISITOR_SEEDS_MAX and not self.rooms.visitors.is_admin(request.scope):
             raise HttpProblem(403, f"a visitor may run {VISITOR_SEEDS_MAX} seeds at once; more need the admin token")
         async with self._proofs.take(request.scope):
-            answer = await trio.to_thread.run_sync(play, wish.seed, wish.seeds, limiter=self.threads)
+            answer = await self.simulator.call(play, wish.seed, wish.seeds)
         return json_response(answer)
 
     async def admit_editor(self, request: Request) -> RoomRow:
@@ -352,6 +365,15 @@ class RoomRoutes:
         if not await self.passwords.opens(row, request.headers.get("x-liveboard-password", ""), key, request):
             raise HttpProblem(403, "this needs the room's password in the header x-liveboard-password")
         return row
+
+
+async def _send_image(request: Request, kind: str, data: bytes) -> None:
+    """Send it in parts, so that a slow reader keeps its place instead of filling the connection's buffer."""
+    headers = [(b"content-type", kind.encode()), (b"content-length", b"%d" % len(data)), *_IMAGE_HEADERS]
+    await request.send({"type": "http.response.start", "status": 200, "headers": headers})
+    for at in range(0, len(data), PART_CHARS):
+        end = at + PART_CHARS
+        await request.send({"type": "http.response.body", "body": data[at:end], "more_body": end < len(data)})
 
 
 def _revision(request: Request) -> int:

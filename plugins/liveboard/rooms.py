@@ -9,6 +9,7 @@ import secrets
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import cached_property
 from typing import Any, Final
 from weakref import WeakValueDictionary
 
@@ -25,6 +26,7 @@ from plugins.liveboard.fanout import Goodbye
 from plugins.liveboard.memory import Memory
 from plugins.liveboard.room import REV, Room
 from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage import Storage
 from plugins.liveboard.store import LOBBY, RoomRow, Store
 from plugins.liveboard.time_slices import TimeSlices
 from plugins.liveboard.visitors import NEW_ROOMS as NEW_ROOMS
@@ -85,6 +87,11 @@ class Rooms:
         self._opening: WeakValueDictionary[str, trio.Lock] = WeakValueDictionary()
         self._hints, self._hints_out = trio.open_memory_channel[tuple[str, bytes]](HINTS_MAX)
         self._pubsub: Any = None
+
+    @cached_property
+    def storage(self) -> Storage:
+        """This worker's view of the storage limits."""
+        return Storage(self.store.usage, self.settings, self.uncommitted_bytes)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Hold the rooms, listen to other hosts and look after the idle, until cancelled."""
@@ -174,13 +181,17 @@ class Rooms:
         """The disk space that this host's unsaved operations will take."""
         return sum(room.committer.uncommitted_bytes for room in self.open.values())
 
-    async def admit_new(self, scope: Scope) -> str:
+    def admit_new(self, scope: Scope) -> None:
+        """Limit how fast a visitor makes rooms. Raises `HttpProblem` 429."""
+        self.visitors.new_rooms.take(scope)
+
+    async def admit_maker(self, scope: Scope) -> str:
         """Let a client make a room, and return its name as a visitor. Hold its line "open" until the room is made.
 
         Raises:
             HttpProblem: 429, it has made too many lately, or has its share of `rooms_max`.
         """
-        self.visitors.new_rooms.take(scope)
+        self.admit_new(scope)
         visitor = self.visitors.name(scope)
         share = min(self.settings.visitor_rooms_max, max(1, self.settings.rooms_max // 2))
         if visitor and await self.store.usage.rooms_made_by(visitor) >= share:
@@ -194,7 +205,7 @@ class Rooms:
             ending = (await self.store.endings([name])).get(name)
             if ending or not may_create:
                 raise RoomEnded(ending)
-            visitor = "" if name == LOBBY else await self.admit_new(scope)
+            visitor = "" if name == LOBBY else await self.admit_maker(scope)
             secret, rooms_max = secrets.token_bytes(32), self.settings.rooms_max
             demo = wants_demo(name, scope, self.settings)
             row = await self.store.create_room(name, name, "open", True, secret, None, rooms_max, None, visitor, demo)

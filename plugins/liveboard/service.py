@@ -11,12 +11,11 @@ from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnava
 from plugins.liveboard.administration import Administration
 from plugins.liveboard.demo import LIFE_TTLS
 from plugins.liveboard.entrance import WebSocketHandler
-from plugins.liveboard.faults import Faults
+from plugins.liveboard.faults import BoardFaults, Faults
 from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.room_routes import RoomRoutes
 from plugins.liveboard.rooms import Rooms
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.storage import Storage
 from plugins.liveboard.store import Store
 from plugins.liveboard.visitors import Visitors
 
@@ -45,11 +44,12 @@ class Liveboard:
         self.settings: Settings = ctx.config
         self.store = Store(ctx.postgres)
         self.rooms = Rooms(self.store, ctx.redis, self.settings, ctx.log, Visitors(ctx.is_admin))
-        self.storage = Storage(self.store.usage, self.settings, self.rooms.uncommitted_bytes)
+        self.storage = self.rooms.storage
         passwords = Passwords(ctx.postgres, self.rooms.visitors)
-        self.handler = WebSocketHandler(self.rooms, self.storage, passwords)
-        routes = RoomRoutes(self.rooms, self.storage, passwords, ctx.threads, self.figures_document)
-        self.faults = Faults(ctx, self.rooms, routes.admit_editor)
+        self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
+        routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document)
+        self._simulator = routes.simulator
+        self.faults = Faults(self.settings, ctx.siblings, ctx.require_admin)
         ctx.siblings.answer(self._on_worker_message)
         self.router = Router()
         self.totals: dict[str, int] = {}
@@ -60,6 +60,7 @@ class Liveboard:
         routes.add_to(self.router)
         Administration(self.rooms, self.storage, ctx.require_admin).add_to(self.router)
         self.faults.add_to(self.router)
+        BoardFaults(self.rooms, routes.admit_editor).add_to(self.router)
         self.router.websocket("/api/liveboard/rooms/{room}/socket")(self.handler.serve)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -70,6 +71,7 @@ class Liveboard:
             nursery.start_soon(self._keep_counts)
             nursery.start_soon(self._expire)
             nursery.start_soon(self.faults.run)
+            nursery.start_soon(self._simulator.run)
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:

@@ -2,7 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
@@ -28,11 +28,23 @@ from plugins.liveboard.fanout import Goodbye, Subscriber
 from plugins.liveboard.presence import Present
 from plugins.liveboard.room import Room
 from plugins.liveboard.rooms import DOWN, Rooms
-from plugins.liveboard.storage import Full, Storage
+from plugins.liveboard.storage import Full
 from plugins.liveboard.viewers import viewer_frames
+
+if TYPE_CHECKING:
+    from plugins.liveboard.entrance import WebSocketHandler
 
 SITES_MAX: Final = 64
 """The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
+
+
+def __getattr__(name: str) -> Any:
+    """Released programs import these names from here. `entrance` imports this module, so it is loaded late."""
+    if name not in ("WebSocketHandler", "SUBPROTOCOL", "BYE_S"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from plugins.liveboard import entrance
+
+    return getattr(entrance, name)
 
 
 def check_space(room: Room) -> None:
@@ -43,20 +55,20 @@ def check_space(room: Room) -> None:
 class Session:
     """A client that is in its room, read by the task of its connection."""
 
-    def __init__(
-        self, rooms: Rooms, storage: Storage, room: Room, hello: f.Hello, role: int, socket: WebSocket
-    ) -> None:
-        settings = rooms.settings
+    def __init__(self, handler: "WebSocketHandler", room: Room, hello: f.Hello, role: int, socket: WebSocket) -> None:
+        rooms, settings = handler.rooms, handler.settings
         now = trio.current_time()
         self.rooms = rooms
-        self._storage = storage
+        self._storage = rooms.storage
         self._visitor = rooms.visitors.name(socket.scope)
         self.settings = settings
         self.room = room
         self.hello = hello
         self.role = role
         self._scope = trio.CancelScope()
-        self.subscriber = Subscriber(room.fanout, socket, rooms.start_soon, self._end, hello.version, self._visitor)
+        self.subscriber = Subscriber(
+            room.fanout, socket, rooms.start_soon, self._end, hello.version, visitor=self._visitor
+        )
         self.sites = {hello.site}
         self._author = Author(room, rooms.store, self.sites)
         self._may_change_others = access.may_change_others(room.row, hello.key)

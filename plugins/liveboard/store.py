@@ -53,7 +53,7 @@ _ROOM_COLUMNS: Final = """id, title, access, others, secret, password, rev, byte
 
 
 class Store:
-    """One method for each thing that is asked of the tables. Any number of hosts may do so at once."""
+    """One method for each use of the tables. Rooms are locked in the order of their names, against deadlocks."""
 
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
@@ -82,7 +82,8 @@ class Store:
         """Make a room, or find the one of that name; None when there are too many."""
         row = await self._postgres.fetch_one(
             f"""INSERT INTO liveboard.rooms AS r (id, title, access, others, secret, password, owned_by, made_by, demo)
-                SELECT %s, %s, %s, %s, %s, %s, %s, %s, %s WHERE (SELECT count(*) FROM liveboard.rooms) < %s
+                SELECT %s, %s, %s, %s, %s, %s, %s, liveboard.pseudonym(%s), %s
+                WHERE (SELECT count(*) FROM liveboard.rooms) < %s
                 ON CONFLICT (id) DO UPDATE SET used_at = now() RETURNING {_ROOM_COLUMNS}""",
             (room, title, access, others, secret, password, owned_by, made_by, demo, rooms_max),
         )
@@ -120,8 +121,9 @@ class Store:
     async def expire_demos(self, ttl_s: float, life_s: float) -> None:
         """Delete the demo boards not used for `ttl_s`, and a lobby older than `life_s`. Their names are free again."""
         await self._postgres.execute(
-            """DELETE FROM liveboard.rooms WHERE demo AND (used_at < now() - make_interval(secs => %s)
-                   OR id = %s AND created_at < now() - make_interval(secs => %s))""",
+            """DELETE FROM liveboard.rooms WHERE id IN (
+                   SELECT id FROM liveboard.rooms WHERE demo AND (used_at < now() - make_interval(secs => %s)
+                       OR id = %s AND created_at < now() - make_interval(secs => %s)) ORDER BY id FOR UPDATE)""",
             (ttl_s, LOBBY, life_s),
         )
 
@@ -153,10 +155,11 @@ class Store:
             await connection.execute("SELECT pg_advisory_xact_lock(hashtext('liveboard.kept'))")
             cursor = await connection.execute(
                 f"""UPDATE liveboard.rooms SET kept = %(kept)s, used_at = now(), version = version + 1,
-                        kept_by = CASE WHEN kept THEN kept_by ELSE %(visitor)s END
+                        kept_by = CASE WHEN kept THEN kept_by ELSE liveboard.pseudonym(%(visitor)s) END
                     WHERE id = %(room)s AND (kept OR NOT %(kept)s OR (
                         SELECT count(*) < %(kept_max)s
-                            AND (%(visitor)s = '' OR count(*) FILTER (WHERE kept_by = %(visitor)s) < %(share)s)
+                            AND (%(visitor)s = ''
+                            OR count(*) FILTER (WHERE kept_by = liveboard.pseudonym(%(visitor)s)) < %(share)s)
                         FROM liveboard.rooms WHERE kept))
                     RETURNING {_ROOM_COLUMNS}""",
                 {"room": room, "kept": is_kept, "kept_max": kept_max, "visitor": visitor, "share": share},
@@ -170,9 +173,9 @@ class Store:
         return str(row[0]) if row else None
 
     async def rename(self, room: str, title: str) -> None:
-        """Give a room another name."""
-        query = "UPDATE liveboard.rooms SET title = %s, version = version + 1 WHERE id = %s"
-        await self._postgres.execute(query, (title, room))
+        """Give a room another name. A named board is no demo board any more, unless it is the lobby."""
+        query = "UPDATE liveboard.rooms SET title = %s, demo = demo AND id = %s, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (title, LOBBY, room))
 
     async def open_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
         """The rooms that anybody may enter, the latest used first: id, title, operations, Unix seconds of the last
@@ -335,7 +338,9 @@ class Store:
         )
         rows = await self._postgres.fetch_all(
             """WITH gone AS (
-                   DELETE FROM liveboard.rooms WHERE used_at < now() - make_interval(secs => %s) AND NOT kept
+                   DELETE FROM liveboard.rooms WHERE id IN (
+                       SELECT id FROM liveboard.rooms WHERE used_at < now() - make_interval(secs => %s) AND NOT kept
+                       ORDER BY id FOR UPDATE)
                    RETURNING id, owned_by, password
                ), blocked AS (
                    INSERT INTO liveboard.ended_rooms (id, ending)

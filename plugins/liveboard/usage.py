@@ -1,4 +1,4 @@
-"""Asks Postgres what the boards take on disk, and who stored it."""
+"""Asks Postgres what the boards take on disk, and who stored it. The tables hold pseudonyms, not addresses."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -27,14 +27,16 @@ class Usage:
     async def of_visitor(self, visitor: str, *, demo_only: bool) -> int:
         """The bytes that a visitor has stored on boards that still exist."""
         query = """SELECT coalesce(sum(s.bytes), 0) FROM liveboard.shares AS s
-                   JOIN liveboard.rooms AS r ON r.id = s.room WHERE s.visitor = %s AND (r.demo OR NOT %s)"""
+                   JOIN liveboard.rooms AS r ON r.id = s.room
+                   WHERE s.visitor = liveboard.pseudonym(%s) AND (r.demo OR NOT %s)"""
         return int(await self._postgres.fetch_value(query, (visitor, demo_only)))
 
     async def add(self, amounts: Mapping[tuple[str, str], int]) -> None:
         """Add bytes by room and visitor. Amounts for a deleted room are dropped."""
         await self._postgres.execute(
             """INSERT INTO liveboard.shares AS s (room, visitor, bytes)
-               SELECT a.* FROM unnest(%s::text[], %s::text[], %s::bigint[]) AS a (room, visitor, bytes)
+               SELECT a.room, liveboard.pseudonym(a.visitor), a.bytes
+               FROM unnest(%s::text[], %s::text[], %s::bigint[]) AS a (room, visitor, bytes)
                JOIN liveboard.rooms AS r ON r.id = a.room ORDER BY a.room, a.visitor FOR KEY SHARE OF r
                ON CONFLICT (room, visitor) DO UPDATE SET bytes = s.bytes + excluded.bytes""",
             ([room for room, _ in amounts], [visitor for _, visitor in amounts], list(amounts.values())),
@@ -42,15 +44,17 @@ class Usage:
 
     async def rooms_made_by(self, visitor: str) -> int:
         """How many of the existing boards a visitor has made."""
-        query = "SELECT count(*) FROM liveboard.rooms WHERE made_by = %s"
+        query = "SELECT count(*) FROM liveboard.rooms WHERE made_by = liveboard.pseudonym(%s)"
         return int(await self._postgres.fetch_value(query, (visitor,)))
 
     async def largest_rooms(self, visitor: str | None) -> list[dict[str, Any]]:
-        """The largest boards; with a visitor, those that the visitor made or stored something on."""
+        """The largest boards; with an address or a pseudonym, those that this visitor made or stored something on."""
         rows = await self._postgres.fetch_all(
             f"""SELECT id, title, {_BYTES}, rev, image_bytes, demo, kept, made_by, extract(epoch FROM used_at)::float8
-                FROM liveboard.rooms WHERE %(visitor)s::text IS NULL OR made_by = %(visitor)s
-                    OR id IN (SELECT room FROM liveboard.shares WHERE visitor = %(visitor)s)
+                FROM liveboard.rooms WHERE %(visitor)s::text IS NULL
+                    OR made_by IN (%(visitor)s, liveboard.pseudonym(%(visitor)s))
+                    OR id IN (SELECT room FROM liveboard.shares
+                              WHERE visitor IN (%(visitor)s, liveboard.pseudonym(%(visitor)s)))
                 ORDER BY 3 DESC, 1 LIMIT {LISTED_MAX}""",
             {"visitor": visitor},
         )

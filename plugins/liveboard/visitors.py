@@ -44,16 +44,16 @@ class Visitors:
         self.reads = Share(READ_OPERATIONS, "large boards read", is_admin)
         self.hashes = Share(HASHES, "passwords", is_admin)
         self._present: Counter[tuple[str, Hashable]] = Counter()
-        self._lines: WeakValueDictionary[tuple[str, str], trio.Lock] = WeakValueDictionary()
+        self._lines: WeakValueDictionary[tuple[str, str], trio.Semaphore] = WeakValueDictionary()
 
     def name(self, scope: Scope) -> str:
         """The address under which a visitor is counted; empty for an administrator."""
         return "" if self.is_admin(scope) else client_in(scope)
 
-    def line(self, scope: Scope, work: str) -> trio.Lock:
-        """The lock that lets a visitor do one piece of this work at a time."""
-        visitor = self.name(scope)
-        return self._lines.setdefault((visitor, work), trio.Lock()) if visitor else trio.Lock()
+    def line(self, scope: Scope, work: str, at_once: int = 1) -> trio.Semaphore:
+        """Lets a visitor do `at_once` pieces of this work at a time; the others wait."""
+        visitor, line = self.name(scope), trio.Semaphore(at_once)
+        return self._lines.setdefault((visitor, work), line) if visitor else line
 
     @contextmanager
     def place(self, visitor: str, where: Hashable, places: int) -> Iterator[None]:

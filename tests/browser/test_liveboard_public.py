@@ -1,5 +1,7 @@
 """Liveboard's pages for a visitor of a host with an admin token."""
 
+import base64
+import json
 import random
 from collections.abc import Iterator
 
@@ -83,6 +85,32 @@ def test_full_store_is_explained_and_the_strokes_are_saved_when_there_is_space(o
     expect_revision(page, 3)
     expect(page.locator("#trouble")).to_be_hidden()
     expect(page.locator("#state")).to_have_text("Saved")
+
+
+def test_demo_board_with_drawings_warns_before_the_first_stroke(open_page: Open) -> None:
+    page = enter(open_page, "lobby")
+    draw(page, (400, 300), (500, 350))
+    expect(page.locator("#empty")).to_be_hidden()
+    late = enter(open_page, "lobby")
+    late.mouse.move(400, 300)
+    late.mouse.down()
+    expect(late.get_by_text("To keep work, choose New board").first).to_be_visible()
+
+
+def test_import_into_a_full_store_says_why_its_images_are_missing(open_page: Open) -> None:
+    page = enter(open_page, "importer", allowed=("413",))
+    pixel = base64.b64decode("R0lGODlhAQABAIAAAAAAAP///yH5BAEAAAAALAAAAAABAAEAAAIBRAA7")
+    url = "data:image/gif;base64," + base64.b64encode(pixel + bytes(STORAGE_BYTES)).decode()
+    box = {"x": 0, "y": 0, "width": 50, "height": 50}
+    drawing = {
+        "type": "excalidraw",
+        "elements": [{"id": "a", "type": "image", "fileId": "f", **box}, {"id": "b", "type": "rectangle", **box}],
+        "files": {"f": {"id": "f", "mimeType": "image/gif", "dataURL": url}},
+    }
+    with page.expect_file_chooser() as chooser:
+        page.keyboard.press("Control+o")
+    chooser.value.set_files({"name": "a.excalidraw", "mimeType": "text/plain", "buffer": json.dumps(drawing).encode()})
+    expect(page.get_by_text("Not kept: images (1).").first).to_contain_text("storage_bytes_max")
 
 
 def test_article_tells_a_visitor_why_there_is_no_button(open_page: Open) -> None:

@@ -46,16 +46,20 @@ async def test_visitor_crashes_no_real_board_and_not_the_service_and_a_viewer_cr
 
 async def test_demo_boards_expire_and_boards_that_somebody_took_for_real_do_not(public_host, postgres_url) -> None:
     async with public_host() as host:
+        more = ("typed/socket?demo&", "named/socket?demo&")
         # The test client appends "/socket", which becomes a part of the query here.
-        for room in ("lobby", "tried/socket?demo&", "adopted/socket?demo&", "adopted", "typed"):
+        for room in ("lobby", "tried/socket?demo&", "adopted/socket?demo&", "adopted", "typed", *more):
             async with Client().connected(host.url, room) as client:
                 await client.draw()
                 await client.saved()
+        for room in ("named", "lobby"):
+            assert (await host.http.patch(f"{API}/rooms/{room}", json={"title": "Plans"})).status_code == 200
         listed = (await host.http.get(f"{API}/rooms")).json()["rooms"]
-        assert {each["room"] for each in listed} == {"lobby", "adopted", "typed"}
+        assert {each["room"] for each in listed} == {"lobby", "adopted", "named", "typed"}
     sql(postgres_url, "UPDATE liveboard.rooms SET used_at = now() - interval '2 hours'")
     async with public_host():
-        await until_sql(postgres_url, "SELECT array_agg(id ORDER BY id) = '{adopted,typed}' FROM liveboard.rooms")
+        await until_sql(postgres_url, "SELECT count(*) = 0 FROM liveboard.rooms WHERE demo")
+    assert sql(postgres_url, "SELECT array_agg(id ORDER BY id) FROM liveboard.rooms") == ["adopted", "named", "typed"]
 
 
 async def test_lobby_starts_anew_although_it_is_open_and_after_an_administrator_deleted_it(

@@ -139,9 +139,10 @@ async def test_full_store_keeps_boards_open_and_takes_postponed_strokes_when_the
             assert (await host.http.get(f"{API}/storage")).status_code == 401
             shown = (await host.http.get(f"{API}/storage", headers=ADMIN)).json()
             assert shown["bytes"] >= sql(postgres_url, ON_DISK) > shown["bytes_max"]
-            assert (shown["rooms"][0]["room"], shown["visitors"][0]["visitor"]) == (large["room"], "203.0.113.1")
-            theirs = await host.http.get(f"{API}/storage?visitor=203.0.113.1", headers=ADMIN)
-            assert [each["room"] for each in theirs.json()["rooms"]] == [large["room"]]
+            assert shown["rooms"][0]["room"] == large["room"]
+            for name in ("203.0.113.1", shown["visitors"][0]["visitor"]):
+                theirs = await host.http.get(f"{API}/storage?visitor={name}", headers=ADMIN)
+                assert [each["room"] for each in theirs.json()["rooms"]] == [large["room"]]
             for path in (f"rooms/{large['room']}", f"storage/{large['room']}"):
                 wrong = {"authorization": "Bearer wrong"}
                 assert (await host.http.delete(f"{API}/{path}", headers=wrong)).status_code == 403

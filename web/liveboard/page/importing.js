@@ -1,5 +1,6 @@
 // Puts the contents of a file or the clipboard on the board.
 
+import { explain, Problem } from "/assets/fetch.js";
 import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
 import { importAny } from "../formats/import.js";
 import { middleOf, put, shifted } from "../editor/clipboard.js";
@@ -23,11 +24,13 @@ const LINE_SHARE_MAX = 0.6;
  */
 export async function marksIn(app, text) {
   const { bodies, skipped, images, isLoose } = importAny(text, app.editor.stage.measure);
-  const here = await settled(bodies, images, await app.images());
+  /** @type {Set<string>} */
+  const reasons = new Set();
+  const here = await settled(bodies, images, await app.images(), reasons);
   const lost = skipped.map(({ what, count }) => `${what} (${count})`);
   if (here.length < bodies.length) lost.push(`images (${bodies.length - here.length})`);
   const words = `Imported ${here.length === 1 ? "one object" : `${here.length} objects`}.${lost.length ? ` Not kept: ${lost.join(", ")}.` : ""}`;
-  return { bodies: here, words, isLoose };
+  return { bodies: here, words: [words, ...reasons].join(" "), isLoose };
 }
 
 /**
@@ -64,8 +67,12 @@ function pasteWords(editor, text, at) {
   put(editor, texts({ kind: "text", form: "text", color: style.color, size, opacity: 100, fill: 0, ...at, width, text }, stage.measure));
 }
 
-/** Marks whose images this room has, or gets now; those without are left out. @param {Mark[]} bodies @param {ImageFile[]} files @param {import("./board_images.js").BoardImages} pictures */
-async function settled(bodies, files, pictures) {
+/**
+ * Marks whose images this room has, or gets now; those without are left out.
+ * @param {Mark[]} bodies @param {ImageFile[]} files @param {import("./board_images.js").BoardImages} pictures
+ * @param {Set<string>} reasons gets why the server did not take an image
+ */
+async function settled(bodies, files, pictures, reasons) {
   /** @type {Map<string, {type: any, sha256: string, fileBytes: number} | null>} */
   const known = new Map();
   const byHash = new Map(files.map((file) => [file.sha256, file]));
@@ -73,7 +80,7 @@ async function settled(bodies, files, pictures) {
     if (body.kind !== "image" || known.has(body.sha256)) continue;
     const file = byHash.get(body.sha256);
     const isHere = !file && (await pictures.images.file(body.sha256));
-    known.set(body.sha256, isHere ? body : file ? await kept(file, pictures) : null);
+    known.set(body.sha256, isHere ? body : file ? await kept(file, pictures, reasons) : null);
   }
   return bodies.flatMap((body) => {
     if (body.kind !== "image") return body;
@@ -82,13 +89,14 @@ async function settled(bodies, files, pictures) {
   });
 }
 
-/** @param {ImageFile} file @param {import("./board_images.js").BoardImages} pictures */
-async function kept({ bytes, type }, pictures) {
+/** @param {ImageFile} file @param {import("./board_images.js").BoardImages} pictures @param {Set<string>} reasons */
+async function kept({ bytes, type }, pictures, reasons) {
   try {
     const { blob } = await bounded(new Blob([new Uint8Array(bytes)], { type }));
     const image = await pictures.images.put(blob);
     return { type: image.type, sha256: image.sha256, fileBytes: image.bytes };
-  } catch {
+  } catch (error) {
+    if (error instanceof Problem) reasons.add(explain(error).detail);
     return null;
   }
 }

@@ -240,6 +240,7 @@ board.addEventListener("bye", async (event) => {
   const { passwordFor } = await panel(import("../panels/password.js"));
   passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
 });
+if (isDemo && place.room === "lobby") above.addEventListener("pointerdown", () => editor.say("The host empties this demo board regularly. To keep work, choose New board."), { once: true });
 board.addEventListener("saved", () => {
   status.isRefused = false;
   if (isPostponed) trouble("");
