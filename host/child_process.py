@@ -144,7 +144,8 @@ def serve(host_pid: int) -> None:
     signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     # A library that runs out of memory aborts, and each core file would be as large as the limit.
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    jobs, answers = sys.stdin.buffer, sys.stdout.buffer
+    # Under PYTHONUNBUFFERED, `sys.stdout.buffer` would write only a part of an answer when the timer interrupts it.
+    jobs, answers = sys.stdin.buffer, os.fdopen(sys.stdout.fileno(), "wb", closefd=False)
     sys.stdout = sys.stderr
     while head := jobs.read(_LENGTH.size):
         answer = _outcome(*pickle.loads(jobs.read(*_LENGTH.unpack(head))))

@@ -5,6 +5,7 @@ import resource
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
@@ -77,3 +78,20 @@ async def test_process_that_cannot_start_is_a_clear_refusal(monkeypatch: pytest.
     monkeypatch.setattr(sys, "executable", os.devnull)
     with pytest.raises(HttpProblem, match="503"):
         await ChildProcess(JobLimits()).call(os.getpid)
+
+
+@pytest.mark.slow
+async def test_large_answer_arrives_whole_while_the_host_is_busy(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Containers often set this variable. A signal cuts an unbuffered write to a full pipe short."""
+    monkeypatch.setenv("PYTHONUNBUFFERED", "1")
+
+    async def block_the_loop() -> None:
+        for _ in range(20):
+            time.sleep(0.2)  # noqa: ASYNC251 (the blocked loop is the fault)
+            await trio.lowlevel.checkpoint()
+
+    async with running(ChildProcess()) as worker, trio.open_nursery() as nursery:
+        await worker.call(os.getpid)
+        nursery.start_soon(block_the_loop)
+        with trio.fail_after(30):
+            assert len(await worker.call(bytes, 8 << 20)) == 8 << 20
