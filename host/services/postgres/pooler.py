@@ -24,6 +24,9 @@ QUEUED_ROUNDS: Final = 5
 NOTIFICATION_PATIENCE_S: Final = (0.02, 0.1, 0.5, 2.0)
 """How long each attempt waits for a notification. Only a notification that came late leads to the next attempt."""
 
+UNLISTEN_TRIES: Final = 50
+"""How often we try to meet the server process that listens for us, when a transaction pooler has given us another."""
+
 _PROCESS: Final = b"SELECT pg_backend_pid()"
 _OWN_NAME: Final = b"SELECT name FROM pg_prepared_statements WHERE statement = current_query()"
 
@@ -110,8 +113,9 @@ async def _has_session(connection: TrioConnection[Any], other: TrioConnection[An
         if not await _is_answered(other, QUEUED_S):
             return True
     check(await other.receive(other.next_results))
-    for _ in range(TURNS):
-        if await _run(other, _PROCESS) == process or await _run(connection, _PROCESS) != process:
+    # Each asks twice in a row. In strict turns, a pooler that rotates two server connections would look like sessions.
+    for asking in (other, other, connection, connection) * TURNS:
+        if (await _run(asking, _PROCESS) == process) is not (asking is connection):
             return False
     # Two processes of a transaction pooler, each with a quiet pool of its own, come this far too.
     return await _hears_while_idle(connection, other)
@@ -131,7 +135,7 @@ async def _hears_while_idle(connection: TrioConnection[Any], other: TrioConnecti
     """Whether a notification arrives between two statements, when a transaction pooler has nobody to give it to."""
     channel = b"quartet_" + secrets.token_hex(8).encode()
     for patience_s in NOTIFICATION_PATIENCE_S:
-        await _run(connection, b"LISTEN " + channel)
+        listener = await _run(connection, _PROCESS + b"; LISTEN " + channel)
         try:
             await _run(other, b"NOTIFY " + channel)
             heard = [found async for found in connection.notifies(timeout=patience_s, stop_after=1)]
@@ -139,14 +143,34 @@ async def _hears_while_idle(connection: TrioConnection[Any], other: TrioConnecti
             await _run(connection, _PROCESS)
         finally:
             if not connection.closed:
-                await _run(connection, b"UNLISTEN " + channel)
+                await _unlisten(connection, other, channel, listener)
         if heard or connection.pgconn.notifies() is None:
             return any(found.channel == channel.decode() for found in heard)
     return False
 
 
+async def _unlisten(
+    connection: TrioConnection[Any], other: TrioConnection[Any], channel: bytes, listener: bytes | None
+) -> None:
+    """Make the server process `listener` forget the channel."""
+    unlisten = b"; UNLISTEN " + channel
+    if await _run(connection, _PROCESS + unlisten) == listener:
+        return
+    # A quiet pooler hands out the same server connection again and again. Two statements that overlap get two.
+    slowly = _PROCESS + b" FROM pg_sleep(0.005)" + unlisten
+    for _ in range(UNLISTEN_TRIES):
+        other.pgconn.send_query(slowly)
+        await other.flush()
+        if listener in (await _run(connection, slowly), await _first_value(other)):
+            return
+
+
 async def _run(connection: TrioConnection[Any], text: bytes) -> bytes | None:
     """Send exactly this text, which a pooled connection's `command` may extend, and return the first value."""
     connection.pgconn.send_query(text)
+    return await _first_value(connection)
+
+
+async def _first_value(connection: TrioConnection[Any]) -> bytes | None:
     check(results := await connection.receive(connection.next_results))
     return results[0].get_value(0, 0) if results[0].ntuples else None

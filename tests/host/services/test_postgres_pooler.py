@@ -10,7 +10,7 @@ from psycopg.conninfo import make_conninfo
 
 from host.errors import HostError, ServiceUnavailable
 from host.services.migrations import migrate
-from host.services.postgres.pooler import Pooler
+from host.services.postgres.pooler import TURNS, Pooler
 from host.services.postgres.session_needs import SessionNeeded
 from host.services.postgres.session_state import adapt_to_server
 from tests.host.services.pooler_kit import left_behind, pooler, whole_pool
@@ -54,6 +54,19 @@ async def test_the_mode_is_detected(postgres_url: str, options: dict, expected: 
         if "server_round_robin" in options:
             assert left_behind(bouncer.url) == []
         assert await found_at(bouncer.url) is expected
+
+
+@pytest.mark.parametrize("turns", [0, TURNS])
+@pytest.mark.parametrize("size", [2, 3, 4, 5])
+async def test_detection_leaves_no_channel_in_a_pool_that_rotates(
+    postgres_url: str, monkeypatch: pytest.MonkeyPatch, size: int, turns: int
+) -> None:
+    # Without turns, it gets as far as it does when other clients' statements happen to make a pool look like sessions.
+    monkeypatch.setattr("host.services.postgres.pooler.TURNS", turns)
+    with pooler(postgres_url, server_round_robin=1, default_pool_size=size) as bouncer:
+        assert left_behind(bouncer.url, size) == []
+        assert await found_at(bouncer.url) is Pooler.TRANSACTION
+        assert left_behind(bouncer.url, size) == []
 
 
 async def test_two_processes_of_a_transaction_pooler_on_one_port_are_no_session(postgres_url: str) -> None:
