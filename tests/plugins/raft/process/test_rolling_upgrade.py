@@ -51,7 +51,10 @@ class MixedGroup(LocalGroup):
 
     def _command(self, number: int) -> list[str]:
         command = super()._command(number)
-        return ["env", f"PYTHONPATH={self._release}", *command] if number in self.old else command
+        if number not in self.old:
+            return command
+        # The release refuses the keys that this checkout's config.toml has gained.
+        return ["env", f"PYTHONPATH={self._release}", *command, "--config", str(self._release / "config.toml")]
 
     def restart(self, number: int, *, is_old: bool = False, loses_disk: bool = False) -> None:
         self.stop(number)
