@@ -1,7 +1,7 @@
 """The articles in a real browser: no error on any of them, small, and their demonstrations work in place."""
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 
 from tests.browser.conftest import Open
 
@@ -38,7 +38,13 @@ def test_demonstrations_run_in_place(open_page: Open) -> None:
 
 
 def test_a_plugin_killed_from_an_article_comes_back_alone(open_page: Open) -> None:
+    def with_one_that_is_not_enabled(route: Route) -> None:
+        state = route.fetch().json()
+        state["host"]["plugins"].append({"name": "idle", "state": "discovered", "enabled": False})
+        route.fulfill(json=state)
+
     page = demonstration(open_page, "trio-host", "crash")
+    page.route("**/plugins.json", with_one_that_is_not_enabled)
     page.get_by_role("button", name="Kill the board").click()
     said = page.locator('[data-demo="crash"] [data-said]')
     expect(said).to_contain_text("liveboard was back after", timeout=60_000)

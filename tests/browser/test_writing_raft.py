@@ -63,6 +63,16 @@ def test_slider_goes_back_to_what_is_drawn_when_its_run_is_refused(open_page: Op
     expect(vote).to_contain_text("The vote takes 320 ms")
 
 
+def test_search_that_fails_is_not_called_a_live_run(open_page: Open) -> None:
+    page = open_page("/writing/raft-from-scratch", allowed=("503",)).page
+    rules = figure(page, "rules")
+    rule = rules.locator("tr", has_text="fsync before reply")
+    page.route("**/search", lambda route: route.fulfill(status=503, json={"detail": "the lab is starting"}), times=1)
+    rule.get_by_role("button").click()
+    expect(rule).to_contain_text("the lab is starting", ignore_case=True)
+    expect(rules.locator("[data-source]")).not_to_have_text("Live run")
+
+
 def test_search_that_is_stopped_and_started_again_runs_once(open_page: Open) -> None:
     page = open_page("/writing/raft-from-scratch").page
     rule = figure(page, "rules").locator("tr", has_text="fsync before reply")

@@ -29,8 +29,9 @@ export async function showRules(showProblem) {
  * @param {string} name of the rule
  * @param {HTMLButtonElement} button its first span is the label
  * @param {HTMLElement} said
+ * @param {() => void} [onRun] is called when the host has searched
  */
-export function offerSearch(name, button, said) {
+export function offerSearch(name, button, said, onRun = () => {}) {
   const wish = one("span", HTMLElement, button);
   let [isWanted, isSearching] = [false, false];
   button.addEventListener("click", async () => {
@@ -39,7 +40,7 @@ export function offerSearch(name, button, said) {
     // A search that was stopped and still waits for its answer goes on, so that there are never two.
     if (isSearching) return;
     isSearching = true;
-    await search(name, said, () => isWanted);
+    await search(name, said, () => isWanted, onRun);
     [isWanted, isSearching] = [false, false];
     write(wish, "Leave it out");
   });
@@ -65,14 +66,16 @@ function row({ name, without, source, bug, url }) {
  * @param {string} name
  * @param {HTMLElement} said
  * @param {() => boolean} isWanted
+ * @param {() => void} onRun
  */
-async function search(name, said, isWanted) {
+async function search(name, said, isWanted, onRun) {
   let [first, took_ms] = [0, 0];
   try {
     while (isWanted() && first < SEEDS_MAX) {
       write(said, first === 0 ? "Searching …" : `Nothing broke in ${counted(first, "seed")} so far …`);
       const data = await bout(name, first, said, isWanted);
       if (data === null) continue;
+      onRun();
       first = data.next;
       took_ms += data.ms;
       if (!data.found) continue;

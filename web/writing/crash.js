@@ -27,7 +27,7 @@ export async function crash(section, say) {
     await requestJson(URL_PATH, { method: "POST", body: {} });
     say("Killed. Waiting for the supervisor …");
     const after = await restarted(restartsOf(before, PLUGIN));
-    const others = after.filter(({ name }) => name !== PLUGIN);
+    const others = after.filter(({ name, enabled }) => enabled && name !== PLUGIN);
     const hit = others.filter(({ name, restarts }) => (restarts ?? 0) !== restartsOf(before, name));
     say(
       `${PLUGIN} was back after ${span(performance.now() - began_ms)}. ` +

@@ -7,7 +7,6 @@ import { fromPlugin } from "/assets/from-plugin.js";
 export default async function (figure) {
   const { offerSearch } = await fromPlugin("/raft-lab/rules.js");
   for (const button of figure.root.querySelectorAll("button")) {
-    offerSearch(button.value, button, one(`#said-${button.value}`, HTMLElement, figure.root));
-    button.addEventListener("click", () => figure.showLive());
+    offerSearch(button.value, button, one(`#said-${button.value}`, HTMLElement, figure.root), () => figure.showLive());
   }
 }
