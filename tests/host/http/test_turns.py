@@ -49,6 +49,18 @@ async def test_second_visitor_waits_for_one_press_of_an_eager_one(autojump_clock
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.parametrize("places", [1, 3])
+async def test_visitor_with_no_place_left_is_refused_at_once(autojump_clock, places):
+    turns = proofs(places=places)
+    async with trio.open_nursery() as nursery:
+        for _ in range(places):
+            nursery.start_soon(press, turns, visitor(1), 3)
+        await trio.sleep(1)
+        refusal = await press(turns, visitor(1), 3)
+        assert trio.current_time() == 1
+        assert refusal.status == 429
+
+
 async def test_eager_visitor_gets_a_fifth_of_the_time_in_all_lines_together(autojump_clock):
     done = []
     with trio.move_on_after(1000):
