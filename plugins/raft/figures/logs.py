@@ -3,6 +3,7 @@
 Each takes the reader's moves so far, and returns the logs, the moves that are possible now, and a sentence.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import Any, Final
 
@@ -27,7 +28,7 @@ class ImpossibleMove(ValueError):
     """A move that the figure does not offer at that point."""
 
 
-class _Logs:
+class _Logs(ABC):
     """Five nodes that n1 leads."""
 
     def __init__(self) -> None:
@@ -39,11 +40,13 @@ class _Logs:
         self.group.feed(1, Campaign())
         self.settle()
 
+    @abstractmethod
     def buttons(self) -> Buttons:
-        raise NotImplementedError
+        """All moves of the figure."""
 
+    @abstractmethod
     def make(self, move: str) -> None:
-        raise NotImplementedError
+        """Make a move that is possible, and write the narration."""
 
     def play(self, moves: Sequence[str]) -> dict[str, Any]:
         for place, move in enumerate(moves, start=1):
