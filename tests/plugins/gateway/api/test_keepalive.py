@@ -181,7 +181,8 @@ async def test_a_relayed_stream_of_events_gets_comments(
             has_head.set()
             content = await answer.aread()
     assert content.startswith(COMMENT)
-    assert content.endswith(end)
+    # A relayed stream ends when the provider ends it. Until then, comments may follow its last event.
+    assert content.replace(COMMENT, b"").endswith(end)
 
 
 @pytest.mark.parametrize(("model", "stream"), [("a/m", "false"), ("a/whisper-1", "true")])
