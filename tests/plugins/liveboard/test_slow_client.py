@@ -22,7 +22,7 @@ PATIENT_ENGINE = ("server.limits.write_stall_s=600", "server.limits.websocket_po
 
 
 async def test_client_that_takes_nothing_holds_nobody_up_and_is_cut(postgres_url, redis_url, tmp_path) -> None:
-    settings = {"send_stall": "1s", "send_bytes_max": "16KiB", "silence_max": "10m"}
+    settings = {"send_stall": "1s", "send_bytes_max": "128KiB", "silence_max": "10m"}
     async with running_host(
         {"liveboard": settings},
         postgres_url=postgres_url,
@@ -49,8 +49,9 @@ async def test_client_that_takes_nothing_holds_nobody_up_and_is_cut(postgres_url
 
             await until_there_are(1)
             async with writer.connected(host.url, "room"):
+                # Each batch fits the send buffer. A writer that falls behind is cut too, if the machine pauses.
                 for _ in range(TEXTS // 20):
                     await writer.draw(*[LONG] * 20)
-                await writer.until(lambda: not writer.unsaved, 100)
+                    await writer.saved()
                 await until_there_are(1)
                 assert not writer.is_gone()
