@@ -6,8 +6,9 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -34,5 +35,33 @@ def servers() -> Iterator[dict[str, Any]]:
 
 def cpu_seconds(pid: int) -> float:
     """The processor time that a process has used."""
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    fields = _stat(pid)
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def tree(pid: int) -> list[int]:
+    """The process and all its descendants."""
+    children: dict[int, list[int]] = {}
+    for folder in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError):
+            children.setdefault(int(_stat(int(folder.name))[1]), []).append(int(folder.name))
+    found = [pid]
+    for parent in found:
+        found += children.get(parent, [])
+    return found
+
+
+def tree_cpu_seconds(pid: int) -> float:
+    """The processor time of a process and all its descendants, including those that have ended and were waited for."""
+    total = 0.0
+    for each in tree(pid):
+        with suppress(OSError):
+            waited_for = _stat(each)[13:15]
+            # This is the clock that clock_getcpuclockid names on Linux. It counts nanoseconds, and /proc only ticks.
+            total += time.clock_gettime(~each << 3 | 2) + sum(map(int, waited_for)) / os.sysconf("SC_CLK_TCK")
+    return total
+
+
+def _stat(pid: int) -> list[str]:
+    """The fields of /proc/PID/stat after the command's name."""
+    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()

@@ -34,13 +34,15 @@ class _Record(BaseModel):
 class Against(_Record):
     """A figure's baseline. A floor is the same work without overhead; a peer is another program.
 
-    `ratio` None: one of the two is 0.
+    `ratio` is the median of the paired ratios of so many `rounds`. With 0 rounds it is the ratio of the two figures.
+    It is None if one of the two is 0.
     """
 
     name: str
     value: float
     ratio: float | None
     is_floor: bool = False
+    rounds: int = 0
 
 
 class Target(_Record):
@@ -52,7 +54,7 @@ class Target(_Record):
 
 
 class Result(_Record):
-    """One figure. `not_measured` names the peers that are not installed."""
+    """One figure. `not_measured` names the peers that are not installed. Each system has one headline."""
 
     label: str
     value: float
@@ -61,6 +63,7 @@ class Result(_Record):
     against: tuple[Against, ...] = ()
     not_measured: tuple[str, ...] = ()
     targets: tuple[Target, ...] = ()
+    is_headline: bool = False
 
     @property
     def text(self) -> str:

@@ -1,0 +1,104 @@
+"""The benchmarks of FrontRow."""
+
+from typing import Final
+
+from benchmarks.catalogue.entry import Beside, Entry, Measure, count
+
+FRONTROW: Final = (
+    Entry(
+        "stampede",
+        "frontrow",
+        "A stampede for one seat",
+        "1,000 buyers, 50 times, from the start to the last verdict; the floor is their SET NX in one raw pipeline.",
+        (
+            Measure(
+                "median",
+                "median_ms",
+                "ms",
+                is_less_better=True,
+                beside=(
+                    Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True),
+                    Beside("Trio wakes 1,000 idle tasks twice", "task_floor_ms", is_floor=True),
+                ),
+                most=10,
+                floor_times=5,
+            ),
+            Measure("p99", "p99_ms", "ms", is_less_better=True),
+            count("seats sold twice", "oversold", 0),
+        ),
+        quick=("--runs", "3"),
+    ),
+    Entry(
+        "http_stampede",
+        "frontrow",
+        "The stampede over HTTP",
+        "1,000 keep-alive clients ask for one seat at once, until the last answer; then with Redis killed.",
+        (
+            Measure("all answers", "total_ms", "ms", is_less_better=True, most=250),
+            count("holds granted of 1,000", "created", 1),
+            Measure("all bookings without Redis", "redis_down.bookings.total_ms", "ms", is_less_better=True),
+            count("seats sold of one, without Redis", "redis_down.bookings.booked", 1),
+        ),
+        quick=("--rounds", "2"),
+    ),
+    Entry(
+        "arena",
+        "frontrow",
+        "An arena, sold out at once",
+        "20,000 seats, 100,000 buyers with three tries each, all in flight, through holds and claims.",
+        (
+            Measure("until it is sold out", "seconds", "s", is_less_better=True, most=5),
+            Measure("attempts", "attempts_per_s", "per second", least=50_000),
+            Measure("memory at its peak", "peak_rss_mb", "MB", is_less_better=True, most=800),
+            count("seats sold twice", "oversold", 0),
+        ),
+        quick=("--rounds", "1", "--buyers", "5000", "--seats", "1000"),
+    ),
+    Entry(
+        "checkout",
+        "frontrow",
+        "Whole purchases",
+        "96 clients hold, order and pay named tickets over HTTP. They share the machine with the host and its servers.",
+        (
+            Measure("purchases", "journeys_per_s", "per second", least=1000),
+            Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True),
+        ),
+        quick=("--seconds", "1"),
+    ),
+    Entry(
+        "visitors",
+        "frontrow",
+        "A crowd on one page",
+        "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment.",
+        (
+            Measure("until all have everything", "total_ms", "ms", is_less_better=True),
+            count("failed requests", "failed", 0),
+        ),
+        quick=("--visitors", "100", "--rounds", "1"),
+    ),
+    Entry(
+        "live_map",
+        "frontrow",
+        "A map with watchers",
+        "A sale with 1,000 on its live seat map, and the same while their clients listen to a process beside the host.",
+        (
+            Measure(
+                "purchases while 1,000 watch",
+                "watched.journeys_per_s",
+                "per second",
+                beside=(Beside("watchers on another process", "control.journeys_per_s", is_floor=True),),
+            ),
+            Measure("share of the rate without watchers", "rate_kept", "", least=0.95),
+            Measure("share of a core spent on watchers", "watching_host_cpu_share", "", is_less_better=True),
+            Measure("p99 from a hold to the map", "watched.map_p99_ms", "ms", is_less_better=True),
+        ),
+        quick=("--seconds", "1", "--watchers", "100", "--rounds", "1"),
+    ),
+    Entry(
+        "best_available",
+        "frontrow",
+        "Best seats together",
+        "The search for 1 to 10 seats on an arena of 20,000, empty to sold out; the slowest of 336.",
+        (Measure("slowest search", "max_ms", "ms", is_less_better=True, most=5),),
+    ),
+)

@@ -1,0 +1,63 @@
+"""The last release as a contestant. It runs with this checkout's Python and libraries, so only our code differs."""
+
+import compileall
+import io
+import os
+import shutil
+import subprocess
+import tarfile
+import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any, Final
+from unittest import mock
+
+from host import testing
+
+COMMIT: Final = "b5ba134"
+_ROOT: Final = Path(__file__).parents[1]
+_FOLDER: Final = _ROOT / ".cache" / "release" / COMMIT
+
+
+def checkout() -> Path:
+    """The folder with the release's files. The first call exports them from git.
+
+    Raises:
+        SystemExit: this checkout lacks the commit.
+    """
+    if _FOLDER.is_dir():
+        return _FOLDER
+    archived = subprocess.run(["git", "archive", COMMIT], cwd=_ROOT, capture_output=True, check=False)
+    if archived.returncode:
+        raise SystemExit(f"This checkout lacks commit {COMMIT}, the release to compare with: git fetch --unshallow")
+    _FOLDER.parent.mkdir(parents=True, exist_ok=True)
+    # The folder appears whole or not at all, also if the export is interrupted or two run at once.
+    unfinished = Path(tempfile.mkdtemp(dir=_FOLDER.parent))
+    try:
+        with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
+            archive.extractall(unfinished, filter="data")
+        for package in ("host", "plugins", "quartet", "quartet_raft"):
+            compileall.compile_dir(unfinished / package, quiet=1)
+        unfinished.chmod(0o755)
+        unfinished.rename(_FOLDER)
+    except OSError:
+        if not _FOLDER.is_dir():
+            raise
+    finally:
+        shutil.rmtree(unfinished, ignore_errors=True)
+    return _FOLDER
+
+
+def environment() -> dict[str, str]:
+    """The environment in which `python -P` imports the release instead of this checkout."""
+    return os.environ | {"PYTHONPATH": str(checkout())}
+
+
+@contextmanager
+def host_process(*arguments: Any, **options: Any) -> Iterator[testing.HostProcess]:
+    """Run `host.testing.host_process` with the release's code."""
+    with ExitStack() as stack:
+        with mock.patch.dict(os.environ, environment()):
+            host = stack.enter_context(testing.host_process(*arguments, **options))
+        yield host
