@@ -2,9 +2,11 @@
 
 import compileall
 import io
+import json
 import os
 import shutil
 import subprocess
+import sys
 import tarfile
 import tempfile
 from collections.abc import Iterator
@@ -61,3 +63,11 @@ def host_process(*arguments: Any, **options: Any) -> Iterator[testing.HostProces
         with mock.patch.dict(os.environ, environment()):
             host = stack.enter_context(testing.host_process(*arguments, **options))
         yield host
+
+
+def run_benchmark(name: str, *arguments: str) -> dict[str, Any]:
+    """Run the release's own benchmark of that name, for work that is measured inside a process. Returns its output."""
+    command = [sys.executable, "-m", f"benchmarks.{name}", *arguments]
+    done = subprocess.run(command, cwd=checkout(), env=environment(), stdout=subprocess.PIPE, text=True, check=True)
+    output: dict[str, Any] = json.loads(done.stdout.splitlines()[-1])
+    return output

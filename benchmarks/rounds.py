@@ -34,6 +34,12 @@ class Rounds:
         """Record the figure of this round."""
         self._figures.setdefault(path, []).append(_rounded(value))
 
+    def add_all(self, prefix: str, figures: Mapping[str, Any]) -> None:
+        """Record each number of `figures` at its name after `prefix`."""
+        for name, value in figures.items():
+            if isinstance(value, int | float):
+                self.add(prefix + name, value)
+
     def median(self, path: str) -> float:
         return _rounded(median(self._figures[path]))
 

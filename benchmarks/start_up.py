@@ -3,7 +3,8 @@
     python -m benchmarks.start_up [--rounds N]
 
 The databases are made by a first start that does not count. Each round starts the host as `quartet run` does, until it
-says that it is ready, and stops it. Prints a line for each round, then one JSON object with the medians.
+says that it is ready, and stops it. This checkout and the last release take turns. Prints a line for each turn, then
+one JSON object with the medians.
 """
 
 import argparse
@@ -13,16 +14,16 @@ import tempfile
 import time
 from os import cpu_count
 from pathlib import Path
-from statistics import median
 
+from benchmarks import release
 from benchmarks.liveboard import rss_kb
 from host.testing import host_process
 
 
-def start(folder: Path) -> tuple[float, float]:
+def start(folder: Path, *, is_release: bool = False) -> tuple[float, float]:
     """Seconds until the host is ready, and the megabytes of its process."""
     began = time.perf_counter()
-    with host_process(data_dir=folder) as host:
+    with (release.host_process if is_release else host_process)(data_dir=folder) as host:
         return time.perf_counter() - began, rss_kb(host.pid) / 1024
 
 

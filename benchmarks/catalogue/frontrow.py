@@ -9,19 +9,15 @@ FRONTROW: Final = (
         "stampede",
         "frontrow",
         "A stampede for one seat",
-        "1,000 buyers, 50 times, from the start to the last verdict; the floor is their SET NX in one raw pipeline.",
+        "1,000 buyers, from the start to the last verdict, in 50 turns with their SET NX in one raw pipeline.",
         (
             Measure(
                 "median",
                 "median_ms",
                 "ms",
                 is_less_better=True,
-                beside=(
-                    Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True),
-                    Beside("Trio wakes 1,000 idle tasks twice", "task_floor_ms", is_floor=True),
-                ),
-                most=10,
-                floor_times=5,
+                beside=(Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True, times=4),),
+                is_headline=True,
             ),
             Measure("p99", "p99_ms", "ms", is_less_better=True),
             count("seats sold twice", "oversold", 0),
