@@ -84,12 +84,13 @@ autobahn: setup
 
 ## bench: run every benchmark (about half an hour on an idle machine), report in docs/benchmarks.md and on /benchmarks
 bench: setup $(VENV)/.benchmarks
+	@$(BIN)/python -m benchmarks.gateway_rivals smg
 	@$(BIN)/python -m benchmarks
 
 ## bench-peers: install the other gateways under .cache/peers and measure beside them; a later `make bench` does so too
 bench-peers: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals
-	@$(BIN)/python -m benchmarks --only gateway
+	@$(BIN)/python -m benchmarks --only gateway_requests
 
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready

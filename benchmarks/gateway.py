@@ -6,6 +6,7 @@ The gateway runs as a host of its own with no other plugin, memory cache, embedd
 and a budget, and prices: what a request costs its user is what is measured. Its upstream is a process that answers at
 once (`benchmarks.http_peer`); the load comes from this one, as prepared bytes on bare sockets (`benchmarks.http_load`).
 LiteLLM and Portkey are measured the same way, in the same run, where `make bench-peers` has installed them.
+`benchmarks.gateway_requests` has the comparisons in paired rounds.
 
 Prints a line for each system, then one JSON object; of rates the best round counts, of costs the least:
 
@@ -47,6 +48,7 @@ from benchmarks import gateway_floors, http_peer
 from benchmarks.gateway_rivals import KEY, RIVALS, RivalMissing
 from benchmarks.http_lane import cpu_s, wait_until_served
 from benchmarks.http_load import LoadError, ask, connect, follow_streams, many_at_once, one_at_a_time, post
+from benchmarks.rounds import Rounds
 
 AT_ONCE: Final = 32
 PACED_STREAMS: Final = 500
@@ -116,7 +118,9 @@ def chat(
 
 
 @contextmanager
-def gateway(upstream_port: int, checkout: Path | None = None) -> Iterator[tuple[int, int, float]]:
+def gateway(
+    upstream_port: int, checkout: Path | None = None, *, use_redis: bool = False
+) -> Iterator[tuple[int, int, float]]:
     """A host with the gateway alone: its port, its process, and the seconds that it took to its first answer."""
     with tempfile.TemporaryDirectory() as folder:
         config = Path(folder) / "config.toml"
@@ -128,6 +132,8 @@ def gateway(upstream_port: int, checkout: Path | None = None) -> Iterator[tuple[
         began = time.perf_counter()
         command = [sys.executable, "-m", "host.cli", "run", "--config", str(config)]
         command += ["--set", "overview.prove_at_start=false"]
+        if use_redis:
+            command += ["--set", "plugins.gateway.use_redis=true", "--set", "plugins.gateway.use_postgres=true"]
         with subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=keys, cwd=checkout
         ) as process:
@@ -263,17 +269,16 @@ class Meter:
 
     def translated(self, *, stream: bool) -> dict[str, Any]:
         """The processor time of each translation, and the ratio of the dearest one to a passed request."""
-        costs: dict[str, list[float]] = {name: [] for name in TRANSLATIONS}
+        rounds = Rounds()
         # Short rounds take turns, so that a change in the machine's load affects all translations alike.
-        for _ in range(self._rounds * 2):
-            for name, (path, body, end) in TRANSLATIONS.items():
-                request = post(path, json.dumps({**body, "stream": stream}).encode(), authorization=f"Bearer {KEY}")
-                before = cpu_s(self._pid)
-                count, _ = many_at_once(self._port, request, AT_ONCE, self._seconds / 2, end if stream else b'"hi"')
-                costs[name].append((cpu_s(self._pid) - before) / count * 1e6)
-        cpu_us = {name: round(median(rounds)) for name, rounds in costs.items()}
-        dearest_us = max(cost for name, cost in cpu_us.items() if name != "passed")
-        return {"cpu_us": cpu_us, "ratio": round(dearest_us / cpu_us["passed"], 2)}
+        for name, (path, body, end) in rounds.turns(TRANSLATIONS.items(), self._rounds * 3):
+            request = post(path, json.dumps({**body, "stream": stream}).encode(), authorization=f"Bearer {KEY}")
+            before = cpu_s(self._pid)
+            count, _ = many_at_once(self._port, request, AT_ONCE, self._seconds / 2, end if stream else b'"hi"')
+            rounds.add(name, (cpu_s(self._pid) - before) / count * 1e6)
+        cpu_us = {name: round(rounds.median(name)) for name in TRANSLATIONS}
+        ratios = [rounds.ratio(name, "passed") or 0.0 for name in TRANSLATIONS if name != "passed"]
+        return {"cpu_us": cpu_us, "ratio": round(max(ratios), 2)}
 
     def misses(self) -> dict[str, int]:
         """What it costs to fill the cache."""

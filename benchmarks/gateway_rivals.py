@@ -1,15 +1,18 @@
-"""Other gateways in front of the same upstream: LiteLLM (Python) and Portkey (Node).
+"""Other gateways in front of the same upstream: smg (Rust), LiteLLM (Python), Portkey (Node), and nginx as the floor.
 
-    python -m benchmarks.gateway_rivals
+    python -m benchmarks.gateway_rivals [NAME ...]
 
-installs them (`make bench-peers`), each into a folder of its own; `benchmarks.gateway` measures those that are there.
+installs them, each into a folder of its own: `make bench` installs smg, and `make bench-peers` all three. nginx comes
+from the system (Debian's nginx-light). `benchmarks.gateway_requests` measures those that are there.
 Each is started as its documentation says for production, with one process, its logs off, and nothing else switched on.
 """
 
 import json
 import os
+import shutil
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import venv
@@ -24,6 +27,9 @@ from benchmarks.http_load import LoadError, ask, connect
 FOLDER: Final = Path(__file__).parents[1] / ".cache" / "peers"
 _LITELLM: Final = FOLDER / "litellm" / "bin" / "litellm"
 _PORTKEY: Final = FOLDER / "portkey" / "node_modules" / "@portkey-ai" / "gateway" / "build" / "start-server.js"
+_SMG: Final = FOLDER / "smg" / "bin" / "smg"
+_NGINX: Final = Path(shutil.which("nginx") or "/usr/sbin/nginx")
+SMG_VERSION: Final = "1.13.0"
 START_S: Final = 180.0
 KEY: Final = "sk-bench-7f3c9a51d0e84b26"
 """What all requests of the benchmark show."""
@@ -41,6 +47,28 @@ model_list:
     litellm_params: {{model: openai/paced, api_base: "http://127.0.0.1:{port}/v1", api_key: sk-upstream}}
 litellm_settings: {{set_verbose: false, json_logs: false}}
 """
+NGINX_CONFIG: Final = """
+daemon off;
+master_process off;
+pid nginx.pid;
+events {{}}
+http {{
+    access_log off;
+    client_body_buffer_size 256k;
+    client_body_temp_path body;
+    proxy_temp_path proxy;
+    fastcgi_temp_path fastcgi;
+    uwsgi_temp_path uwsgi;
+    scgi_temp_path scgi;
+    keepalive_requests 1000000000;
+    upstream provider {{ server 127.0.0.1:{upstream_port}; keepalive 64; keepalive_requests 1000000000; }}
+    server {{
+        listen 127.0.0.1:{port};
+        location / {{ proxy_pass http://provider; proxy_http_version 1.1; proxy_set_header Connection ""; }}
+    }}
+}}
+"""
+"""A plain proxy in one process. It keeps its connections, and holds each request's body in memory."""
 
 
 class RivalMissing(Exception):
@@ -66,9 +94,10 @@ class Rival:
             RivalMissing: it is not there, or gave no such answer in `START_S`.
         """
         if not self.program.exists():
+            if not self.program.is_relative_to(FOLDER):
+                raise RivalMissing(f"{self.name} is not installed")
             raise RivalMissing(f"{self.program.relative_to(FOLDER.parents[1])} is not there: run make bench-peers")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            port = free.getsockname()[1]
+        port = _free_port()
         with tempfile.TemporaryDirectory() as folder, (Path(folder) / "log").open("w+") as log:
             command = self.command(Path(folder), port, upstream_port)
             environment = os.environ | self.environment
@@ -80,6 +109,11 @@ class Rival:
             finally:
                 process.terminate()
                 process.wait()
+
+
+def _free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        return int(free.getsockname()[1])
 
 
 def _wait_for_answer(process: "subprocess.Popen[bytes]", port: int, request: bytes, log: str) -> None:
@@ -109,11 +143,33 @@ def _portkey(folder: Path, port: int, upstream_port: int) -> list[str]:
     return ["node", str(_PORTKEY), f"--port={port}", "--headless"]
 
 
+def _smg(folder: Path, port: int, upstream_port: int) -> list[str]:
+    return [
+        *(str(_SMG), "launch", "--backend", "openai", "--worker-urls", f"http://127.0.0.1:{upstream_port}"),
+        *("--host", "127.0.0.1", "--port", str(port)),
+        *("--prometheus-host", "127.0.0.1", "--prometheus-port", str(_free_port())),
+        *("--log-level", "error", "--disable-tokenizer-autoload"),
+    ]
+
+
+def _nginx(folder: Path, port: int, upstream_port: int) -> list[str]:
+    (folder / "nginx.conf").write_text(NGINX_CONFIG.format(port=port, upstream_port=upstream_port))
+    return [str(_NGINX), "-p", str(folder), "-c", "nginx.conf", "-e", "stderr"]
+
+
 def _install_litellm() -> None:
-    folder = FOLDER / "litellm"
+    _install_in_venv(FOLDER / "litellm", "litellm[proxy]")
+
+
+def _install_smg() -> None:
+    if not any((FOLDER / "smg").glob(f"lib/*/site-packages/smg-{SMG_VERSION}.dist-info")):
+        _install_in_venv(FOLDER / "smg", f"smg=={SMG_VERSION}")
+
+
+def _install_in_venv(folder: Path, requirement: str) -> None:
     venv.create(folder, with_pip=True, clear=True)
     pip = [str(folder / "bin" / "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-    subprocess.run([*pip, "litellm[proxy]"], check=True)
+    subprocess.run([*pip, requirement], check=True)
 
 
 def _install_portkey() -> None:
@@ -124,6 +180,8 @@ def _install_portkey() -> None:
     subprocess.run(npm, check=True)
 
 
+NGINX: Final = Rival("nginx", _NGINX, lambda: None, _nginx)
+SMG: Final = Rival("smg", _SMG, _install_smg, _smg)
 RIVALS: Final = (
     Rival(
         "litellm",
@@ -153,8 +211,10 @@ RIVALS: Final = (
 
 
 def main() -> None:
-    """Install all of them, each as far as its registry lets us, and say what came of it."""
-    for rival in RIVALS:
+    """Install the named gateways, or all of them, and print the outcome of each."""
+    for rival in (SMG, *RIVALS):
+        if sys.argv[1:] and rival.name not in sys.argv[1:]:
+            continue
         try:
             rival.install()
         except (subprocess.CalledProcessError, OSError) as error:

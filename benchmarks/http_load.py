@@ -108,7 +108,7 @@ def many_at_once(
         sock = connect(port)
         sockets[sock.fileno()] = sock
         poll.register(sock, select.EPOLLIN)
-        sock.send(next_request())
+        sock.sendall(next_request())
     unread: dict[int, bytes] = {}
     count = 0
     began = now = time.perf_counter()
@@ -124,7 +124,7 @@ def many_at_once(
                 continue
             _check(data, mark)
             count += 1
-            sockets[number].send(next_request())
+            sockets[number].sendall(next_request())
         now = time.perf_counter()
     for sock in sockets.values():
         sock.close()

@@ -58,6 +58,7 @@ def versions() -> dict[str, str]:
     found |= {"ws": _npm(PEERS / "node_modules" / "ws")}
     found |= {"Portkey": _npm(FOLDER / "portkey" / "node_modules" / "@portkey-ai" / "gateway")}
     found |= {"LiteLLM": _in_venv(FOLDER / "litellm", "litellm")}
+    found |= {"smg": _in_venv(FOLDER / "smg", "smg")}
     return {name: version for name, version in found.items() if version}
 
 

@@ -2,31 +2,90 @@
 
 from typing import Final
 
-from benchmarks.catalogue.entry import Beside, Entry, Measure, count
+from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 _RIVALS: Final = (("LiteLLM", "litellm"), ("Portkey", "portkey"))
 
 
-def _gateway(path: str) -> tuple[Beside, ...]:
-    return tuple(Beside(name, f"{key}.{path}") for name, key in _RIVALS)
+def _gateway(path: str, times: float | None = None) -> tuple[Beside, ...]:
+    return tuple(Beside(name, f"{key}.{path}", times=times) for name, key in _RIVALS)
+
+
+def _cost(label: str, path: str, *beside: Beside, unit: str = "µs", is_headline: bool = False) -> Measure:
+    """A figure of `gateway_requests`. The release is always among its peers."""
+    beside = (*beside, release(f"release.{path}"))
+    return Measure(label, f"ours.{path}", unit, is_less_better=True, beside=beside, is_headline=is_headline)
 
 
 GATEWAY: Final = (
     Entry(
+        "gateway_requests",
         "gateway",
-        "gateway",
-        "Forwarding requests",
-        "An upstream that answers at once, behind each gateway; ours with a virtual key, limits, a budget and prices.",
+        "The cost of a request",
+        "Processor time of the whole process tree, with 32 connections and an upstream that answers at once. Ours has "
+        "a key with rate limits and a budget, a request log, Postgres and Redis. The others only forward.",
         (
-            Measure(
-                "requests forwarded, 32 at once",
-                "pass_rps",
-                "per second",
-                beside=(*_gateway("pass_rps"), Beside("smallest forwarding app", "floors.call_rps", is_floor=True)),
-                least=5000,
-                times=3,
+            _cost(
+                "an agent's request of 125 kB",
+                "agent_cpu_us",
+                Beside("smg", "smg.agent_cpu_us"),
+                Beside("nginx", "nginx.agent_cpu_us", is_floor=True, times=10),
+                *_gateway("agent_cpu_us"),
+                is_headline=True,
             ),
-            Measure("share of the rate of the smallest forwarding app", "ratio_floor", least=0.67),
+            _cost(
+                "a small request",
+                "small_cpu_us",
+                Beside("smg", "smg.small_cpu_us", times=1),
+                Beside("nginx", "nginx.small_cpu_us", is_floor=True),
+                Beside("smallest forwarding app", "call.small_cpu_us", is_floor=True, times=1.5),
+                *_gateway("small_cpu_us", times=3),
+            ),
+            Measure(
+                "a small request without Redis",
+                "local.small_cpu_us",
+                "µs",
+                is_less_better=True,
+                beside=(Beside("smg", "smg.small_cpu_us"),),
+            ),
+            _cost(
+                "a cache hit",
+                "hit_cpu_us",
+                Beside("smallest answering app", "answer.hit_cpu_us", is_floor=True, times=2.5),
+            ),
+            Measure(
+                "a cache hit without Redis",
+                "local.hit_cpu_us",
+                "µs",
+                is_less_better=True,
+                beside=(Beside("smallest answering app", "answer.hit_cpu_us", is_floor=True),),
+            ),
+            _cost("a cache miss", "miss_cpu_us"),
+            _cost(
+                "a stream of 50 chunks at once",
+                "stream_cpu_us",
+                Beside("smg", "smg.stream_cpu_us"),
+                *_gateway("stream_cpu_us"),
+            ),
+            _cost("time added to a request", "added_us", Beside("smg", "smg.added_us"), *_gateway("added_us")),
+            _cost(
+                "time added to the first token",
+                "added_first_token_us",
+                Beside("smg", "smg.added_first_token_us"),
+                *_gateway("added_first_token_us"),
+            ),
+            _cost("memory", "rss_mb", unit="MB"),
+            _cost("cold start", "cold_start_s", unit="s"),
+        ),
+        quick=("--seconds", "0.2", "--rounds", "1", "--starts", "1"),
+        limit_s=900,
+    ),
+    Entry(
+        "gateway",
+        "gateway",
+        "Translations and rates",
+        "One gateway with a key, limits, a budget, prices and Postgres, in front of an upstream that answers at once.",
+        (
             Measure(
                 "cost of a translated request, in forwarded ones", "translated.ratio", is_less_better=True, most=1.5
             ),
@@ -36,41 +95,11 @@ GATEWAY: Final = (
                 is_less_better=True,
                 most=1.5,
             ),
-            Measure(
-                "cache hits",
-                "hit_rps",
-                "per second",
-                beside=(Beside("smallest answering app", "floors.answer_rps", is_floor=True),),
-                least=15_000,
-            ),
-            Measure(
-                "added to a request, median",
-                "overhead_p50_us",
-                "µs",
-                is_less_better=True,
-                beside=_gateway("overhead_p50_us"),
-                most=300,
-            ),
-            Measure(
-                "added to the first token, median",
-                "ttft_overhead_p50_us",
-                "µs",
-                is_less_better=True,
-                beside=_gateway("ttft_overhead_p50_us"),
-            ),
-            Measure("streams of 50 chunks", "streams_per_s", "per second", beside=_gateway("streams_per_s")),
-            Measure(
-                "streams on time, of 500 at 50 chunks per second",
-                "paced.on_time",
-                beside=(
-                    *_gateway("paced.on_time"),
-                    Beside("the upstream alone", "floors.paced.on_time", is_floor=True),
-                ),
-                least=500,
-            ),
-            Measure("memory", "rss_mb", "MB", is_less_better=True, beside=_gateway("rss_mb"), most=100),
-            Measure("cold start", "cold_start_s", "s", is_less_better=True, beside=_gateway("cold_start_s"), most=1),
+            Measure("requests forwarded, 32 at once", "pass_rps", "per second"),
+            Measure("cache hits", "hit_rps", "per second"),
+            Measure("streams of 50 chunks", "streams_per_s", "per second"),
         ),
+        ("--seconds", "0.8", "--rounds", "2", "--no-peers"),
         quick=("--seconds", "0.5", "--rounds", "1", "--no-peers"),
         limit_s=600,
     ),
