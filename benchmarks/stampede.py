@@ -2,16 +2,17 @@
 
     python -m benchmarks.stampede [--runs N] [--buyers N] [--seats N]
 
-Prints one line a run, then one JSON object. Floors are medians, measured in the same process, on the same servers,
-between the runs:
+Prints one line a run, then one JSON object. The runs and the floors take turns in the same process, on the same
+servers. Each figure is a median:
 
 - `redis_floor_ms`: the same SET NX PX, each with an owner's mark of its own as each buyer has, packed by hiredis,
-  written as one pipeline to a raw socket, their replies read and parsed. `ratio_to_floor` is the median over it.
+  written as one pipeline to a raw socket, their replies read and parsed. `ratio_to_floor` is the median of
+  the paired ratios to it.
 - `redis_wire_ms`: the same with the packing done beforehand.
-- `task_floor_ms`: Trio wakes a task for each buyer twice, as the gun and the reply do. The tasks do nothing else.
+- `task_floor_ms`: Trio wakes a task for each buyer twice. That is the least that one task per buyer would cost.
 - `commit_floor_ms`: one claim of a free seat through the same pool, alone, until its commit is answered (fsync on).
 
-The buyers are tasks in this process; there is no HTTP in it.
+Workers in this process carry the buyers; there is no HTTP in it.
 """
 
 import argparse
@@ -31,10 +32,12 @@ import hiredis
 import trio
 
 from benchmarks.frontrow_kit import front_row
+from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
 from plugins.frontrow.core.history import percentile
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.seats.claims import Claim, SeatClaims
+from plugins.frontrow.service import FrontRow
 from plugins.frontrow.stampede.gate import Gate
 from plugins.frontrow.stampede.run_store import RunStore
 
@@ -98,56 +101,55 @@ async def commit_floor_ms(store: RunStore, desk: SeatClaims) -> float:
 
 
 async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path) -> dict[str, Any]:
-    """All runs, and the floors between them."""
+    """All runs, in turns with the floors."""
     results: list[dict[str, Any]] = []
-    redis_floors: list[tuple[float, float]] = []
-    commit_floors: list[float] = []
-    task_floors: list[float] = []
+    rounds = Rounds()
     async with front_row(urls, data_dir) as (plugin, postgres):
         durable = [await postgres.fetch_value(f"SHOW {name}") for name in ("fsync", "synchronous_commit")]
         if durable != ["on", "on"]:
             raise SystemExit(f"fsync and synchronous_commit must be on: {durable}")
         desk = SeatClaims(postgres)
-        for number in range(WARM_UP_RUNS + arguments.runs):
-            live = await plugin.stampede.runs.start(arguments.buyers, arguments.seats, None)
-            await live.finished.wait()
-            if number < WARM_UP_RUNS:
-                continue
-            assert live.document is not None
-            results.append(live.document)
-            redis_floors.append(redis_floors_ms(urls["redis_url"], arguments.buyers))
-            commit_floors.append(await commit_floor_ms(plugin.stampede.store, desk))
-            task_floors.append(await task_floor_ms(arguments.buyers))
-            shown = ("booked", "rejected", "oversold", "verdict", "elapsed_ms")
-            print(number - WARM_UP_RUNS + 1, *(f"{name}={live.document[name]}" for name in shown))
+        for _ in range(WARM_UP_RUNS):
+            await _run(plugin, arguments)
+        for name in rounds.turns(["stampede", "redis", "commit", "tasks"], arguments.runs):
+            if name == "stampede":
+                results.append(result := await _run(plugin, arguments))
+                rounds.add("median_ms", result["elapsed_ms"])
+                shown = ("booked", "rejected", "oversold", "verdict", "elapsed_ms")
+                print(len(results), *(f"{key}={result[key]}" for key in shown))
+            elif name == "redis":
+                floor_ms, wire_ms = redis_floors_ms(urls["redis_url"], arguments.buyers)
+                rounds.add("redis_floor_ms", floor_ms)
+                rounds.add("redis_wire_ms", wire_ms)
+            elif name == "commit":
+                rounds.add("commit_floor_ms", await commit_floor_ms(plugin.stampede.store, desk))
+            else:
+                rounds.add("task_floor_ms", await task_floor_ms(arguments.buyers))
         version = await postgres.fetch_value("SHOW server_version")
     elapsed = sorted(result["elapsed_ms"] for result in results)
-    floor_ms, wire_ms = (median(floors) for floors in zip(*redis_floors, strict=True))
-    return {
-        "runs": len(results),
-        "buyers": arguments.buyers,
-        "seats": arguments.seats,
-        "booked": sum(result["booked"] for result in results),
-        "rejected": sum(result["rejected"] for result in results),
-        "oversold": sum(result["oversold"] for result in results),
-        "undersold": sum(result["undersold"] for result in results),
-        "verdicts": sorted({result["verdict"] for result in results}),
-        "median_ms": round(median(elapsed), 3),
-        "p99_ms": round(percentile(elapsed, 99), 3),
-        "min_ms": elapsed[0],
-        "winner_median_ms": round(median(result["winners"]["p50_ms"] for result in results), 3),
-        "redis_floor_ms": round(floor_ms, 3),
-        "redis_wire_ms": round(wire_ms, 3),
-        "ratio_to_floor": round(median(elapsed) / floor_ms, 2),
-        "task_floor_ms": round(median(task_floors), 3),
-        "commit_floor_ms": round(median(commit_floors), 3),
-        "host": {
-            "python": platform.python_version(),
-            "trio": trio.__version__,
-            "cores": cpu_count(),
-            "postgres": version,
-        },
-    }
+    host = {"python": platform.python_version(), "trio": trio.__version__, "cores": cpu_count(), "postgres": version}
+    return rounds.output(
+        {
+            "runs": len(results),
+            "buyers": arguments.buyers,
+            "seats": arguments.seats,
+            **{key: sum(each[key] for each in results) for key in ("booked", "rejected", "oversold", "undersold")},
+            "verdicts": sorted({result["verdict"] for result in results}),
+            "p99_ms": round(percentile(elapsed, 99), 3),
+            "min_ms": elapsed[0],
+            "winner_median_ms": round(median(result["winners"]["p50_ms"] for result in results), 3),
+            "ratio_to_floor": rounds.ratio("median_ms", "redis_floor_ms"),
+            "host": host,
+        }
+    )
+
+
+async def _run(plugin: FrontRow, arguments: argparse.Namespace) -> dict[str, Any]:
+    live = await plugin.stampede.runs.start(arguments.buyers, arguments.seats, None)
+    # The run prunes old runs after its verdict, which must not fall into the next turn.
+    await live.decided.wait()
+    assert live.document is not None
+    return live.document
 
 
 def main() -> None:

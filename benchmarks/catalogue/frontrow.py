@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from benchmarks.catalogue.entry import Beside, Entry, Measure, count
+from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 FRONTROW: Final = (
     Entry(
@@ -30,7 +30,16 @@ FRONTROW: Final = (
         "The stampede over HTTP",
         "1,000 keep-alive clients ask for one seat at once, until the last answer; then with Redis killed.",
         (
-            Measure("all answers", "total_ms", "ms", is_less_better=True, most=250),
+            Measure(
+                "all answers",
+                "total_ms",
+                "ms",
+                is_less_better=True,
+                beside=(
+                    Beside("smallest answering app", "floor.total_ms", is_floor=True, times=8),
+                    release("release.total_ms"),
+                ),
+            ),
             count("holds granted of 1,000", "created", 1),
             Measure("all bookings without Redis", "redis_down.bookings.total_ms", "ms", is_less_better=True),
             count("seats sold of one, without Redis", "redis_down.bookings.booked", 1),
@@ -43,12 +52,21 @@ FRONTROW: Final = (
         "An arena, sold out at once",
         "20,000 seats, 100,000 buyers with three tries each, all in flight, through holds and claims.",
         (
-            Measure("until it is sold out", "seconds", "s", is_less_better=True, most=5),
-            Measure("attempts", "attempts_per_s", "per second", least=50_000),
-            Measure("memory at its peak", "peak_rss_mb", "MB", is_less_better=True, most=800),
+            Measure(
+                "until it is sold out",
+                "seconds",
+                "s",
+                is_less_better=True,
+                beside=(Beside("as many SET NX, raw", "redis_floor_s", is_floor=True, times=15),),
+            ),
+            Measure("attempts", "attempts_per_s", "per second", beside=(release("release.attempts_per_s"),)),
+            Measure(
+                "memory at its peak", "peak_rss_mb", "MB", is_less_better=True, beside=(release("release.peak_rss_mb"),)
+            ),
             count("seats sold twice", "oversold", 0),
         ),
         quick=("--rounds", "1", "--buyers", "5000", "--seats", "1000"),
+        limit_s=400,
     ),
     Entry(
         "checkout",
@@ -82,9 +100,10 @@ FRONTROW: Final = (
                 "purchases while 1,000 watch",
                 "watched.journeys_per_s",
                 "per second",
-                beside=(Beside("watchers on another process", "control.journeys_per_s", is_floor=True),),
+                beside=(
+                    Beside("watchers on another process", "control.journeys_per_s", is_floor=True, times=1 / 0.95),
+                ),
             ),
-            Measure("share of the rate without watchers", "rate_kept", "", least=0.95),
             Measure("share of a core spent on watchers", "watching_host_cpu_share", "", is_less_better=True),
             Measure("p99 from a hold to the map", "watched.map_p99_ms", "ms", is_less_better=True),
         ),
@@ -95,6 +114,7 @@ FRONTROW: Final = (
         "frontrow",
         "Best seats together",
         "The search for 1 to 10 seats on an arena of 20,000, empty to sold out; the slowest of 336.",
-        (Measure("slowest search", "max_ms", "ms", is_less_better=True, most=5),),
+        (Measure("slowest search", "max_ms", "ms", is_less_better=True, beside=(release("release.max_ms"),)),),
+        quick=("--rounds", "1"),
     ),
 )

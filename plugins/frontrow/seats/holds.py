@@ -6,7 +6,7 @@ fairness and never a seat: whenever it cannot be asked the answer is UNPROTECTED
 given back meanwhile is told to it as soon as it answers again.
 """
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
@@ -173,30 +173,54 @@ class SeatHolds:
         return HoldRequest(hold, self._scripts["hold_all"], (keys, (hold.nonce, self.ttl_ms)))
 
     async def hold(self, request: HoldRequest) -> int:
-        """Hold all seats under the hold's nonce, or none. GRANTED and UNPROTECTED may book; TAKEN is rejected.
-
-        The hot path: a thousand at once come through here in some milliseconds.
-        """
-        breakers, tally = self._breakers, self.tally
-        was_probe = False
-        if breakers.failing:
-            is_admitted, was_probe = breakers.admit(request.hold.event_id)
+        """Hold all seats under the hold's nonce, or none. GRANTED and UNPROTECTED may book; TAKEN is rejected."""
+        event_id, was_probe = request.hold.event_id, False
+        if self._breakers.failing:
+            is_admitted, was_probe = self._breakers.admit(event_id)
             if not is_admitted:
                 await trio.lowlevel.checkpoint()
-                tally.holds_missing += 1
+                self.tally.holds_missing += 1
                 return UNPROTECTED
         try:
             reply = await request.command(*request.arguments)
         except _AWAY as error:
-            breakers.failed(request.hold.event_id, error, was_probe=was_probe)
-            tally.holds_missing += 1
+            reply = error
+        return self._verdict(event_id, reply, was_probe)
+
+    async def hold_each(self, event_id: int, requests: Iterable[HoldRequest]) -> list[int]:
+        """`hold` for many requests of one seat each. All commands are sent before a reply is read.
+
+        They are no transaction: each has its own reply and its own verdict.
+        """
+        unit = self._redis.pipeline(transaction=False)
+        for request in requests:
+            assert request.command is self._execute, "a hold of several seats is a script"
+            unit.execute_command(*request.arguments)
+        count = len(unit)
+        is_admitted, was_probe = self._breakers.admit(event_id)
+        if not is_admitted:
+            await trio.lowlevel.checkpoint()
+            self.tally.holds_missing += count
+            return [UNPROTECTED] * count
+        try:
+            replies = await unit.execute(raise_on_error=False)
+        except _AWAY as error:
+            replies = [error] * count
+        # Only the first is the probe: each failed probe doubles the breaker's pause.
+        return [self._verdict(event_id, reply, was_probe and not at) for at, reply in enumerate(replies)]
+
+    def _verdict(self, event_id: int, reply: Any, was_probe: bool) -> int:
+        """Count the reply to a request for a hold, or the error in its place, and say what it means."""
+        if isinstance(reply, Exception):
+            self._breakers.failed(event_id, reply, was_probe=was_probe)
+            self.tally.holds_missing += 1
             return UNPROTECTED
-        if breakers.failing:
-            breakers.succeeded(request.hold.event_id, was_probe=was_probe)
+        if self._breakers.failing:
+            self._breakers.succeeded(event_id, was_probe=was_probe)
         if reply:
-            tally.holds_granted += 1
+            self.tally.holds_granted += 1
             return GRANTED
-        tally.holds_refused += 1
+        self.tally.holds_refused += 1
         return TAKEN
 
     async def keep(self, hold: Hold) -> int:

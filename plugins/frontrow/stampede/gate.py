@@ -1,6 +1,6 @@
 """A queue of parked tasks that are released in order, a chosen number at a time.
 
-`trio.lowlevel.ParkingLot` does the same with a dictionary that it keeps in order; a crowd of a thousand gets through
+`trio.lowlevel.ParkingLot` does the same with a dictionary that it keeps in order; a thousand tasks get through
 this list in five sixths of the time, and the clock is running by then.
 """
 

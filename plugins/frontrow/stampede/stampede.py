@@ -1,19 +1,23 @@
 """Runs a stampede: all buyers start at one moment ("the gun"), and each gets one verdict.
 
-Every buyer is a Trio task of its own. All are spawned and parked before the gun; the clock runs from the gun to the
-last verdict. A buyer asks for a hold on the seat that its seed made it want; turned away, it looks at the map and tries
-the next seat that nobody was told is taken; with a hold it books at once. Nobody leaves while the map shows a free
-seat, so as many are sold as there are buyers or seats. Those turned away come back, for `ROUNDS_MAX` rounds in all,
-when a holder could not book and gave a seat back: a failed winner leaves no seat unsold that somebody wants.
+Workers carry the buyers, several each. All workers are spawned and parked before the gun; the clock runs from the gun
+to the last verdict. Each buyer asks for a hold on the seat that its seed made it want, with its own command. A worker
+sends the commands of all its buyers before it reads a reply, whatever other buyers have heard by then. A buyer who has
+more to do than to leave continues in its own task, so nobody waits for another's booking.
 
-The seed decides who wants which seat, and in which order the gun releases the buyers. Trio runs a batch forwards or
-backwards on purpose, so the order in which they get through is in the history, not in the seed.
+A buyer with a hold books at once. One who is turned away looks at the map and tries the next seat that nobody was told
+is taken. Nobody leaves while the map shows a free seat, so as many are sold as there are buyers or seats. Those turned
+away come back, for `ROUNDS_MAX` rounds in all, when a holder could not book and gave a seat back: a failed winner
+leaves no seat unsold that somebody wants.
+
+The seed decides who wants which seat, and in which order the gun releases the buyers. Trio runs the workers of a wave
+forwards or backwards on purpose, so the order in which they get through is in the history, not in the seed.
 """
 
 import gc
 import time
 import uuid
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final
@@ -37,6 +41,10 @@ MIDWAY_AT: Final = 5
 """A fault between two waves strikes after 1/`MIDWAY_AT` of the buyers."""
 SPAWN_BATCH: Final = 500
 """Tasks spawned, and buyers made, between two checkpoints: the host stays responsive while a large crowd gathers."""
+WORKERS_PER_WAVE: Final = 2
+"""Workers that start at the same moment, and race each other."""
+CARRIED_MAX: Final = 500
+"""The most buyers of one worker. Their commands take it about a millisecond."""
 
 _OUTCOME_OF: Final = {
     box_office.BOOKED: outcome.BOOKED,
@@ -73,7 +81,6 @@ class Stampede:
         self._holds = office.holds
         self.holds_missing = 0
         self._leaving = leaving
-        self._undecided = 0
         self._wave_size = wave_size
         self._map = CrowdMap(len(new_run.seat_ids))
         self._requests: list[HoldRequest] = []
@@ -116,55 +123,66 @@ class Stampede:
         queue = list(buyers)
         for buyer in queue:
             self.history.outcomes[buyer] = outcome.WAITING
-        # A task takes its buyer when it first runs, so that they line up in the order of arrival however Trio starts
-        # them.
-        arrivals = iter(queue)
-        gate, exit_gate = Gate(), Gate()
-        self._undecided = len(queue)
+        is_interrupted = self._midway is not None and not self.history.gun_ns
+        cut = len(queue) // MIDWAY_AT if is_interrupted else 0
+        early, late = self._groups(queue[:cut]), self._groups(queue[cut:])
+        # A worker takes its buyers when it first runs, so they line up in the order of arrival however Trio starts it.
+        arrivals, workers, gate = iter(early + late), len(early) + len(late), Gate()
         async with trio.open_nursery() as nursery:
-            for spawned in range(len(queue)):
-                nursery.start_soon(self._buyer, arrivals, gate, exit_gate)
+            for spawned in range(workers):
+                nursery.start_soon(self._carry, arrivals, gate, nursery)
                 if spawned % SPAWN_BATCH == 0:
                     await trio.lowlevel.checkpoint()
-            while len(gate) < len(queue):
+            while len(gate) < workers:
                 await trio.lowlevel.checkpoint()
             # Collecting the young objects now postpones the next collection, which would delay the buyers.
             gc.collect(0)
-            await self._fire(gate)
-
-    async def _fire(self, gate: Gate) -> None:
-        if not self.history.gun_ns:
-            self.history.gun_ns = _now_ns()
-            if self._midway is not None:
-                for left in range(len(gate) // MIDWAY_AT, 0, -self._wave_size):
-                    gate.release(min(left, self._wave_size))
-                    await trio.lowlevel.checkpoint()
+            self.history.gun_ns = self.history.gun_ns or _now_ns()
+            if self._midway is not None and is_interrupted:
+                await _release(gate, len(early))
                 await trio.lowlevel.checkpoint()
                 await self._midway()
-        await self._open(gate)
+            await _release(gate, len(late))
 
-    async def _open(self, gate: Gate) -> None:
-        gate.release(self._wave_size)
-        while gate:
-            await trio.lowlevel.checkpoint()
-            gate.release(self._wave_size)
+    def _groups(self, buyers: Sequence[int]) -> list[Sequence[int]]:
+        """The buyers of each worker. A crowd that is smaller than a wave is shared out, too."""
+        wave = min(self._wave_size, len(buyers))
+        size = min(max(wave // WORKERS_PER_WAVE, 1), CARRIED_MAX)
+        return [buyers[start : start + size] for start in range(0, len(buyers), size)]
 
-    async def _buyer(self, arrivals: Iterator[int], gate: Gate, exit_gate: Gate) -> None:
-        # All that can be looked up before the gun is: the lines after it run a thousand times in some milliseconds.
-        buyer = next(arrivals)
-        history, crowd_map, ask = self.history, self._map, self._holds.hold
-        outcomes, decided_ns = history.outcomes, history.decided_ns
-        request, wanted = self._requests[buyer], self._wanted[buyer]
-        history.seat[buyer] = seat = wanted
+    async def _carry(self, arrivals: Iterator[Sequence[int]], gate: Gate, nursery: trio.Nursery) -> None:
+        """Send the first request of each buyer of a group, and hand each its answer."""
+        # All that can be looked up before the gun is: the loops after it run a thousand times in some milliseconds.
+        buyers = next(arrivals)
+        history, crowd_map, wanted = self.history, self._map, self._wanted
+        outcomes, invoked_ns, decided_ns = history.outcomes, history.invoked_ns, history.decided_ns
+        for buyer in buyers:
+            history.seat[buyer] = wanted[buyer]
+
+        def requests() -> Iterator[HoldRequest]:
+            for buyer in buyers:
+                if invoked_ns[buyer]:
+                    history.retries[buyer] += 1
+                else:
+                    invoked_ns[buyer] = _now_ns()
+                yield self._requests[buyer]
+
         await gate.wait()
-        if not history.invoked_ns[buyer]:
-            history.invoked_ns[buyer] = _now_ns()
-        else:
-            history.retries[buyer] += 1
+        verdicts = await self._holds.hold_each(self.new_run.event_id, requests())
+        for buyer, verdict in zip(buyers, verdicts, strict=True):
+            crowd_map.take(wanted[buyer])
+            if verdict == TAKEN and not crowd_map.free_count:
+                outcomes[buyer] = outcome.HELD
+                decided_ns[buyer] = _now_ns()
+            else:
+                nursery.start_soon(self._go_on, buyer, verdict)
+
+    async def _go_on(self, buyer: int, verdict: int) -> None:
+        """Take a buyer from the answer to its first request to its verdict."""
+        history, crowd_map = self.history, self._map
+        request, wanted = self._requests[buyer], self._wanted[buyer]
+        seat = wanted
         while True:
-            verdict = await ask(request)
-            if not crowd_map.is_taken[seat]:
-                crowd_map.take(seat)
             if verdict == TAKEN:
                 heard = outcome.HELD
             else:
@@ -177,14 +195,10 @@ class Stampede:
             history.seat[buyer] = seat
             history.retries[buyer] += 1
             request = self._holds.request(replace(request.hold, seats=(self.new_run.seat_ids[seat],)))
-        outcomes[buyer] = heard
-        decided_ns[buyer] = _now_ns()
-        # Ending a task costs more than parking it, so buyers leave only after the last verdict.
-        self._undecided -= 1
-        if self._undecided:
-            await exit_gate.wait()
-        else:
-            await self._open(exit_gate)
+            verdict = await self._holds.hold(request)
+            crowd_map.take(seat)
+        history.outcomes[buyer] = heard
+        history.decided_ns[buyer] = _now_ns()
 
     async def _book(self, buyer: int, hold: Hold, seat: int, *, had_hold: bool) -> int:
         history = self.history
@@ -206,3 +220,10 @@ class Stampede:
             await self._holds.release(hold)
             self._map.give_back(seat)
         return _OUTCOME_OF[verdict]
+
+
+async def _release(gate: Gate, workers: int) -> None:
+    """Let so many workers go, one wave per pass of the scheduler."""
+    for left in range(workers, 0, -WORKERS_PER_WAVE):
+        gate.release(min(left, WORKERS_PER_WAVE))
+        await trio.lowlevel.checkpoint()

@@ -1,7 +1,7 @@
 """A fault in the middle of a stampede, the verdict of that run, and the invariants across all events after it.
 
-One at a time on a host. The fault strikes once a fifth of the seats are sold; then the run is seen to its verdict, both
-servers are waited for, and the invariants are counted.
+One at a time on a host. The fault strikes once a fifth of the seats are sold. A fault of Redis strikes sooner if half of
+the buyers have asked by then. The run is seen to its verdict, both servers are waited for, and the invariants counted.
 """
 
 import secrets
@@ -13,7 +13,7 @@ from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core import outcome
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.office.audit import Auditor
-from plugins.frontrow.stampede.chaos.faults import FAULTS, HOST_KILL, Fault, Targets
+from plugins.frontrow.stampede.chaos.faults import FAULTS, HOST_KILL, Fault, Targets, redis_process
 from plugins.frontrow.stampede.chaos.second_host import sell_and_be_killed
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import LiveRun, RunService
@@ -61,6 +61,9 @@ class Chaos:
         live = await self._runs.start(buyers, seats, seed, leaving=fault.leaving)
         history = live.stampede.history
         while not live.finished.is_set() and history.count(outcome.BOOKED, outcome.UNKNOWN) * STRIKE_AT < seats:
+            # A crowd can be through Redis before Postgres has sold that many, and would not notice the fault.
+            if fault.aim is redis_process and history.invoked_ns[live.stampede.order[buyers // 2]]:
+                break
             await trio.lowlevel.checkpoint()
         began_s = trio.current_time()
         record: dict[str, Any] = {"name": fault.name, "at_ms": live.progress()["t_ms"], "in_time": not _is_over(live)}

@@ -179,3 +179,25 @@ async def test_redis_that_refuses_to_write_counts_as_away(desk, redis):
     finally:
         await redis.config_set("maxmemory", "0")
     assert await ask(desk, hold_of(1)) == GRANTED
+
+
+async def test_holds_sent_together_each_get_their_own_verdict(desk, redis):
+    holds = [hold_of(1), hold_of(1), hold_of(2), hold_of(1)]
+    assert await desk.hold_each(EVENT, map(desk.request, holds)) == [GRANTED, TAKEN, GRANTED, TAKEN]
+    assert await owners(redis, 1, 2) == [holds[0].nonce.encode(), holds[2].nonce.encode()]
+    assert (desk.tally.holds_granted, desk.tally.holds_refused) == (2, 2)
+
+
+async def test_holds_sent_together_without_redis_are_unprotected_and_count_as_one_probe(tmp_path, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.seats.breakers._now_ms", lambda: now_ms)
+    async with trio.open_nursery() as nursery:
+        client = Redis(f"unix://{tmp_path}/nobody.sock", name="test")
+        await nursery.start(client.run)
+        desk = SeatHolds(client, "test", Settings(breaker_failures=3, breaker_pause=1, breaker_pause_max=60))
+        pauses_ms = []
+        for now_ms in (0, 500, 1000):  # noqa: B007
+            assert await desk.hold_each(EVENT, [desk.request(hold_of(1)) for _ in range(5)]) == [UNPROTECTED] * 5
+            pauses_ms.append(desk.breaker.pause_now_ms)
+        assert pauses_ms == [1000, 1000, 2000]
+        assert desk.tally.holds_missing == 15
+        nursery.cancel_scope.cancel()

@@ -78,7 +78,7 @@ async def test_redis_killed_in_the_middle_sells_every_seat_once_and_holds_come_b
     live = await front_row.stampede.runs.start(2000, 30, 1)
     history = live.stampede.history
     with trio.fail_after(60):
-        await strike_when(live, lambda: history.count(outcome.BOOKED) >= 3, lambda: os.kill(pid, signal.SIGKILL))
+        await strike_when(live, lambda: history.attempts_sum() >= 1000, lambda: os.kill(pid, signal.SIGKILL))
         await live.finished.wait()
     assert promises_kept(live.document, 30)
     assert live.document["redis"] == "lost"

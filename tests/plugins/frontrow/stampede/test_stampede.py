@@ -8,6 +8,7 @@ import pytest
 import trio
 
 from host.api import ServiceUnavailable
+from host.services.redis.pipeline import Pipeline
 from plugins.frontrow.core import outcome
 from plugins.frontrow.seats.claims import SeatClaims
 from plugins.frontrow.settings import Settings
@@ -40,6 +41,33 @@ async def test_stampede_leaves_the_objects_of_the_start_frozen(front_row):
 
 async def test_one_seat_costs_each_buyer_one_command(front_row):
     assert (await run_stampede(front_row, 200, 1))["attempts"] == 200
+
+
+@pytest.mark.parametrize("wave_size", [1, 3, 128, 50_000])
+async def test_every_buyer_sends_redis_its_own_request_for_a_hold(front_row, monkeypatch, wave_size):
+    settings = front_row.ctx.config.model_copy(update={"wave_size": wave_size})
+    monkeypatch.setattr(front_row.stampede.runs, "_settings", settings)
+    sent, stage = [], Pipeline.execute_command
+    monkeypatch.setattr(Pipeline, "execute_command", lambda unit, *words: sent.append(words) or stage(unit, *words))
+    live = await front_row.stampede.runs.start(301, 1, 1)
+    await live.finished.wait()
+    requests = [words for words in sent if "NX" in words]
+    assert sorted(requests) == sorted(request.arguments for request in live.stampede._requests)
+    assert len(set(requests)) == 301
+    tally = front_row.seats.box_office.holds.tally
+    assert (tally.holds_granted, tally.holds_refused) == (1, 300)
+
+
+async def test_workers_race_so_the_seed_does_not_name_the_winner(front_row):
+    """Trio reverses a batch of tasks at random, so one of 60 runs differs from the first."""
+    winners = set()
+    for _ in range(60):
+        live = await front_row.stampede.runs.start(10, 1, 7)
+        await live.decided.wait()
+        winners.update(live.stampede.history.buyers_at(outcome.BOOKED))
+        if len(winners) > 1:
+            break
+    assert len(winners) > 1
 
 
 async def test_history_says_of_every_buyer_what_the_result_counts(front_row):
