@@ -7,8 +7,8 @@ choice, and, when that is granted, the conditional UPDATE in Postgres behind the
 it tries another seat. The clock runs from the gun to the last buyer's verdict; what was sold is counted by SQL.
 `cpu_s` is the processor time of this process, gathering the crowd included.
 
-`redis_floor_s` is what as many SET NX take alone, as one pipeline on a raw socket in the same run.
-Prints a line a round, then one JSON object with the medians.
+`redis_floor_s` is what as many SET NX take alone, as one pipeline on a raw socket right after each round. The rounds
+take turns with the last release's. Prints a line per round, then one JSON object with the medians.
 """
 
 import argparse
@@ -27,7 +27,9 @@ from typing import Any, Final
 
 import trio
 
+from benchmarks import release
 from benchmarks.frontrow_kit import front_row
+from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
 from benchmarks.stampede import redis_floors_ms
 from host.api import Postgres
@@ -39,6 +41,7 @@ from plugins.frontrow.stampede.gate import Gate
 
 TRIES: Final = 3
 WAVE: Final = 256
+FIGURES: Final = ("seconds", "cpu_s", "attempts", "attempts_per_s", "peak_rss_mb", "redis_floor_s")
 EVENT = "INSERT INTO frontrow.events (name) VALUES (%s) RETURNING id"
 SEATS = """
 INSERT INTO frontrow.seats (event_id, position, label)
@@ -148,8 +151,19 @@ def main() -> None:
     parser.add_argument("--buyers", type=int, default=100_000)
     parser.add_argument("--seats", type=int, default=20_000)
     arguments = parser.parse_args()
-    with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
-        print(json.dumps(trio.run(measure, urls, arguments, Path(data_dir))))
+    one_round = argparse.Namespace(**vars(arguments) | {"rounds": 1})
+    sizes = ("--rounds", "1", "--buyers", str(arguments.buyers), "--seats", str(arguments.seats))
+    rounds, ours = Rounds(), []
+    for is_release in rounds.turns((False, True), arguments.rounds):
+        if is_release:
+            found = release.run_benchmark("arena", *sizes)
+        else:
+            with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
+                found = trio.run(measure, urls, one_round, Path(data_dir))
+            ours.append(found)
+        rounds.add_all("release." if is_release else "", {name: found[name] for name in FIGURES})
+    worst = {"sold": min(each["sold"] for each in ours), "oversold": max(each["oversold"] for each in ours)}
+    print(json.dumps(rounds.output(ours[0] | worst | {"rounds": len(ours)})))
 
 
 if __name__ == "__main__":

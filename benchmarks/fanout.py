@@ -4,8 +4,8 @@
 
 Messages of 200 bytes, 100 and 1,000 clients. Each relay runs alone on one core, the clients on the other; the sender
 keeps a bounded number of messages ahead of the average receiver. Deliveries are counted by their bytes. The relays take
-turns and the best round of each counts. Node's ws is installed by npm into `benchmarks/.peers` (ignored by git);
-without Node the JSON says so. Prints one line for each round, then one JSON object.
+turns; `release` is the native engine of the last release. Node's ws is installed by npm into `benchmarks/.peers`
+(ignored by git); without Node the JSON says so. Prints one line for each turn, then one JSON object.
 """
 
 import argparse
@@ -23,7 +23,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from benchmarks import release
 from benchmarks.http_lane import on_core, pin, wait_until_served
+from benchmarks.rounds import Rounds
 
 CLIENTS = (100, 1000)
 MESSAGE_BYTES = 200
@@ -78,11 +80,12 @@ def serve_native() -> None:
 @contextmanager
 def served(name: str) -> Iterator[int]:
     """A relay in a process of its own; its port."""
-    if name == "native":
+    if name in ("native", "release"):
         command = [sys.executable, "-m", "benchmarks.fanout", "--serve"]
     else:
         command = [*on_core(0), "node", str(Path(__file__).with_name("fanout_node.mjs")), str(PEERS)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    checkout = release.checkout() if name == "release" else None
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=checkout) as process:
         assert process.stdout is not None
         try:
             port = int(process.stdout.readline())
@@ -162,8 +165,8 @@ def install_ws() -> str:
 def main() -> None:
     """Run the comparison and print it."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=float, default=4, help="how long each round sends")
-    parser.add_argument("--rounds", type=int, default=3, help="rounds, of which the best counts")
+    parser.add_argument("--seconds", type=float, default=1, help="how long each turn sends")
+    parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.serve:
@@ -171,28 +174,29 @@ def main() -> None:
         return
     pin(1)
     missing = install_ws()
-    relays = ["native"] if missing else ["native", "node_ws"]
-    best = {name: dict.fromkeys(CLIENTS, 0.0) for name in relays}
+    relays = ["native", "release", *([] if missing else ["node_ws"])]
+    rounds = Rounds()
+    ratios = {}
     for clients in CLIENTS:
-        for number in range(options.rounds):
-            for name in relays:
-                with served(name) as port:
-                    rate = measure(port, clients, options.seconds)
-                best[name][clients] = max(best[name][clients], rate)
-                print(f"round {number + 1}: {name:>7} to {clients:>4} clients: {rate:9.0f} deliveries/s", flush=True)
+        for name in rounds.turns(relays, options.rounds):
+            with served(name) as port:
+                rate = measure(port, clients, options.seconds)
+            rounds.add(f"{name}_deliveries_per_s.{clients}", rate)
+            print(f"{name:>7} to {clients:>4} clients: {rate:9.0f} deliveries/s", flush=True)
+        if not missing:
+            ratios[clients] = rounds.ratio(f"native_deliveries_per_s.{clients}", f"node_ws_deliveries_per_s.{clients}")
     document: dict[str, Any] = {
         "benchmark": "fanout",
         "clients": CLIENTS,
         "message_bytes": MESSAGE_BYTES,
-        **{f"{name}_deliveries_per_s": {str(n): round(best[name][n]) for n in CLIENTS} for name in relays},
-        "ratio": None if missing else {str(n): round(best["native"][n] / best["node_ws"][n], 2) for n in CLIENTS},
+        "ratio": ratios or None,
         "node_ws": missing or WS_VERSION,
         "rounds": options.rounds,
         "seconds": options.seconds,
         "python": platform.python_version(),
         "cores": os.cpu_count(),
     }
-    print(json.dumps(document))
+    print(json.dumps(rounds.output(document)))
 
 
 if __name__ == "__main__":

@@ -3,9 +3,9 @@
     python -m benchmarks.http_client [--requests N] [--rounds N]
 
 The server is a child process (`benchmarks.http_peer`), so that its work does not count where there are two cores. The
-transports take turns, round by round, and the best round of each counts: noise only ever adds. Prints one line for
-each round, then one JSON object whose `native_us`, `httpx_us` and `ratio` map "1" (one request at a time) and "32" (as
-many at once) to the figure; `floor_us` is the same through httpx's API with a transport that answers out of memory.
+transports take turns. Prints one line for each turn, then one JSON object whose `native_us`, `httpx_us` and `ratio`
+map "1" (one request at a time) and "32" (as many at once) to the figure; `floor_us` is the same through httpx's API
+with a transport that answers out of memory.
 """
 
 import argparse
@@ -18,6 +18,7 @@ import httpx
 import trio
 
 from benchmarks.http_peer import BODY, served
+from benchmarks.rounds import Rounds
 from host.http.client.transport import PoolLimits, TrioTransport
 
 REQUEST = {"model": "fake", "messages": [{"role": "user", "content": "hi"}]}
@@ -64,38 +65,36 @@ async def _measure(client: httpx.AsyncClient, url: str, at_once: int, requests: 
     return (time.perf_counter() - began) / (each * at_once) * 1e6
 
 
-async def _compare(url: str, requests: int, rounds: int) -> dict[str, dict[int, float]]:
-    best: dict[str, dict[int, float]] = {name: {} for name in TRANSPORTS}
+async def _compare(url: str, requests: int, count: int) -> Rounds:
+    rounds = Rounds()
     for at_once in AT_ONCE:
-        for number in range(rounds):
-            for name, make in TRANSPORTS.items():
-                async with httpx.AsyncClient(transport=make()) as client:
-                    await _measure(client, url, at_once, at_once * 4)
-                    us = await _measure(client, url, at_once, requests)
-                best[name][at_once] = min(us, best[name].get(at_once, us))
-                print(f"round {number + 1}: {name:>6} at {at_once:>2} at once: {us:8.1f} µs a request")
-    return best
+        for name, make in rounds.turns(TRANSPORTS.items(), count):
+            async with httpx.AsyncClient(transport=make()) as client:
+                await _measure(client, url, at_once, at_once * 4)
+                us = await _measure(client, url, at_once, requests)
+            rounds.add(f"{name}_us.{at_once}", us)
+            print(f"{name:>6} at {at_once:>2} at once: {us:8.1f} µs a request")
+    return rounds
 
 
 def main() -> None:
     """Run the comparison and print it."""
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    arguments.add_argument("--requests", type=int, default=1600, help="requests for each measurement")
-    arguments.add_argument("--rounds", type=int, default=5, help="measurements, of which the best counts")
+    arguments.add_argument("--requests", type=int, default=640, help="requests for each measurement")
+    arguments.add_argument("--rounds", type=int, default=7)
     options = arguments.parse_args()
     with served() as port:
-        best = trio.run(_compare, f"http://127.0.0.1:{port}/v1/chat/completions", options.requests, options.rounds)
+        rounds = trio.run(_compare, f"http://127.0.0.1:{port}/v1/chat/completions", options.requests, options.rounds)
     document = {
         "benchmark": "http_client",
         "at_once": AT_ONCE,
-        **{f"{name}_us": {str(n): round(us, 1) for n, us in best[name].items()} for name in TRANSPORTS},
-        "ratio": {str(n): round(best["httpx"][n] / best["native"][n], 2) for n in AT_ONCE},
+        "ratio": {str(n): rounds.ratio(f"httpx_us.{n}", f"native_us.{n}") for n in AT_ONCE},
         "requests": options.requests,
         "rounds": options.rounds,
         "python": platform.python_version(),
         "httpx": httpx.__version__,
     }
-    print(json.dumps(document))
+    print(json.dumps(rounds.output(document)))
 
 
 if __name__ == "__main__":

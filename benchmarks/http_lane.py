@@ -3,10 +3,10 @@
     python -m benchmarks.http_lane [--seconds N] [--rounds N] [--only NAME]
 
 Each server runs alone in a process of its own on one core; the load comes from the other: wrk where it is installed,
-else a small generator of our own, both without pipelining. The servers take turns, round by round, and the best round
-of each counts: noise only ever takes away. `cpu_us` is the processor time for each request, which noise touches least.
+else a small generator of our own, both without pipelining. The servers take turns in short rounds. `release` is the
+native engine of the last release. `cpu_us` is the processor time for each request, which noise touches least.
 With two workers (`_2`) a server may use all cores; on two cores it shares them with the load.
-Prints one line for each round, then one JSON object.
+Prints one line for each turn, then one JSON object.
 """
 
 import argparse
@@ -25,14 +25,16 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from importlib.util import find_spec
 from pathlib import Path
 
 import trustme
 
+from benchmarks import release
 from benchmarks.http_servers import BODY, SERVERS
 from benchmarks.http_servers import pin as pin
+from benchmarks.rounds import Rounds
 
 CONNECTIONS = 32
 REQUEST = b"GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
@@ -47,8 +49,9 @@ def on_core(core: int) -> list[str]:
 @contextmanager
 def served(name: str, folder: str | None, workers: int = 1) -> Iterator[tuple[int, int]]:
     """A server in a process of its own, over TLS with the certificate of a folder; its port and process id."""
+    name, checkout = ("native", release.checkout()) if name == "release" else (name, None)
     command = [sys.executable, "-m", "benchmarks.http_servers", name, str(workers), *([folder] if folder else [])]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=checkout) as process:
         assert process.stdout is not None
         try:
             port = int(process.stdout.readline())
@@ -137,52 +140,53 @@ def load_with_sockets(port: int, seconds: float, context: ssl.SSLContext | None)
     return len(times) / (now - start), times[int(len(times) * 0.99)] * 1e3
 
 
+def compare(rounds: Rounds, servers: list[str], workers: int, options: argparse.Namespace) -> None:
+    """Start the servers with so many workers, with and without TLS, and load them in turns."""
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        trusting = certify(Path(folder))
+        contestants = []
+        for context, name in itertools.product((None, trusting), servers):
+            label = name + ("_tls" if context else "") + (f"_{workers}" if workers > 1 else "")
+            port, pid = stack.enter_context(served(name, folder if context else None, workers))
+            load(port, 1, context)
+            contestants.append((label, port, pid, context))
+        for label, port, pid, context in rounds.turns(contestants, options.rounds):
+            began_s = cost_s(pid)
+            rps, p99_ms = load(port, options.seconds, context)
+            cost_us = (cost_s(pid) - began_s) / (rps * options.seconds) * 1e6
+            rounds.add_all("", {f"{label}_rps": rps, f"{label}_p99_ms": p99_ms, f"cpu_us.{label}": cost_us})
+            print(f"{label:>15} {rps:8.0f} requests/s, p99 {p99_ms:.2f} ms, {cost_us:.1f} µs each", flush=True)
+
+
 def main() -> None:
     """Run the comparison and print it."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=int, default=4, help="how long each round loads each server")
-    parser.add_argument("--rounds", type=int, default=3, help="rounds, of which the best counts")
-    parser.add_argument("--only", choices=SERVERS, action="append", help="leave the other servers out; may be repeated")
+    names = [*SERVERS, "release"]
+    parser.add_argument("--seconds", type=int, default=1, help="how long each round loads each server")
+    parser.add_argument("--rounds", type=int, default=7)
+    parser.add_argument("--only", choices=names, action="append", help="leave the other servers out; may be repeated")
     parser.add_argument("--workers", type=int, action="append", help="1 and 2 by default; may be repeated")
     options = parser.parse_args()
     # granian comes with the group `benchmarks`; the report says what was not measured.
-    servers = options.only or [name for name in SERVERS if name == "native" or find_spec(name)]
-    best: dict[str, tuple[float, float]] = {}
-    least_us: dict[str, float] = {}
-    with tempfile.TemporaryDirectory() as folder:
-        context = certify(Path(folder))
-        for number in range(options.rounds):
-            for workers, name, is_tls in itertools.product(options.workers or (1, 2), servers, (False, True)):
-                with served(name, folder if is_tls else None, workers) as (port, pid):
-                    load(port, 1, context if is_tls else None)
-                    began_s = cost_s(pid)
-                    rps, p99_ms = load(port, options.seconds, context if is_tls else None)
-                    cost_us = (cost_s(pid) - began_s) / (rps * options.seconds) * 1e6
-                label = name + ("_tls" if is_tls else "") + (f"_{workers}" if workers > 1 else "")
-                print(
-                    f"round {number + 1}: {label:>15} {rps:8.0f} requests/s, p99 {p99_ms:.2f} ms,"
-                    f" {cost_us:.1f} µs of processor time each",
-                    flush=True,
-                )
-                best[label] = max(best.get(label, (0.0, 0.0)), (rps, p99_ms))
-                least_us[label] = min(least_us.get(label, cost_us), cost_us)
+    servers = options.only or [name for name in names if name in ("native", "release") or find_spec(name)]
+    rounds = Rounds()
+    workers = options.workers or (1, 2)
+    for count in workers:
+        compare(rounds, servers, count, options)
     document = {
         "benchmark": "http_lane",
         "connections": CONNECTIONS,
-        **{f"{label}_rps": round(rps) for label, (rps, _) in best.items()},
-        **{f"{label}_p99_ms": round(p99_ms, 2) for label, (_, p99_ms) in best.items()},
-        "cpu_us": {label: round(us, 1) for label, us in least_us.items()},
         "rounds": options.rounds,
         "seconds": options.seconds,
         "load": "wrk" if shutil.which("wrk") else "own sockets",
         "python": platform.python_version(),
         "cores": os.cpu_count(),
     }
-    if {"native", "hypercorn"} <= best.keys():
-        document["tls_times_hypercorn"] = round(best["native_tls"][0] / best["hypercorn_tls"][0], 1)
-    if "native" in best:
-        document["tls_share"] = round(best["native_tls"][0] / best["native"][0], 2)
-    print(json.dumps(document))
+    if "native" in servers and 1 in workers:
+        document["tls_share"] = rounds.ratio("native_tls_rps", "native_rps")
+        if "hypercorn" in servers:
+            document["tls_times_hypercorn"] = rounds.ratio("native_tls_rps", "hypercorn_tls_rps")
+    print(json.dumps(rounds.output(document)))
 
 
 def certify(folder: Path) -> ssl.SSLContext:

@@ -5,9 +5,10 @@
 The host is a process of its own (native engine), and so are Postgres and Redis; the clients are bare sockets in this
 process, their requests written beforehand. From the first byte sent to the last answer read. Prints one JSON object:
 `created`, `conflict` and `other` answers, `total_ms` (median of the rounds, with one new seat each), `p99_ms`, and the
-host's processor time for a request.
+host's processor time for a request. The host takes turns with the last release (`release`) and with the smallest
+answering app on our engine (`floor`).
 
-Without Redis nobody waits: every hold is granted unprotected, and layer 2 decides at the booking. `redis_down` is that:
+Without Redis nobody waits: every hold is granted unprotected, and Postgres decides at the booking. For `redis_down`,
 Redis has been killed, and the same clients then all book.
 """
 
@@ -20,16 +21,19 @@ import signal
 import socket
 import tempfile
 import time
+from contextlib import ExitStack
 from os import cpu_count
 from pathlib import Path
-from statistics import median
 from typing import Any
 
 import httpx
 
+from benchmarks import release
+from benchmarks.http_lane import served
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect, end_of, post
+from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds, servers
-from host.testing import host_process
+from host.testing import HostProcess, host_process
 from plugins.frontrow.core.history import percentile
 
 HOLDS = "/api/frontrow/holds"
@@ -105,50 +109,77 @@ def stop_redis(urls: dict[str, Any]) -> None:
     os.kill(urls["redis_pid"], signal.SIGKILL)
 
 
+class Contestant:
+    """A server and the clients that are connected to it."""
+
+    def __init__(self, stack: ExitStack, port: int, pid: int, clients: int) -> None:
+        self.pid = pid
+        self.sockets = [stack.enter_context(connect(port)) for _ in range(clients)]
+        self.event_id, self.seats = 1, [1]
+
+    @classmethod
+    def of_host(cls, stack: ExitStack, host: HostProcess, clients: int) -> "Contestant":
+        """A host, with the free seats of its first event."""
+        contestant = cls(stack, int(host.url.rpartition(":")[2]), host.pid, clients)
+        contestant.event_id = httpx.get(f"{host.url}/api/frontrow/events").raise_for_status().json()["events"][0]["id"]
+        contestant.seats = free_seats(host.url, contestant.event_id)
+        return contestant
+
+    def rush(self) -> Answers:
+        """Let all clients ask for the next seat."""
+        self.seats.append(self.seats.pop(0))
+        return Answers(self.sockets, hold_requests(self.event_id, self.seats[-1], len(self.sockets)))
+
+
+def without_redis(urls: dict[str, Any], host: HostProcess, ours: Contestant) -> dict[str, Any]:
+    """Kill Redis; all clients then hold one seat and book it."""
+    stop_redis(urls)
+    try:
+        holds = ours.rush()
+        booked = Answers(ours.sockets, booking_requests(holds)) if holds.count(201) == len(ours.sockets) else None
+        is_sold = ours.seats[-1] not in free_seats(host.url, ours.event_id)
+    finally:
+        os.kill(urls["pid"], signal.SIGCONT)
+    found = {"holds": holds.figures("unprotected", "conflict"), "is_sold": is_sold}
+    return found if booked is None else found | {"bookings": booked.figures("booked", "sold")}
+
+
 def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path) -> dict[str, Any]:
     """All rounds with Redis, then one without."""
-    sections = {"frontrow": {"samples": False}}
-    with host_process(
-        sections, postgres_url=urls["postgres_url"], redis_url=urls["redis_url"], data_dir=data_dir
-    ) as host:
-        event = httpx.get(f"{host.url}/api/frontrow/events").raise_for_status().json()["events"][0]
-        seats = free_seats(host.url, event["id"])
-        port = int(host.url.rpartition(":")[2])
-        sockets = [connect(port) for _ in range(arguments.clients)]
-        rounds = []
-        began_cpu_s = 0.0
-        for number in range(arguments.rounds + 1):
-            if number == 1:
-                began_cpu_s = cpu_seconds(host.pid)
-            heard = Answers(sockets, hold_requests(event["id"], seats[number], arguments.clients))
-            if number:
-                rounds.append(heard.figures("created", "conflict"))
-                print(json.dumps(rounds[-1]), flush=True)
-        cpu_s = cpu_seconds(host.pid) - began_cpu_s
-        stop_redis(urls)
-        try:
-            holds = Answers(sockets, hold_requests(event["id"], seats[-1], arguments.clients))
-            booked = Answers(sockets, booking_requests(holds)) if holds.count(201) == arguments.clients else None
-            sold = seats[-1] not in free_seats(host.url, event["id"])
-        finally:
-            os.kill(urls["pid"], signal.SIGCONT)
-        for sock in sockets:
-            sock.close()
-    without_redis = {"holds": holds.figures("unprotected", "conflict"), "is_sold": sold}
-    if booked is not None:
-        without_redis["bookings"] = booked.figures("booked", "sold")
-    return {
-        "clients": arguments.clients,
-        "rounds": len(rounds),
-        "created": max(each["created"] for each in rounds),
-        "conflict": min(each["conflict"] for each in rounds),
-        "other": max(each["other"] for each in rounds),
-        "total_ms": median(each["total_ms"] for each in rounds),
-        "p99_ms": median(each["p99_ms"] for each in rounds),
-        "host_cpu_ms_a_request": round(cpu_s * 1e3 / (len(rounds) * arguments.clients), 3),
-        "redis_down": without_redis,
+    sections, clients = {"frontrow": {"samples": False}}, arguments.clients
+    where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"]}
+    rounds, counts = Rounds(), []
+    with ExitStack() as stack:
+        host = stack.enter_context(host_process(sections, **where, data_dir=data_dir))
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        released = stack.enter_context(release.host_process(sections, data_dir=folder))
+        contestants = {
+            "": Contestant.of_host(stack, host, clients),
+            "release.": Contestant.of_host(stack, released, clients),
+            "floor.": Contestant(stack, *stack.enter_context(served("native", None)), clients),
+        }
+        for contestant in contestants.values():
+            contestant.rush()
+        for prefix, contestant in rounds.turns(contestants.items(), arguments.rounds):
+            began_cpu_s = cpu_seconds(contestant.pid)
+            found = contestant.rush().figures("created", "conflict")
+            cpu_ms = (cpu_seconds(contestant.pid) - began_cpu_s) * 1e3 / clients
+            rounds.add_all(prefix, {name: found[name] for name in ("total_ms", "p99_ms")})
+            rounds.add(f"{prefix}host_cpu_ms_a_request", cpu_ms)
+            if not prefix:
+                counts.append(found)
+                print(json.dumps(found), flush=True)
+        redis_down = without_redis(urls, host, contestants[""])
+    output = {
+        "clients": clients,
+        "rounds": len(counts),
+        "created": max(each["created"] for each in counts),
+        "conflict": min(each["conflict"] for each in counts),
+        "other": max(each["other"] for each in counts),
+        "redis_down": redis_down,
         "host": {"engine": "native", "python": platform.python_version(), "cores": cpu_count()},
     }
+    return rounds.output(output)
 
 
 def main() -> None:

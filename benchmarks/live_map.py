@@ -33,6 +33,7 @@ import httpx
 
 from benchmarks.checkout import ASK_AGAIN_S, Buyer
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect
+from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds, servers
 from host.testing import host_process
 from plugins.frontrow.core.history import percentile
@@ -227,7 +228,11 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
                 with crowd_of(control.port, event_id, arguments.watchers) as crowd:
                     controls.append(figures(host, buyers, crowd, arguments.seconds))
                 control.close()
-    return {
+    rounds = Rounds()
+    for seen, unseen in zip(watched, controls, strict=True):
+        rounds.add("watched.journeys_per_s", seen["journeys_per_s"])
+        rounds.add("control.journeys_per_s", unseen["journeys_per_s"])
+    output = {
         "alone": alone,
         "watched": _median_of(watched),
         "control": _median_of(controls),
@@ -244,6 +249,7 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
         "load_average": round(os.getloadavg()[0], 2),
         "host": {"engine": "native", "python": platform.python_version(), "cores": os.cpu_count()},
     }
+    return rounds.output(output)
 
 
 def _median_of(rounds: list[dict[str, Any]]) -> dict[str, Any]:
@@ -260,8 +266,8 @@ def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.live_map", description=__doc__)
     parser.add_argument("--watchers", type=int, default=1000)
-    parser.add_argument("--seconds", type=float, default=3.0)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=2.0)
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--at-once", type=int, default=32)
     arguments = parser.parse_args()
     with servers() as urls, tempfile.TemporaryDirectory() as data_dir:

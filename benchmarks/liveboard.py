@@ -17,7 +17,8 @@ each, and stores nothing. For each number of clients:
 - `rss_mb`: the host's, with all clients there. `generator_cpu`: how busy this process was while operations were
   counted, 1 is all; `generator_frames_per_s` is what it reads when a server does nothing but send.
 
-Each round has a host of its own, the best counts: noise only takes away. Prints a line for each, then one JSON object.
+This checkout, the last release (`release`) and Node take turns, each with a new process. Prints a line for each turn,
+then one JSON object with the medians.
 """
 
 import argparse
@@ -36,10 +37,12 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Final
 
+from benchmarks import release
 from benchmarks.fanout import PEERS, WS_VERSION, install_ws
 from benchmarks.http_lane import cpu_s, on_core, pin, wait_until_served
 from benchmarks.liveboard_load import COMMITTED, STAMP, Crowd, Screen, handshake, masked
-from benchmarks.stampede import servers
+from benchmarks.rounds import Rounds
+from benchmarks.servers import servers
 from host.testing import HostProcess, host_process
 from plugins.frontrow.core.history import percentile
 from plugins.liveboard.core import frames as f
@@ -111,11 +114,11 @@ def waited_s(pid: int) -> float:
 
 
 @contextmanager
-def board_host(urls: dict[str, Any]) -> Iterator[HostProcess]:
+def board_host(urls: dict[str, Any], *, is_release: bool = False) -> Iterator[HostProcess]:
     """A host with Liveboard alone, on the first core."""
     with (
         tempfile.TemporaryDirectory() as folder,
-        host_process(
+        (release.host_process if is_release else host_process)(
             {"liveboard": SETTINGS | SETTINGS_TEXT},
             postgres_url=urls["postgres_url"],
             redis_url=urls["redis_url"],
@@ -227,9 +230,9 @@ def join_ms(host: HostProcess) -> float:
     return round(median(times) * 1e3, 1)
 
 
-def measure_board(urls: dict[str, Any], clients: int, seconds: float) -> dict[str, Any]:
+def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_release: bool = False) -> dict[str, Any]:
     """One round with a host of its own."""
-    with board_host(urls) as host:
+    with board_host(urls, is_release=is_release) as host:
         # What is loaded and made with the first client is none's own.
         gathered(host, 1, f"first-{secrets.token_hex(4)}")[0].close()
         before_kb = rss_kb(host.pid)
@@ -332,32 +335,30 @@ def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--clients", default="100,1000", help="how many, with commas between; default 100,1000")
-    parser.add_argument("--seconds", type=float, default=5, help="how long each load lasts")
-    parser.add_argument("--rounds", type=int, default=3, help="rounds, of which the best counts")
+    parser.add_argument("--seconds", type=float, default=2, help="how long each load lasts")
+    parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     pin(1)
     missing = install_ws()
     results: dict[str, Any] = {}
-    with servers() as urls:
+    with servers() as urls, servers() as release_urls:
         for clients in map(int, options.clients.split(",")):
-            rounds = []
-            node = [0.0]
-            for number in range(options.rounds):
-                rounds.append(measure_board(urls, clients, options.seconds))
-                if not missing:
-                    node.append(measure_node(clients, options.seconds))
-                print(
-                    f"{clients} clients, round {number + 1}:",
-                    json.dumps(rounds[-1]),
-                    f"node {node[-1]:.0f}",
-                    flush=True,
-                )
-            best = {key: (max if key.endswith("_per_s") else min)(each[key] for each in rounds) for key in rounds[0]}
-            best["bytes_per_client_per_s"] = min(each["bytes_per_client_per_s"] for each in rounds)
-            best["node_deliveries_per_s"] = None if missing else round(max(node))
-            best["ratio"] = None if missing else round(best["deliveries_per_s"] / max(node), 2)
-            best["generator_frames_per_s"] = generator_frames_per_s(clients, min(2.0, options.seconds))
-            results[str(clients)] = best
+            rounds = Rounds()
+            for name in rounds.turns(["ours", "release", *([] if missing else ["node"])], options.rounds):
+                if name == "node":
+                    found = {"node_deliveries_per_s": measure_node(clients, options.seconds)}
+                elif name == "release":
+                    found = measure_board(release_urls, clients, options.seconds, is_release=True)
+                else:
+                    found = measure_board(urls, clients, options.seconds)
+                rounds.add_all("release." if name == "release" else "", found)
+                print(f"{clients} clients, {name}: {json.dumps(found)}", flush=True)
+            others = {
+                "node_deliveries_per_s": None,
+                "ratio": None if missing else rounds.ratio("deliveries_per_s", "node_deliveries_per_s"),
+                "generator_frames_per_s": generator_frames_per_s(clients, min(2.0, options.seconds)),
+            }
+            results[str(clients)] = rounds.output(others)
     document = {
         "benchmark": "liveboard",
         "clients": results,

@@ -5,10 +5,9 @@ takes a connection, bounds the wait and gives it back, and through a bare `TrioC
 `AsyncConnection`. Concurrent: 64 tasks over pools of the same size; the peer's pool is the least that works, a stack
 and a semaphore, without checks, time-outs or statistics.
 
-Rounds alternate between the two, the first to run changing each time, so that what else the machine does hits both; the
-figure is the median of the rounds' medians. `ratio` is the peer's time over ours, or our rate over the peer's: above 1
-we are faster. CPU is that of this process per statement, which noise hardly touches. The server commits without
-waiting for the disk, which is not what is compared.
+The contestants take turns, and a figure is the median of the rounds' medians. `ratio` is the peer's time over ours, or
+our rate over the peer's, round by round: above 1 we are faster. CPU is that of this process per statement, which noise
+hardly touches. The server commits without waiting for the disk, which is not what is compared.
 """
 
 import argparse
@@ -25,6 +24,7 @@ from typing import Any
 import psycopg
 import trio
 
+from benchmarks.rounds import Rounds
 from host.services.postgres import Postgres, TrioConnection
 from host.testing_servers import embedded_servers
 
@@ -163,58 +163,41 @@ def rate(count: int, start: float, cpu: float) -> Sample:
     return Sample(per_s=count / elapsed, cpu_us=(time.process_time() - cpu) / count * 1e6)
 
 
-def alternate(runs: dict[str, Callable[[], Sample]], rounds: int) -> dict[str, Sample]:
-    """Run each once a round, in changing order; the medians of what they measured."""
-    samples: dict[str, list[Sample]] = {name: [] for name in runs}
-    names = list(runs)
-    for number in range(rounds):
-        for name in names if number % 2 else reversed(names):
-            samples[name].append(runs[name]())
-    return {
-        name: Sample(
-            **{
-                field: statistics.median(getattr(sample, field) for sample in taken)
-                for field in ("latency_us", "cpu_us", "per_s")
-            }
-        )
-        for name, taken in samples.items()
+def alternate(runs: dict[str, Callable[[], Sample]], rounds: int, record: Rounds | None = None) -> dict[str, Sample]:
+    """Run each once per round; the medians of what they measured. `record` gets the figures of every round."""
+    record = record or Rounds()
+    for name, run in record.turns(runs.items(), rounds):
+        sample = run()
+        figures = {"us": sample.latency_us, "cpu_us": sample.cpu_us, "per_s": sample.per_s}
+        record.add_all(f"{name}_", {unit: value for unit, value in figures.items() if value})
+    medians = record.output()
+    return {name: Sample(*(medians.get(f"{name}_{unit}", 0.0) for unit in ("us", "cpu_us", "per_s"))) for name in runs}
+
+
+def one_at_a_time(url: str, statement: Statement, rounds: int, count: int) -> dict[str, Any]:
+    record = Rounds()
+    runs = {
+        "quartet": lambda: trio.run(pool_in_turn, url, statement, count),
+        "quartet_connection": lambda: trio.run(connection_in_turn, url, statement, count),
+        "psycopg_asyncio": lambda: asyncio.run(asyncio_in_turn(url, statement, count)),
     }
+    alternate(runs, rounds, record)
+    ratios = {
+        "ratio": record.ratio("psycopg_asyncio_us", "quartet_us"),
+        "ratio_connection": record.ratio("psycopg_asyncio_us", "quartet_connection_us"),
+        "ratio_cpu": record.ratio("psycopg_asyncio_cpu_us", "quartet_cpu_us"),
+    }
+    return record.output(ratios)
 
 
-def one_at_a_time(url: str, statement: Statement, rounds: int, count: int) -> dict[str, float]:
-    found = alternate(
-        {
-            "quartet": lambda: trio.run(pool_in_turn, url, statement, count),
-            "quartet_connection": lambda: trio.run(connection_in_turn, url, statement, count),
-            "psycopg_asyncio": lambda: asyncio.run(asyncio_in_turn(url, statement, count)),
-        },
-        rounds,
-    )
-    result: dict[str, float] = {}
-    for name, sample in found.items():
-        result[f"{name}_us"] = round(sample.latency_us, 1)
-        result[f"{name}_cpu_us"] = round(sample.cpu_us, 1)
-    peer = found["psycopg_asyncio"]
-    result["ratio"] = round(peer.latency_us / found["quartet"].latency_us, 3)
-    result["ratio_connection"] = round(peer.latency_us / found["quartet_connection"].latency_us, 3)
-    result["ratio_cpu"] = round(peer.cpu_us / found["quartet"].cpu_us, 3)
-    return result
-
-
-def at_once(url: str, statement: Statement, rounds: int, count: int, tasks: int, connections: int) -> dict[str, float]:
-    found = alternate(
-        {
-            "quartet": lambda: trio.run(pool_at_once, url, statement, count, tasks, connections),
-            "psycopg_asyncio": lambda: asyncio.run(asyncio_at_once(url, statement, count, tasks, connections)),
-        },
-        rounds,
-    )
-    result: dict[str, float] = {}
-    for name, sample in found.items():
-        result[f"{name}_per_s"] = round(sample.per_s)
-        result[f"{name}_cpu_us"] = round(sample.cpu_us, 1)
-    result["ratio"] = round(found["quartet"].per_s / found["psycopg_asyncio"].per_s, 3)
-    return result
+def at_once(url: str, statement: Statement, rounds: int, count: int, tasks: int, connections: int) -> dict[str, Any]:
+    record = Rounds()
+    runs = {
+        "quartet": lambda: trio.run(pool_at_once, url, statement, count, tasks, connections),
+        "psycopg_asyncio": lambda: asyncio.run(asyncio_at_once(url, statement, count, tasks, connections)),
+    }
+    alternate(runs, rounds, record)
+    return record.output({"ratio": record.ratio("quartet_per_s", "psycopg_asyncio_per_s")})
 
 
 def main() -> int:

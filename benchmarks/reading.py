@@ -1,11 +1,10 @@
 """From the JSON object that a benchmark prints to its results, by the catalogue. Pure."""
 
-import operator
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
-from benchmarks.rounds import ROUNDS_KEY, paired_ratio
+from benchmarks.rounds import paired_ratio, rounds_at
 from host.measurements import Against, Result, Target, figure_text, ratio_text
 
 
@@ -46,7 +45,7 @@ def _against(measure: Measure, value: float, beside: Beside, output: Mapping[str
     found = value_at(output, beside.path)
     if found is None:
         return None
-    ours, theirs = (output.get(ROUNDS_KEY, {}).get(path, ()) for path in (measure.path, beside.path))
+    ours, theirs = rounds_at(output, measure.path), rounds_at(output, beside.path)
     rounds = len(ours) if len(ours) == len(theirs) else 0
     ratio = _ratio(measure, ours if rounds else [value], theirs if rounds else [found], is_floor=beside.is_floor)
     return Against(name=beside.name, value=found, ratio=ratio, is_floor=beside.is_floor, rounds=rounds)
@@ -68,46 +67,44 @@ def _result(measure: Measure, value: float, output: Mapping[str, Any]) -> Result
 
 def _targets(measure: Measure, result: Result) -> Iterator[Target]:
     value, unit = result.value, f" {measure.unit}" if measure.unit else ""
-    bounds = (
-        ("at least", measure.least, operator.ge),
-        ("at most", measure.most, operator.le),
-        ("exactly", measure.exactly, operator.eq),
-    )
-    for words, bound, is_met in bounds:
+    for words, bound in (("at least", measure.least), ("at most", measure.most)):
         if bound is not None:
-            yield Target(text=f"{words} {figure_text(bound)}{unit}", reached=result.text, is_met=is_met(value, bound))
+            yield _target(words, bound, value, f"{figure_text(bound)}{unit}", result.text)
+    if measure.exactly is not None:
+        text = f"exactly {figure_text(measure.exactly)}{unit}"
+        yield Target(text=text, reached=result.text, is_met=value == measure.exactly)
     ratios = {each.name: each.ratio for each in result.against}
     for beside in measure.beside:
-        if beside.times is not None:
-            yield _target_beside(measure, beside, beside.times, ratios.get(beside.name))
+        if beside.times is None:
+            continue
+        ratio = ratios.get(beside.name)
+        if not beside.is_floor:
+            yield _ratio_target("at least", beside.times, ratio, f"as good as {beside.name}")
+        elif measure.is_less_better:
+            yield _ratio_target("at most", beside.times, ratio, f"the floor ({beside.name})")
+        else:
+            # A rate is the inverse of a cost.
+            yield _ratio_target("at least", 1 / beside.times, ratio, f"the floor ({beside.name})")
     if measure.times is not None:
-        peers = _ratios(measure, result, is_floor=False)
-        yield Target(
-            text=f"at least {ratio_text(measure.times)} the best peer",
-            reached=ratio_text(min(peers)) if peers else "",
-            is_met=min(peers) >= measure.times if peers else None,
-        )
+        worst = min(_ratios(measure, result, is_floor=False), default=None)
+        yield _ratio_target("at least", measure.times, worst, "the best peer")
     if measure.floor_times is not None:
-        floors = _ratios(measure, result, is_floor=True)
-        yield Target(
-            text=f"at most {ratio_text(measure.floor_times)} the floor",
-            reached=ratio_text(max(floors)) if floors else "",
-            is_met=max(floors) <= measure.floor_times if floors else None,
-        )
+        worst = max(_ratios(measure, result, is_floor=True), default=None)
+        yield _ratio_target("at most", measure.floor_times, worst, "the floor")
 
 
-def _target_beside(measure: Measure, beside: Beside, times: float, ratio: float | None) -> Target:
-    if not beside.is_floor:
-        text, is_met = f"at least {ratio_text(times)} as good as {beside.name}", operator.ge
-    elif measure.is_less_better:
-        text, is_met = f"at most {ratio_text(times)} the floor ({beside.name})", operator.le
-    else:
-        # A rate is the inverse of a cost.
-        times = 1 / times
-        text, is_met = f"at least {ratio_text(times)} the floor ({beside.name})", operator.ge
-    if ratio is None:
+def _ratio_target(words: str, bound: float, ratio: float | None, baseline: str) -> Target:
+    return _target(words, bound, ratio, f"{ratio_text(bound)} {baseline}", ratio_text(ratio))
+
+
+def _target(words: str, bound: float, value: float | None, bound_text: str, reached: str) -> Target:
+    """Judge a value by a bound. `words` are "at least" or "at most"."""
+    text = f"{words} {bound_text}"
+    if value is None:
         return Target(text=text, reached="", is_met=None)
-    return Target(text=text, reached=ratio_text(ratio), is_met=is_met(ratio, times))
+    larger, smaller = (value, bound) if words == "at least" else (bound, value)
+    margin = round(larger / smaller, 3) if larger > 0 and smaller > 0 else None
+    return Target(text=text, reached=reached, is_met=larger >= smaller, margin=margin)
 
 
 def _ratios(measure: Measure, result: Result, *, is_floor: bool) -> list[float]:

@@ -2,7 +2,7 @@
 
 `python -m benchmarks.redis [--url unix:///…] [--rounds 7]`
 
-Two questions, each asked of every client on the same server, in interleaved rounds:
+Two questions, each asked of every client on the same server, in turns:
 
 - one at a time: how long does `set(key, token, nx=True, px=ttl)` take?
 - 1,000 at once: tasks wait at a gate, each then calls that once for the same key; from the gun to the last reply.
@@ -32,6 +32,7 @@ import trio
 import trio.testing
 import uvloop
 
+from benchmarks.rounds import Rounds
 from host.services.redis import Redis
 from host.services.redis.url import parse_redis_url
 
@@ -183,6 +184,21 @@ def raw_round(url: str, samples: Samples) -> None:
             samples.stampede(gun, Instant())
 
 
+def uvloop_round(url: str, samples: Samples) -> None:
+    """One round of redis-py on uvloop."""
+    with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+        runner.run(peer_round(url, samples))
+
+
+CLIENTS: dict[str, Callable[[str, Samples], None]] = {
+    "raw": raw_round,
+    "quartet": lambda url, samples: trio.run(quartet_round, url, samples, False),
+    "redis_py": lambda url, samples: asyncio.run(peer_round(url, samples)),
+    "quartet_fast": lambda url, samples: trio.run(quartet_round, url, samples, True),
+    "redis_py_uvloop": uvloop_round,
+}
+
+
 @contextmanager
 def server(url: str | None) -> Iterator[str]:
     """The URL of the server to measure: the given one, or that of an embedded Redis started for the block."""
@@ -207,37 +223,32 @@ def main() -> None:
         # What was imported is never garbage: no collection, of either side, walks over it.
         gc.collect()
         gc.freeze()
-    rounds: int = parser.parse_args().rounds
-    samples = {name: Samples() for name in ("raw", "quartet", "quartet_fast", "redis_py", "redis_py_uvloop")}
+    rounds, count = Rounds(), parser.parse_args().rounds
     with server(parser.parse_args().url) as url:
-        for _ in range(rounds):
-            raw_round(url, samples["raw"])
-            trio.run(quartet_round, url, samples["quartet"], False)
-            asyncio.run(peer_round(url, samples["redis_py"]))
-            trio.run(quartet_round, url, samples["quartet_fast"], True)
-            with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-                runner.run(peer_round(url, samples["redis_py_uvloop"]))
-    found = {name: of.summary() for name, of in samples.items()}
-    for name, row in found.items():
+        for name, one_round in rounds.turns(CLIENTS.items(), count):
+            samples = Samples()
+            one_round(url, samples)
+            rounds.add_all(f"clients.{name}.", samples.summary())
+    for name, row in rounds.output()["clients"].items():
         print(f"{name:16}", "  ".join(f"{key} {value:>9,}" for key, value in row.items()))
-    peers = (found["redis_py"], found["redis_py_uvloop"])
-    throughput = found["quartet"]["calls_per_s"] / max(peer["calls_per_s"] for peer in peers)
-    cpu = min(peer["stampede_cpu_ms"] for peer in peers) / found["quartet"]["stampede_cpu_ms"]
-    latency = min(peer["sequential_us"] for peer in peers) / found["quartet"]["sequential_us"]
+
+    def against_best_peer(cost: str) -> float:
+        peers = ("redis_py", "redis_py_uvloop")
+        return min(rounds.ratio(f"clients.{peer}.{cost}", f"clients.quartet.{cost}") or 0 for peer in peers)
+
     result = {
         "benchmark": "redis",
         "callers": CALLERS,
-        "rounds": rounds,
-        "clients": found,
-        "throughput_against_best_peer": round(throughput, 2),
-        "cpu_against_best_peer": round(cpu, 2),
-        "sequential_speed_against_best_peer": round(latency, 2),
-        "times_the_raw_floor": round(found["quartet"]["stampede_ms"] / found["raw"]["stampede_ms"], 2),
+        "rounds": count,
+        "throughput_against_best_peer": against_best_peer("stampede_ms"),
+        "cpu_against_best_peer": against_best_peer("stampede_cpu_ms"),
+        "sequential_speed_against_best_peer": against_best_peer("sequential_us"),
+        "times_the_raw_floor": rounds.ratio("clients.quartet.stampede_ms", "clients.raw.stampede_ms"),
         "python": platform.python_version(),
         "cores": os.cpu_count(),
         "redis_py": redis.__version__,
     }
-    print(json.dumps(result))
+    print(json.dumps(rounds.output(result)))
 
 
 if __name__ == "__main__":

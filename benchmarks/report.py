@@ -12,19 +12,29 @@ Written by `make bench`, which runs every benchmark in turn, each as a process o
 same. `make bench-peers` installs the other gateways (LiteLLM, Portkey), each in a folder of its own, and measures
 beside them. `python -m benchmarks --only NAME` measures one again, and leaves the others as they were.
 
-- Peers and floors are measured in the same run as the figure beside them. A peer is another program that does the same
-  work; the ratio says how many times better ours is, so that below 1× the peer is better. A floor is the bare
-  minimum for the same work (for example, the raw commands in one pipeline). The ratio says how many times slower ours
-  is.
-- One machine, with the load generator on it: read the ratios, and take absolute figures on yours.
-- Of rates most benchmarks take the best of a few rounds, since noise only takes away; the first lines of each module in
-  `benchmarks/` say what it does.
+- A peer is another program that does the same work, or our last release. The ratio says how many times better ours is,
+  so that below 1× the peer is better. A floor is the bare minimum for the same work, such as the raw commands in one
+  pipeline. The ratio is our figure divided by the floor's.
+- Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the ratios
+  of the rounds. A ratio can therefore differ a little from the quotient of the two figures. A ratio without a number of
+  rounds compares two single figures of the same run.
+- Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
+- The first lines of each module in `benchmarks/` say what it does.
 """
 
 
 def markdown(found: Measurements) -> str:
     """The page."""
-    return "\n".join([_HEAD, *_summary(found), *_tables(found), *_versions(found)])
+    return "\n".join([_HEAD, *_headlines(found), *_summary(found), *_tables(found), *_versions(found)])
+
+
+def _headlines(found: Measurements) -> Iterator[str]:
+    yield "| system | work | measured | ratio |\n| --- | --- | ---: | --- |"
+    for benchmark, result in found.headlines:
+        first = result.against[0]
+        work, ratio = f"{benchmark.title}: {result.label}", f"**{ratio_text(first.ratio)}** {first.words}"
+        yield f"| {SYSTEMS[benchmark.system]} | {_cell(work)} | {result.text} | {_cell(ratio)} |"
+    yield ""
 
 
 def _summary(found: Measurements) -> Iterator[str]:
@@ -109,7 +119,8 @@ def _row(result: Result) -> str:
 
 
 def _ratio(against: Against) -> str:
-    return f"{ratio_text(against.ratio)}{' the floor' if against.is_floor and against.ratio else ''}"
+    floor = " the floor" if against.is_floor and against.ratio else ""
+    return ratio_text(against.ratio) + floor + (f" ({against.rounds} rounds)" if against.rounds > 1 else "")
 
 
 def _cell(text: str) -> str:

@@ -59,6 +59,15 @@ class Rounds:
         return output | {ROUNDS_KEY: output.get(ROUNDS_KEY, {}) | self._figures}
 
 
+def rounds_at(output: Mapping[str, Any], path: str) -> Sequence[float]:
+    """The figure of every round at a path, or none. A part of an output may be an output of its own."""
+    if found := output.get(ROUNDS_KEY, {}).get(path):
+        return list(found)
+    name, _, rest = path.partition(".")
+    part = output.get(name)
+    return rounds_at(part, rest) if isinstance(part, Mapping) else ()
+
+
 def paired_ratio(over: Sequence[float], under: Sequence[float]) -> float | None:
     """The median of the ratios, round by round. It is None if that median would divide by 0.
 

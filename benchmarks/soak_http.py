@@ -2,10 +2,11 @@
 
     python -m benchmarks.soak_http [--seconds N] [--slow N] [--busy N] [--leave N]
 
-The server runs alone on one core, all clients on the other. The busy clients are measured alone first, then among the
-slow ones. Some more clients leave in the middle of an answer, of a wait or of a body, beside everybody else: how long
-their handlers work on is `cancel_p50_ms` and `cancel_p99_ms`. Prints one JSON object. Every connection is accounted
-for: what is not as it should be stands in `failures`, and the exit code is 1.
+The server runs alone on one core, all clients on the other. The busy clients are measured in four rounds among the
+slow ones. These stay for the whole minute, so two rounds of the busy clients alone come before it and two after it.
+Some more clients leave in the middle of an answer, of a wait or of a body, beside everybody else: how long their
+handlers work on is `cancel_p50_ms` and `cancel_p99_ms`. Prints one JSON object. Every connection is accounted for:
+what is not as it should be stands in `failures`, and the exit code is 1.
 """
 
 import argparse
@@ -24,6 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.http_lane import pin, wait_until_served
+from benchmarks.rounds import Rounds
 
 CHUNK = bytes(64 * 1024)
 ANSWER = b'{"ok":true}'
@@ -204,19 +206,25 @@ def line_of(process: subprocess.Popen[str]) -> str:
 def soak(options: argparse.Namespace) -> dict[str, Any]:
     """Run it all."""
     pin(1)
+    rounds = Rounds()
+
+    def one_round(name: str, seconds: float) -> None:
+        rps, p99_ms = be_busy(port, options.busy, seconds)
+        rounds.add_all(f"{name}.", {"rps": rps, "p99_ms": p99_ms})
+
     with child("--serve") as server:
         port = int(line_of(server))
         wait_until_served(port)
         be_busy(port, options.busy, 2)
-        alone_rps, alone_ms = be_busy(port, options.busy, min(15, options.seconds))
+        for _ in range(2):
+            one_round("busy_alone", options.seconds / 16)
         memory = {"before": memory_mib(server.pid)}
         before = ask(port)["engine"]
         sizes = ["--slow", str(options.slow), "--leave", str(options.leave), "--seconds", str(options.seconds)]
-        rates = []
         with child("--be-slow", str(port), *sizes) as slow:
             line_of(slow)
             for name in ("first_quarter", "half", "third_quarter", "end"):
-                rates.append(be_busy(port, options.busy, options.seconds / 4))
+                one_round("busy_among_slow", options.seconds / 4)
                 memory[name] = memory_mib(server.pid)
             during = ask(port)["engine"]
             assert slow.stdin is not None
@@ -228,7 +236,8 @@ def soak(options: argparse.Namespace) -> dict[str, Any]:
         while (after := ask(port))["engine"]["open_connections"] and time.monotonic() < deadline:
             asked += 1
             time.sleep(0.1)
-    among_ms = sorted(p99 for _, p99 in rates)[len(rates) // 2]
+        for _ in range(2):
+            one_round("busy_alone", options.seconds / 16)
     # A handler that never ended counts with the whole time.
     ended = {number: after["ended"].get(number, left_s + options.seconds) for number, left_s in report["left"].items()}
     cancel_ms = sorted((ended[number] - left_s) * 1e3 for number, left_s in report["left"].items())
@@ -238,9 +247,7 @@ def soak(options: argparse.Namespace) -> dict[str, Any]:
         "slow_readers": options.slow,
         "slow_writers": options.slow,
         "busy_clients": options.busy,
-        "busy_alone": {"rps": round(alone_rps), "p99_ms": round(alone_ms, 2)},
-        "busy_among_slow": {"rps": round(sum(rps for rps, _ in rates) / len(rates)), "p99_ms": round(among_ms, 2)},
-        "p99_ratio": round(among_ms / alone_ms, 2),
+        "p99_ratio": rounds.ratio("busy_among_slow.p99_ms", "busy_alone.p99_ms"),
         "cancel_p50_ms": round(cancel_ms[len(cancel_ms) // 2], 1),
         "cancel_p99_ms": round(cancel_ms[int(len(cancel_ms) * 0.99)], 1),
         "memory_mib": {name: round(mib, 1) for name, mib in memory.items()},
@@ -253,7 +260,7 @@ def soak(options: argparse.Namespace) -> dict[str, Any]:
     made = 4 * options.busy + 2 * options.slow + report["made"] + asked
     accepted = after["engine"]["accepted_connections_total"] - before["accepted_connections_total"]
     document["failures"] = list(failures(document, unknown=accepted - made))
-    return document
+    return rounds.output(document)
 
 
 def failures(document: dict[str, Any], unknown: int) -> Iterator[str]:

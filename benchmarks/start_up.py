@@ -17,6 +17,7 @@ from pathlib import Path
 
 from benchmarks import release
 from benchmarks.liveboard import rss_kb
+from benchmarks.rounds import Rounds
 from host.testing import host_process
 
 
@@ -31,23 +32,17 @@ def main() -> None:
     """Start it, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.start_up", description=__doc__)
     parser.add_argument("--rounds", type=int, default=5)
-    rounds = parser.parse_args().rounds
-    with tempfile.TemporaryDirectory() as name:
-        folder = Path(name)
-        empty_s, _ = start(folder)
-        found = []
-        for number in range(rounds):
-            found.append(start(folder))
-            print(f"round {number + 1}: ready after {found[-1][0]:.2f} s, {found[-1][1]:.0f} MB", flush=True)
-    result = {
-        "rounds": rounds,
-        "ready_s": round(median(seconds for seconds, _ in found), 2),
-        "ready_on_empty_s": round(empty_s, 2),
-        "rss_mb": round(median(mb for _, mb in found), 1),
-        "python": platform.python_version(),
-        "cores": cpu_count(),
-    }
-    print(json.dumps(result))
+    count = parser.parse_args().rounds
+    rounds = Rounds()
+    with tempfile.TemporaryDirectory() as ours, tempfile.TemporaryDirectory() as released:
+        empty_s, _ = start(Path(ours))
+        start(Path(released), is_release=True)
+        for prefix, folder in rounds.turns({"": ours, "release.": released}.items(), count):
+            ready_s, rss_mb = start(Path(folder), is_release=bool(prefix))
+            rounds.add_all(prefix, {"ready_s": ready_s, "rss_mb": rss_mb})
+            print(f"{prefix}ready after {ready_s:.2f} s, {rss_mb:.0f} MB", flush=True)
+    about = {"rounds": count, "python": platform.python_version(), "cores": cpu_count()}
+    print(json.dumps(rounds.output(about | {"ready_on_empty_s": round(empty_s, 2)})))
 
 
 if __name__ == "__main__":

@@ -4,8 +4,8 @@
 
 Each host has all four plugins and is started by `quartet run`. It first runs the proof of every card on the overview.
 Then 32 connections per worker ask the gateway for a cached answer. The gateway uses Postgres and Redis in all hosts, so
-that they do the same work. Processor time is that of the manager and all workers; the best round counts.
-Prints one line for each proof and round, then one JSON object.
+that they do the same work. Processor time is that of the manager and all workers. The hosts take turns.
+Prints one line for each proof and turn, then one JSON object.
 """
 
 import argparse
@@ -13,12 +13,14 @@ import json
 import os
 import platform
 import tempfile
-from dataclasses import dataclass
+from contextlib import ExitStack
+from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import httpx
 
 from benchmarks.http_load import many_at_once, post
+from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds
 from host.testing import HostProcess, host_process
 
@@ -61,37 +63,34 @@ def one_round(host: HostProcess, workers: int, seconds: float, mark: bytes = b"x
 def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=float, default=4, help="the length of a round")
-    parser.add_argument("--rounds", type=int, default=4)
+    parser.add_argument("--seconds", type=float, default=2, help="the length of a turn")
+    parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--workers", type=int, action="append", help="1, 2 and 4 by default; may be repeated")
     options = parser.parse_args()
-    best: dict[int, Round] = {}
+    rounds = Rounds()
+    hosts: dict[int, HostProcess] = {}
     proofs: dict[int, dict[str, str]] = {}
-    for workers in options.workers or (1, 2, 4):
-        sets = (f"server.workers={workers}", *(f"plugins.gateway.{key}" for key in GATEWAY))
-        with tempfile.TemporaryDirectory() as folder, host_process(data_dir=Path(folder), sets=sets) as host:
-            proofs[workers] = verdicts_of(host)
+    with ExitStack() as stack:
+        for workers in options.workers or (1, 2, 4):
+            sets = (f"server.workers={workers}", *(f"plugins.gateway.{key}" for key in GATEWAY))
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+            hosts[workers] = stack.enter_context(host_process(data_dir=folder, sets=sets))
+            proofs[workers] = verdicts_of(hosts[workers])
             print(f"{workers} workers: {proofs[workers]}", flush=True)
-            one_round(host, workers, 2, b"200 OK")
-            for _ in range(options.rounds):
-                found = one_round(host, workers, options.seconds)
-                print(
-                    f"{workers} workers: {found.per_s:.0f} requests/s, {found.per_cpu_s:.0f} per CPU second", flush=True
-                )
-                best[workers] = max(best.get(workers, found), found)
-    fewest = best[min(best)]
+            one_round(hosts[workers], workers, 2, b"200 OK")
+        for workers, host in rounds.turns(hosts.items(), options.rounds):
+            found = one_round(host, workers, options.seconds)
+            rounds.add_all("", {f"{name}.{workers}": value for name, value in asdict(found).items()})
+            print(f"{workers} workers: {found.per_s:.0f} requests/s, {found.per_cpu_s:.0f} per CPU second", flush=True)
     document = {
         "benchmark": "workers",
-        "per_s": {workers: round(found.per_s) for workers, found in best.items()},
-        "per_cpu_s": {workers: round(found.per_cpu_s) for workers, found in best.items()},
-        "efficiency": {workers: round(found.per_cpu_s / fewest.per_cpu_s, 2) for workers, found in best.items()},
-        "busiest_share": {workers: round(found.busiest_share, 2) for workers, found in best.items()},
+        "efficiency": {workers: rounds.ratio(f"per_cpu_s.{workers}", f"per_cpu_s.{min(hosts)}") for workers in hosts},
         "proofs": proofs,
         "proofs_failed": sum(verdict != "holds" for verdicts in proofs.values() for verdict in verdicts.values()),
         "python": platform.python_version(),
         "cores": os.cpu_count(),
     }
-    print(json.dumps(document))
+    print(json.dumps(rounds.output(document)))
 
 
 if __name__ == "__main__":

@@ -44,13 +44,22 @@ class Against(_Record):
     is_floor: bool = False
     rounds: int = 0
 
+    @property
+    def words(self) -> str:
+        """The words that follow the ratio in a sentence."""
+        return f"the floor ({self.name})" if self.is_floor else f"as good as {self.name}"
+
 
 class Target(_Record):
-    """A target and the measured result. `is_met` is None if the baseline was not measured."""
+    """A target and the measured result. `is_met` is None if the baseline was not measured.
+
+    `margin` says how many times better than the target the result is, so it is below 1 for a miss. A count has none.
+    """
 
     text: str
     reached: str
     is_met: bool | None
+    margin: float | None = None
 
 
 class Result(_Record):
@@ -124,6 +133,14 @@ class Measurements(_Record):
             for result in benchmark.results
             for target in result.targets
         ]
+
+    @property
+    def headlines(self) -> list[tuple[Benchmark, Result]]:
+        """One comparison per system: its headline, or else its first result that has a peer or a floor."""
+        compared = [(each, result) for each in self.benchmarks for result in each.results if result.against]
+        compared.sort(key=lambda pair: not pair[1].is_headline)
+        first = {each.system: (each, result) for each, result in reversed(compared)}
+        return [first[system] for system in SYSTEMS if system in first]
 
 
 async def read_measurements(path: Path) -> Measurements | None:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from benchmarks.catalogue.entry import Beside, Entry, Measure, count
+from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 HOST: Final = (
     Entry(
@@ -11,10 +11,13 @@ HOST: Final = (
         "Starting the whole host",
         "All four plugins on embedded Postgres and Redis whose databases exist; until it serves, and its memory then.",
         (
-            Measure("until it is ready", "ready_s", "s", is_less_better=True, most=2),
-            Measure("memory of the host process", "rss_mb", "MB", is_less_better=True, most=120),
+            Measure("until it is ready", "ready_s", "s", is_less_better=True, beside=(release("release.ready_s"),)),
+            Measure(
+                "memory of the host process", "rss_mb", "MB", is_less_better=True, beside=(release("release.rss_mb"),)
+            ),
         ),
         quick=("--rounds", "1"),
+        limit_s=240,
     ),
     Entry(
         "fairness",
@@ -27,9 +30,9 @@ HOST: Final = (
                 "longest_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("an idle host", "idle_longest_ms", is_floor=True),),
+                beside=(Beside("an idle host", "idle_longest_ms", is_floor=True, times=6),),
             ),
-            Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True, most=100),
+            Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True),
         ),
         quick=("--boards", "2", "--operations", "1000", "--seats", "5000", "--strokes", "500"),
         limit_s=600,
@@ -65,11 +68,12 @@ HOST: Final = (
                     f"native{case}_rps",
                     "per second",
                     beside=(
-                        Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps"),
-                        Beside("granian", f"granian{case}_rps"),
+                        Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps", times=1.2),
+                        Beside("granian", f"granian{case}_rps", times=1.2),
                         Beside("hypercorn", f"hypercorn{case}_rps"),
+                        release(f"release{case}_rps"),
                     ),
-                    times=1.2,
+                    is_headline=not case,
                 )
                 for label, case in (
                     ("requests answered", ""),
@@ -88,8 +92,7 @@ HOST: Final = (
                 beside=(Beside("uvicorn", "uvicorn_p99_ms"), Beside("granian", "granian_p99_ms")),
             ),
         ),
-        ("--seconds", "3"),
-        quick=("--rounds", "1", "--seconds", "1"),
+        quick=("--rounds", "1"),
         limit_s=400,
     ),
     Entry(
@@ -117,13 +120,15 @@ HOST: Final = (
                 f"deliveries to {clients} clients",
                 f"native_deliveries_per_s.{number}",
                 "per second",
-                beside=(Beside("Node's ws", f"node_ws_deliveries_per_s.{number}"),),
-                times=2,
+                beside=(
+                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}", times=2),
+                    release(f"release_deliveries_per_s.{number}"),
+                ),
             )
             for clients, number in (("100", "100"), ("1,000", "1000"))
         ),
-        ("--rounds", "2", "--seconds", "3"),
-        quick=("--rounds", "1", "--seconds", "1"),
+        quick=("--rounds", "1"),
+        limit_s=300,
     ),
     Entry(
         "http_client",
@@ -141,14 +146,13 @@ HOST: Final = (
             )
             for words, number, times in (("one at a time", "1", None), ("32 at once", "32", 5))
         ),
-        ("--rounds", "3"),
         quick=("--rounds", "1", "--requests", "320"),
     ),
     Entry(
         "soak_http",
         "host",
         "Among slow clients",
-        "100 busy clients alone, then for a minute among 1,000 that hardly read and 1,000 that hardly write.",
+        "100 busy clients alone, and for a minute among 1,000 that hardly read and 1,000 that hardly write.",
         (
             Measure(
                 "p99 of the busy ones",
@@ -163,7 +167,7 @@ HOST: Final = (
                 "cancel_p99_ms",
                 "ms",
                 is_less_better=True,
-                most=50,
+                beside=(Beside("a busy client's request, p99", "busy_among_slow.p99_ms", is_floor=True, times=3),),
             ),
             count("slow clients cut off", "slow_clients.cut", 0),
         ),

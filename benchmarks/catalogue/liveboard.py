@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from benchmarks.catalogue.entry import Beside, Entry, Measure
+from benchmarks.catalogue.entry import Beside, Entry, Measure, release
 
 LIVEBOARD: Final = (
     Entry(
@@ -16,27 +16,32 @@ LIVEBOARD: Final = (
                     f"durable deliveries, {clients} clients",
                     f"clients.{number}.deliveries_per_s",
                     "per second",
-                    beside=(Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s"),),
-                    times=times,
+                    beside=(
+                        Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s", times=times),
+                        release(f"clients.{number}.release.deliveries_per_s"),
+                    ),
+                    is_headline=number == "100",
                 )
                 for clients, number, times in (("100", "100", 3), ("1,000", "1000", 10))
             ),
-            Measure(
-                "p99 from drawing to the last of 100 screens", "clients.100.p99_ms", "ms", is_less_better=True, most=50
-            ),
-            Measure("p99 of a cursor, 100 at 30 Hz", "clients.100.presence_p99_ms", "ms", is_less_better=True, most=50),
-            Measure("joining a board of 10,000 strokes", "clients.100.join_ms", "ms", is_less_better=True, most=300),
-            Measure(
-                "memory of an idle client, of 1,000",
-                "clients.1000.idle_kb_per_client",
-                "kB",
-                is_less_better=True,
-                most=30,
+            *(
+                Measure(
+                    label,
+                    f"clients.{number}.{name}",
+                    unit,
+                    is_less_better=True,
+                    beside=(release(f"clients.{number}.release.{name}"),),
+                )
+                for label, number, name, unit in (
+                    ("p99 from drawing to the last of 100 screens", 100, "p99_ms", "ms"),
+                    ("p99 of a cursor, 100 at 30 Hz", 100, "presence_p99_ms", "ms"),
+                    ("joining a board of 10,000 strokes", 100, "join_ms", "ms"),
+                    ("memory of an idle client, of 1,000", 1000, "idle_kb_per_client", "kB"),
+                )
             ),
         ),
-        ("--rounds", "2", "--seconds", "4"),
         quick=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
-        limit_s=240,
+        limit_s=600,
     ),
     Entry(
         "liveboard_canvas",

@@ -4,6 +4,7 @@ Everything on the page comes out of one file in the folder of the pages, which a
 plain values, so that the page's JSON twin is the same.
 """
 
+import math
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -23,6 +24,8 @@ from host.measurements import (
 )
 
 _STATES: Final = {True: "met", False: "missed", None: "not measured"}
+_CHART_DOUBLINGS: Final = 3
+"""The chart reaches from an eighth of the target to eight times the target. A result beyond that is at its edge."""
 
 
 def benchmarks_page(web: Path) -> Page:
@@ -53,6 +56,8 @@ def view(found: Measurements) -> dict[str, Any]:
         "missed": list(_missed(found)),
         "failed": [{"title": each.title, "anchor": each.name} for each in found.benchmarks if each.error],
         "noisy": [each.title for each in found.benchmarks if each.is_noisy],
+        "headlines": [_headline(*each) for each in found.headlines],
+        "chart": list(_chart(found)),
         "comparisons": list(_comparisons(found)),
         "systems": list(_systems(found)),
     }
@@ -70,25 +75,48 @@ def _missed(found: Measurements) -> Iterator[dict[str, str]]:
             }
 
 
+def _headline(benchmark: Benchmark, result: Result) -> dict[str, Any]:
+    first = result.against[0]
+    return _comparison(benchmark, result, first.ratio, first.name) | {"words": first.words}
+
+
+def _chart(found: Measurements) -> Iterator[dict[str, Any]]:
+    """A row per system, with a dot for each speed target. `x` is 50 at the target, on a logarithmic scale to 100."""
+    for system, title in SYSTEMS.items():
+        dots = [
+            {
+                "x": round(50 + 50 * max(-1, min(1, math.log2(target.margin) / _CHART_DOUBLINGS)), 1),
+                "state": _STATES[target.is_met],
+                "text": f"{benchmark.title}, {result.label}: {target.reached} (target: {target.text})",
+            }
+            for benchmark, result, target in found.targets
+            if benchmark.system == system and target.margin
+        ]
+        if dots:
+            yield {"title": title, "dots": dots, "met": sum(dot["state"] == "met" for dot in dots)}
+
+
 def _comparisons(found: Measurements) -> Iterator[dict[str, Any]]:
     """The results that have peers, with the nearest of them in front."""
     for benchmark in found.benchmarks:
         for result in benchmark.results:
-            peers = [(each.ratio, each.name) for each in result.against if not each.is_floor and each.ratio]
-            if not peers:
-                continue
-            ratio, nearest = min(peers)
-            yield {
-                "system": benchmark.system,
-                "title": benchmark.title,
-                "label": result.label,
-                "unit": result.unit,
-                "is_less_better": result.is_less_better,
-                "ratio": ratio_text(ratio),
-                "nearest": nearest,
-                "anchor": _anchor(benchmark, result),
-                "bars": _bars(result),
-            }
+            if peers := [(each.ratio, each.name) for each in result.against if not each.is_floor and each.ratio]:
+                yield _comparison(benchmark, result, *min(peers))
+
+
+def _comparison(benchmark: Benchmark, result: Result, ratio: float | None, nearest: str) -> dict[str, Any]:
+    return {
+        "system": benchmark.system,
+        "system_title": SYSTEMS[benchmark.system],
+        "title": benchmark.title,
+        "label": result.label,
+        "unit": result.unit,
+        "is_less_better": result.is_less_better,
+        "ratio": ratio_text(ratio),
+        "nearest": nearest,
+        "anchor": _anchor(benchmark, result),
+        "bars": _bars(result),
+    }
 
 
 def _bars(result: Result) -> list[dict[str, Any]]:
@@ -137,6 +165,7 @@ def _row(benchmark: Benchmark, result: Result) -> dict[str, Any]:
                 "value": figure_text(each.value),
                 "ratio": ratio_text(each.ratio),
                 "is_floor": each.is_floor,
+                "rounds": each.rounds,
             }
             for each in result.against
         ],

@@ -45,7 +45,7 @@ def test_benchmarks_fit_every_window_with_every_bar_in_its_card(open_page: Open,
 
 def test_a_figure_beside_its_peers_leads_to_its_row(open_page: Open) -> None:
     page = open_page("/benchmarks").page
-    link = page.locator(".comparison h3 a").first
+    link = page.locator(".comparison h2 a").first
     row = page.locator(f"tr{link.get_attribute('href')}")
     link.click()
     expect(row).to_be_in_viewport()

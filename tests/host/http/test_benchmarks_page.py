@@ -67,7 +67,8 @@ async def test_what_failed_or_was_disturbed_is_told(web: Path) -> None:
     page = await shown(web, measured({}, error="it took <longer> than 2 s", busy_share=0.9))
     assert "<b>Failed.</b> it took &lt;longer&gt; than 2 s" in page
     assert "<b>Noisy:</b> other programs were using the machine before 1 of the benchmarks began." in page
-    assert "Compared with other software" not in page
+    assert 'class="comparisons"' not in page
+    assert 'class="chart' not in page
 
 
 async def test_a_peer_that_is_not_installed_is_named(web: Path) -> None:
@@ -95,3 +96,20 @@ def test_the_ratio_in_front_is_that_to_the_nearest_peer() -> None:
 
 def test_the_view_is_plain_values() -> None:
     assert json.loads(json.dumps(view(measured(printed()))))["targets"]["missed"] == 1
+
+
+def test_the_page_opens_with_the_headline_of_a_system_beside_its_first_contestant() -> None:
+    found = measured(printed())
+    assert [each["label"] for each in view(found)["headlines"]] == ["deliveries"]
+    (benchmark,) = found.benchmarks
+    first, p99, *rest = benchmark.results
+    headline = p99.model_copy(update={"is_headline": True, "against": p99.against[::-1]})
+    benchmark = benchmark.model_copy(update={"results": (first, headline, *rest)})
+    (shown,) = view(found.model_copy(update={"benchmarks": (benchmark,)}))["headlines"]
+    assert (shown["label"], shown["ratio"], shown["words"]) == ("p99", "2.50×", "the floor (alone)")
+
+
+def test_the_chart_has_met_targets_right_of_its_middle_and_missed_ones_left() -> None:
+    (row,) = view(measured(printed() | {"theirs": {"rate": 10, "p99_ms": 6}, "alone_ms": 1}))["chart"]
+    dots = [(dot["x"], dot["state"]) for dot in row["dots"]]
+    assert dots == [(52.5, "met"), (100, "met"), (55.4, "met"), (33.3, "missed")]

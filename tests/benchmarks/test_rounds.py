@@ -1,0 +1,107 @@
+"""Contestants take turns, and the report judges the median of the paired ratios."""
+
+import subprocess
+import sys
+
+import pytest
+
+from benchmarks.catalogue import CATALOGUE, Beside, Entry, Measure
+from benchmarks.reading import results_of
+from benchmarks.rounds import Rounds, paired_ratio
+from benchmarks.servers import tree, tree_cpu_seconds
+from host.measurements import SYSTEMS
+
+
+def rounds_of(**figures):
+    rounds = Rounds()
+    for path, values in figures.items():
+        for value in values:
+            rounds.add(path, value)
+    return rounds
+
+
+def result_of(measure, output):
+    (result,), _ = results_of(Entry("fanout", "host", "A relay", "", (measure,)), output)
+    return result
+
+
+def test_each_contestant_has_one_turn_per_round_and_is_first_once():
+    assert "".join(Rounds.turns("abc", 3)) == "abcbcacab"
+
+
+def test_a_change_of_speed_between_two_turns_does_not_move_the_ratio():
+    # Ours costs twice the floor. The machine becomes four times slower in the middle of the second round.
+    rounds = rounds_of(ours=[2, 2, 8], floor=[1, 4, 4])
+    measure = Measure("cost", "ours", is_less_better=True, beside=(Beside("raw", "floor", is_floor=True, times=1.5),))
+    result = result_of(measure, rounds.output())
+    assert (result.value, result.against[0].value) == (2, 4)
+    assert (result.against[0].ratio, result.against[0].rounds) == (2, 3)
+    assert [(each.text, each.is_met) for each in result.targets] == [("at most 1.50× the floor (raw)", False)]
+
+
+def test_the_rounds_of_a_part_of_the_output_are_paired_too():
+    output = {"clients": {"100": rounds_of(ours=[2, 2, 8], peer=[1, 4, 4]).output()}}
+    result = result_of(Measure("rate", "clients.100.ours", beside=(Beside("peer", "clients.100.peer"),)), output)
+    assert (result.against[0].ratio, result.against[0].rounds) == (2, 3)
+
+
+def test_figures_with_different_numbers_of_rounds_are_not_called_paired():
+    output = rounds_of(ours=[2, 2, 8], peer=[1]).output()
+    result = result_of(Measure("rate", "ours", beside=(Beside("peer", "peer"),)), output)
+    assert (result.against[0].ratio, result.against[0].rounds) == (2, 0)
+
+
+@pytest.mark.parametrize(
+    ("is_less_better", "is_floor", "ours", "text", "is_met"),
+    [
+        (True, False, 5, "at least 2.00× as good as other", True),
+        (True, False, 6, "at least 2.00× as good as other", False),
+        (False, False, 20, "at least 2.00× as good as other", True),
+        (False, False, 19, "at least 2.00× as good as other", False),
+        (True, True, 20, "at most 2.00× the floor (other)", True),
+        (True, True, 21, "at most 2.00× the floor (other)", False),
+        (False, True, 5, "at least 0.50× the floor (other)", True),
+        (False, True, 4, "at least 0.50× the floor (other)", False),
+    ],
+)
+def test_a_target_beside_one_contestant_is_judged_in_the_right_direction(is_less_better, is_floor, ours, text, is_met):
+    beside = (Beside("other", "other", is_floor, times=2),)
+    measure = Measure("work", "ours", is_less_better=is_less_better, beside=beside)
+    (target,) = result_of(measure, {"ours": ours, "other": 10}).targets
+    assert (target.text, target.is_met, target.margin >= 1) == (text, is_met, is_met)
+    assert [each.is_met for each in result_of(measure, {"ours": ours}).targets] == [None]
+
+
+def test_a_round_that_measured_zero_counts_as_a_large_ratio():
+    assert paired_ratio([1, 2, 3], [0, 1, 1]) == 3
+    assert paired_ratio([1, 2, 3], [0, 0, 1]) is None
+
+
+def test_the_output_keeps_other_figures_beside_the_medians():
+    rounds = Rounds()
+    rounds.add_all("ours.", {"cost": 1.5, "note": "text"})
+    assert rounds.output({"ours": {"failed": 0}})["ours"] == {"failed": 0, "cost": 1.5}
+
+
+def test_no_target_is_an_absolute_speed():
+    bounded = [each for entry in CATALOGUE for each in entry.measures if (each.least, each.most) != (None, None)]
+    assert [each.label for each in bounded if each.unit] == []
+
+
+def test_each_system_has_one_headline():
+    headlines = [entry.system for entry in CATALOGUE for each in entry.measures if each.is_headline and each.beside]
+    assert headlines == list(SYSTEMS)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="NOT RUN: the benchmarks read /proc")
+def test_the_processor_time_of_a_tree_includes_running_and_ended_children():
+    work = "import time\nwhile time.process_time() < 0.2: pass\nprint(flush=True)\ninput()"
+    run = f"subprocess.run([sys.executable, '-c', {work!r}])"
+    command = [sys.executable, "-c", f"import subprocess, sys\n{run}\n{run}"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as parent:
+        for spent_s in (0.2, 0.4):
+            parent.stdout.readline()
+            assert len(tree(parent.pid)) == 2
+            # The time of an ended child is rounded down to two ticks.
+            assert tree_cpu_seconds(parent.pid) >= spent_s - 0.02
+            parent.stdin.write(b"\n")
