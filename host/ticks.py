@@ -1,0 +1,16 @@
+"""Lets periodic tasks wake together. On an idle host, waking the loop costs more than most of these tasks do."""
+
+from typing import Final
+
+import trio
+
+_ROUNDING_S: Final = 1e-6
+"""A task that wakes exactly at a tick must find the next one, although floats round."""
+
+
+async def next_tick(interval_s: float) -> None:
+    """Sleep until Trio's clock shows the next multiple of `interval_s`, which is at most `interval_s` away.
+
+    Tasks whose intervals are multiples of each other wake in the same turn of the loop.
+    """
+    await trio.sleep_until(((trio.current_time() + _ROUNDING_S) // interval_s + 1) * interval_s)
