@@ -140,6 +140,9 @@ class Page:
     `problem_template` replaces the site's `problem.html` at `problem_paths` and below, whoever reports the problem.
     It sees `problem` and what `problem_context` returns. That is also awaited while the plugin is down; if it raises,
     the site's own page is shown.
+
+    With `is_shared`, all requests whose context is the very same mapping get one rendering, with an ETag. Never change
+    such a mapping; return a new one. The template sees neither `site` nor `page`, and must show no secret.
     """
 
     path: str
@@ -152,6 +155,7 @@ class Page:
     problem_template: str = "problem.html"
     problem_paths: tuple[str, ...] = ()
     problem_context: "Callable[[Request], Awaitable[Mapping[str, Any]]] | None" = None
+    is_shared: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ A template finds others first in its page's folder, then in the site's own (`web
 
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+from time import monotonic
 from typing import Any
 from urllib.parse import quote
 
@@ -16,7 +17,8 @@ from jinja2.exceptions import TemplateNotFound
 from host.asgi import Handler, Request, Response, Router, empty_response, html_response, json_response
 from host.descriptors import ASGIApp, Page
 from host.errors import HostError
-from host.http.compression import compressed
+from host.http.cached_document import CachedDocument
+from host.http.compression import VARY, compressed
 from host.http.static import StaticFolder
 from host.http.template_cache import TemplateCache
 
@@ -25,7 +27,13 @@ SiteContext = Callable[[], Mapping[str, Any]]
 # Shows a problem to a person; a site without it answers with the problem's document.
 PROBLEM_TEMPLATE = "problem.html"
 
-_HEADERS = [(b"cache-control", b"no-cache"), (b"vary", b"accept")]
+# The renderings that a shared page keeps. When there are more, the oldest is dropped.
+SHARED_MAX = 64
+# A shared page is rendered again after this time, so that an edited template shows.
+SHARED_S = 1.0
+
+_NO_CACHE = (b"cache-control", b"no-cache")
+_HEADERS = [_NO_CACHE, (b"vary", b"accept")]
 
 
 class Pages:
@@ -98,19 +106,45 @@ class Pages:
         except Exception as error:
             raise HostError(f"page {page.path}: template {page.template} does not parse: {error}") from error
 
+        shared = _Renderings(environment, page.template)
+
         async def show(request: Request) -> Response:
-            origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
-            about = {"path": request.path, "title": page.title, "origin": origin}
             context = await page.context(request.params) if page.context is not None else {}
             if page.request_context is not None:
                 context = await page.request_context(request)
             if _wants_json(request):
                 return compressed(json_response(context, headers=_HEADERS), request)
+            if page.is_shared:
+                answer = shared.of(context).answer(request, [_NO_CACHE])
+                answer.headers[answer.headers.index(VARY)] = (b"vary", b"accept, accept-encoding")
+                return answer
+            origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
+            about = {"path": request.path, "title": page.title, "origin": origin}
             # Fetched anew each time: Jinja compiles again only when the file has changed.
             html = environment.get_template(page.template).render({**context, "site": self._site(), "page": about})
             return compressed(html_response(html, headers=_HEADERS), request)
 
         return show
+
+
+class _Renderings:
+    """The latest renderings of a shared page, by the identity of their context."""
+
+    def __init__(self, environment: Environment, template: str) -> None:
+        self._environment = environment
+        self._template = template
+        # An entry keeps its context alive, so that no other object gets the same id.
+        self._kept: dict[int, tuple[float, CachedDocument, Mapping[str, Any]]] = {}
+
+    def of(self, context: Mapping[str, Any]) -> CachedDocument:
+        kept = self._kept.get(id(context))
+        if kept is None or monotonic() >= kept[0]:
+            html = self._environment.get_template(self._template).render(context)
+            document = CachedDocument(html.encode(), "text/html; charset=utf-8")
+            kept = self._kept[id(context)] = monotonic() + SHARED_S, document, context
+            if len(self._kept) > SHARED_MAX:
+                del self._kept[next(iter(self._kept))]
+        return kept[1]
 
 
 def literal_prefix(path: str) -> str:

@@ -142,7 +142,14 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
     )
     yield Page("/frontrow/shop/{name}", "FrontRow shop", WEB, "shop_document.html", request_context=pages.shop_text)
     yield Page("/frontrow/runs/{run_id}", "FrontRow run", WEB, "run.html", context=pages.run)
-    yield Page("/frontrow/events/{event_id}", "FrontRow box office", WEB, "event.html", request_context=pages.event)
+    yield Page(
+        "/frontrow/events/{event_id}",
+        "FrontRow box office",
+        WEB,
+        "event.html",
+        request_context=pages.event,
+        is_shared=True,
+    )
     yield Page("/frontrow/orders/{order_id}", "FrontRow order", WEB, "order.html", request_context=pages.order)
     yield Page("/frontrow/door", "FrontRow door", WEB / "door", request_context=pages.door)
     yield Page(

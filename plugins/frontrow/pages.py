@@ -17,6 +17,7 @@ from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.listing import Listing, upcoming
 from plugins.frontrow.sale.order_lines import Line, lines_of
+from plugins.frontrow.sale.page_data import EventData
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.shop import DOCUMENTS, Shop, read_settings
 from plugins.frontrow.sale.shop_routes import SHOP, shop_document
@@ -46,6 +47,8 @@ BUYERS_PATHS: Final = (
 """Where buyers' links lead. Problems there appear in the shop's frame."""
 PROBLEM_READ_S: Final = 0.5
 """How long an error page waits for the shop's look before it takes the last known one."""
+CONTEXTS_MAX: Final = 64
+"""The contexts of events' pages that are kept. When there are more, the oldest is dropped."""
 
 _ID_DIGITS_MAX: Final = 18
 
@@ -56,6 +59,7 @@ class SalePages:
     def __init__(self, plugin: "Plugin") -> None:
         self._plugin = plugin
         self._last_shop = Shop()
+        self._event_contexts: dict[tuple[int, Language, bool], tuple[object, dict[str, Any]]] = {}
 
     @property
     def _front_row(self) -> "FrontRow":
@@ -104,7 +108,10 @@ class SalePages:
         }
 
     async def event(self, request: Request) -> dict[str, Any]:
-        """An event's page: its prices, its areas, and whether it has a waiting room."""
+        """An event's page: its prices, its areas, and whether it has a waiting room.
+
+        Each request gets fresh data. While they are equal, the context is the same object, and is rendered once.
+        """
         text = request.params["event_id"]
         event_id = _id_in(text)
         event = None if event_id is None else await self._front_row.sale.venues.seat_map(event_id)
@@ -113,9 +120,25 @@ class SalePages:
         await self._front_row.sale.drafts.check(request.scope, event.event_id)
         data = await self._front_row.sale.page_data.events.ask(event.event_id)
         is_demo_sale = event.is_sample and not self._plugin.ctx.is_admin(request.scope)
-        language = language_of(request)
+        language, now = language_of(request), datetime.now(UTC)
+        self._last_shop = data.shop
+        # These are all that `_event_context` reads and that can change.
+        of_event = event.name, event.currency, event.places_per_buyer_max, event.tiers, event.reductions, event.areas
+        facts = of_event, data, data.performance.sale_state(now), data.performance.is_sale_over(now)
+        key = event.event_id, language, is_demo_sale
+        known, context = self._event_contexts.get(key, (None, {}))
+        if known != facts:
+            context = self._event_context(event, data, language, now, is_demo_sale=is_demo_sale)
+        self._event_contexts[key] = facts, context
+        if len(self._event_contexts) > CONTEXTS_MAX:
+            del self._event_contexts[next(iter(self._event_contexts))]
+        return context
+
+    def _event_context(
+        self, event: SeatMap, data: EventData, language: Language, now: datetime, *, is_demo_sale: bool
+    ) -> dict[str, Any]:
         return self._frame(data.shop, language) | {
-            "performance": performance_document(data.performance, language),
+            "performance": performance_document(data.performance, language, now),
             "organiser": data.organiser,
             "event": {
                 "id": event.event_id,
@@ -127,7 +150,7 @@ class SalePages:
                 "seated_tiers": list(event.seating.by_tier),
                 "areas": [{"id": area.id, "name": area.name, "tier": area.tier} for area in event.areas],
             },
-            "has_room": data.has_waiting_room and not data.performance.is_sale_over(datetime.now(UTC)),
+            "has_room": data.has_waiting_room and not data.performance.is_sale_over(now),
             "is_simulated": is_demo_sale or self._front_row.orders.simulated is not None,
             "is_demo_sale": is_demo_sale,
         }
@@ -213,10 +236,10 @@ def _id_in(text: str) -> int | None:
     return int(text) if text.isascii() and text.isdecimal() and len(text) <= _ID_DIGITS_MAX else None
 
 
-def performance_document(performance: Performance, language: Language) -> dict[str, Any]:
+def performance_document(performance: Performance, language: Language, now: datetime | None = None) -> dict[str, Any]:
     """An event's time and place, for display on a page."""
     texts, doors = texts_in(language), performance.doors_at
-    state = performance.sale_state(datetime.now(UTC))
+    state = performance.sale_state(now or datetime.now(UTC))
     sale = texts["sale_on_sale" if state == "open" else "sale_this_sale_is_not_open_now"]
     if performance.cancelled_at:
         sale = texts["performance_cancelled"]

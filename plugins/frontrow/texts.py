@@ -50,8 +50,9 @@ def words_in(language: Language) -> Mapping[str, str]:
 
 def language_of(request: Request) -> Language:
     """The language in which a request is to be answered."""
-    wanted = [request.query.get("lang", ""), read_cookie(request.scope["headers"], COOKIE), *_accepted(request)]
-    return cast("Language", negotiate_locale([each for each in wanted if each], LANGUAGES) or "en")
+    asked = request.query.get("lang", "") if request.scope["query_string"] else ""
+    kept = read_cookie(request.scope["headers"], COOKIE) if "cookie" in request.headers else ""
+    return _negotiate(asked, kept, request.headers.get("accept-language", ""))
 
 
 def page_texts(language: Language) -> dict[str, object]:
@@ -84,8 +85,14 @@ def time_of_day(time: datetime, language: Language) -> str:
     return format_time(time, "short", locale=language)
 
 
-def _accepted(request: Request) -> list[str]:
+@lru_cache(maxsize=128)
+def _negotiate(asked: str, kept: str, accept_language: str) -> Language:
+    wanted = [asked, kept, *_accepted(accept_language)]
+    return cast("Language", negotiate_locale([each for each in wanted if each], LANGUAGES) or "en")
+
+
+def _accepted(accept_language: str) -> list[str]:
     """The languages that a browser asks for, the most wanted first."""
-    parts = map(_LANGUAGE.fullmatch, request.headers.get("accept-language", "").split(",")[:_ACCEPTED_MAX])
+    parts = map(_LANGUAGE.fullmatch, accept_language.split(",")[:_ACCEPTED_MAX])
     found = [(float(part[2] or 1), part[1].lower()) for part in parts if part]
     return [language for weight, language in sorted(found, key=lambda each: -each[0]) if weight]

@@ -7,6 +7,7 @@ import trio
 
 from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow import problems
+from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.samples import hidden_samples
 
 if TYPE_CHECKING:
@@ -26,6 +27,8 @@ class Drafts:
     def __init__(self, ctx: "PluginContext") -> None:
         self._ctx = ctx
         self._known: OrderedDict[int, tuple[float, bool]] = OrderedDict()
+        self._reads = ReadsUnderWay()
+        self._changes = 0
         self.hidden_samples = hidden_samples(ctx.config)
         """These count as drafts."""
 
@@ -53,6 +56,13 @@ class Drafts:
     async def is_draft(self, event_id: int) -> bool:
         """Whether an event is a draft now. While the database is away, whether it was one."""
         known = self._known.get(event_id)
+        if known is not None and trio.current_time() - known[0] <= KNOWN_S:
+            return known[1]
+        async with self._reads.after_first(event_id):
+            return await self._read(event_id)
+
+    async def _read(self, event_id: int) -> bool:
+        known, changes = self._known.get(event_id), self._changes
         now = trio.current_time()
         if known is not None and now - known[0] <= KNOWN_S:
             return known[1]
@@ -62,6 +72,9 @@ class Drafts:
             if known is None:
                 raise
             return known[1]
+        if changes != self._changes:
+            # The answer may be older than the change, so later requests must not get it.
+            return is_draft
         self._known[event_id] = (now, is_draft)
         self._known.move_to_end(event_id)
         if len(self._known) > KNOWN_MAX:
@@ -70,4 +83,5 @@ class Drafts:
 
     def forget(self, event_id: int) -> None:
         """Invalidate the event's cached state after a change."""
+        self._changes += 1
         self._known.pop(event_id, None)

@@ -298,7 +298,7 @@ class EventRoutes:
             "seats": live.availability.letters(),
             "areas": areas_of(live),
         }
-        return json_response(document, 200, {"cache-control": "no-store"})
+        return json_response(document, 200, [(b"cache-control", b"no-store")])
 
     async def changes(self, request: Request) -> None:
         live = await self._find(request)

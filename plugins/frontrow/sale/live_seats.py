@@ -14,6 +14,7 @@ import trio
 
 from plugins.frontrow.core.seating import BLOCKED, FREE, HELD, SOLD, Availability
 from plugins.frontrow.sale.map_feed import MapFeed
+from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.venues import Area, SeatMap, Venues
 from plugins.frontrow.seats.holds import SeatHolds
 
@@ -67,6 +68,7 @@ class LiveSeatsCache:
         self._venues = venues
         self._holds = holds
         self._live: OrderedDict[int, LiveSeats] = OrderedDict()
+        self._reads = ReadsUnderWay()
 
     async def get(self, event_id: int, *, age_max_s: float = MAP_AGE_MAX_S) -> LiveSeats | None:
         """An event's cached seat map, reloaded if older than `age_max_s`. None if there is no such event."""
@@ -83,10 +85,15 @@ class LiveSeatsCache:
             live.event, live.availability = event, Availability(event.seating, live.availability.states)
         self._live.move_to_end(event_id)
         if trio.current_time() - live.read_at > age_max_s:
-            async with live.reading:
+            async with self._reads.after_first(live):
                 if trio.current_time() - live.read_at > age_max_s:
-                    await self.read(live)
+                    await self._read_in_turn(live, age_max_s)
         return live
+
+    async def _read_in_turn(self, live: LiveSeats, age_max_s: float) -> None:
+        async with live.reading:
+            if trio.current_time() - live.read_at > age_max_s:
+                await self.read(live)
 
     def update(self, event_id: int, seats: Sequence[int], state: int, *, ttl_ms: int = 0) -> None:
         """Set the state of seats (by id) and publish it to other hosts. `ttl_ms` is the hold's duration."""

@@ -16,7 +16,7 @@ from plugins.frontrow.seats.inventory import Inventory
 if TYPE_CHECKING:
     from host.api import Postgres
 
-VISITORS_PER_READ_MAX: Final = 250
+VISITORS_PER_READ_MAX: Final = 2000
 
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")

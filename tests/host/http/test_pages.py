@@ -1,6 +1,7 @@
 """Pages out of templates, and the files beside them."""
 
 import gzip
+import itertools
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -9,6 +10,7 @@ import pytest
 
 from host.descriptors import Page
 from host.errors import HostError, HttpProblem
+from host.http import pages
 from host.http.pages import Pages, literal_prefix
 from tests.host.http.memory import ask
 
@@ -131,3 +133,26 @@ async def test_long_page_is_compressed_for_who_takes_that(web: Path) -> None:
     assert gzip.decompress(packed.body) == plain.body
     for got in (plain, packed):
         assert got.headers[b"vary"] == b"accept, accept-encoding"
+
+
+async def test_shared_page_is_rendered_again_only_for_another_context_or_after_a_second(
+    web: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (web / "shop" / "index.html").write_text("{{ count() }}")
+    count = itertools.count(1).__next__
+    context = {"count": count}
+
+    async def current(params: Mapping[str, str]) -> Mapping[str, Any]:
+        return context
+
+    monkeypatch.setattr(pages, "monotonic", lambda: 0.0)
+    app = Pages(web).apps([Page("/shop", "Shop", web / "shop", context=current, is_shared=True)])["/shop"]
+    first = await ask(app, "GET", "/shop")
+    assert first.headers[b"vary"] == b"accept, accept-encoding"
+    known = (b"if-none-match", first.headers[b"etag"])
+    assert (first.body, (await ask(app, "GET", "/shop", known)).status) == (b"1", 304)
+    assert gzip.decompress((await ask(app, "GET", "/shop", (b"accept-encoding", b"gzip"))).body) == b"1"
+    context = {"count": count}
+    assert (await ask(app, "GET", "/shop", known)).body == b"2"
+    monkeypatch.setattr(pages, "monotonic", lambda: pages.SHARED_S)
+    assert (await ask(app, "GET", "/shop")).body == b"3"
