@@ -1,7 +1,7 @@
 """A fault in the middle of a stampede, the verdict of that run, and the invariants across all events after it.
 
-One at a time on a host. The fault strikes once a fifth of the seats are sold. A fault of Redis strikes sooner if half of
-the buyers have asked by then. The run is seen to its verdict, both servers are waited for, and the invariants counted.
+One at a time on a host. The fault strikes once a fifth of the seats are sold. A fault of Redis strikes sooner if half
+of the buyers have asked by then. After the run's verdict, both servers are waited for and the invariants are counted.
 """
 
 import secrets

@@ -73,12 +73,21 @@ def promises_kept(document, seats):
     return True
 
 
-async def test_redis_killed_in_the_middle_sells_every_seat_once_and_holds_come_back(servers, front_row):
-    pid = redis_pid(servers)
+async def test_redis_killed_in_the_middle_sells_every_seat_once_and_holds_come_back(servers, front_row, monkeypatch):
+    pid, killed, holds = redis_pid(servers), trio.Event(), front_row.seats.box_office.holds
+    hold_each = holds.hold_each
+
+    async def second_half_after_the_kill(*arguments):
+        if history.attempts_sum() >= 1000:
+            await killed.wait()
+        return await hold_each(*arguments)
+
+    monkeypatch.setattr(holds, "hold_each", second_half_after_the_kill)
     live = await front_row.stampede.runs.start(2000, 30, 1)
     history = live.stampede.history
     with trio.fail_after(60):
-        await strike_when(live, lambda: history.attempts_sum() >= 1000, lambda: os.kill(pid, signal.SIGKILL))
+        await strike_when(live, lambda: history.count(outcome.BOOKED) >= 3, lambda: os.kill(pid, signal.SIGKILL))
+        killed.set()
         await live.finished.wait()
     assert promises_kept(live.document, 30)
     assert live.document["redis"] == "lost"
