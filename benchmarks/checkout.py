@@ -1,6 +1,6 @@
 """Whole purchases a second over HTTP: hold a seat, make the order, pay it, and read that it is confirmed.
 
-    python -m benchmarks.checkout [--seconds S] [--at-once N] [--unnamed]
+    python -m benchmarks.checkout [--seconds S] [--rounds N] [--at-once N] [--unnamed]
 
 The host is a process of its own (native engine) with the simulated payment provider, which it asks over HTTP as it
 would ask a real one, and so are Postgres and Redis. `--at-once` keep-alive clients, bare sockets in this process, each
@@ -8,11 +8,15 @@ buy one seat after another of an arena of 20,000. Whoever is told "not decided y
 `journeys_per_s`, the milliseconds that a journey took, the processor time that each server and this client spent on it,
 and what the database says was sold. Each order has a name, an e-mail address and a ticket holder, unless `--unnamed`.
 No mail server is configured.
+
+The host takes turns with the release, which has its own servers. Each buys for `--seconds` in all. After a turn the
+buyers finish their purchases, and the host gets time for its webhooks, invoices and events. `cpu_ms` is the processor
+time of all that per purchase, in the host, Postgres and Redis. The figures are medians of the turns.
 """
 
 import argparse
-import contextlib
 import json
+import math
 import os
 import platform
 import select
@@ -20,17 +24,23 @@ import socket
 import tempfile
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
 import httpx
 
+from benchmarks import release
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect, end_of, post
-from benchmarks.servers import cpu_seconds, servers
-from host.testing import host_process
+from benchmarks.rounds import Rounds
+from benchmarks.servers import servers, tree_cpu_seconds
+from host.testing import HostProcess, host_process
 from plugins.frontrow.core.history import percentile
 
 ASK_AGAIN_S: Final = 0.005
+SETTLE_S: Final = 1.5
+"""The wait after a turn. The slowest queue of the host, that of the invoices, is read once per second."""
 DETAILS: Final = {"name": "Zoë Ångström", "email": "zoe@example.org", "language": "de", "holders": ["山田 太郎"]}
 GET: Final = "GET {} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n"
 
@@ -45,6 +55,7 @@ class Buyer:
         self.waits_ms: list[float] = []
         self.refused = 0
         self.asked_again = 0
+        self.is_stopping = self.is_idle = False
         self._event_id = event_id
         self._seats = seats
         self._data = b""
@@ -52,7 +63,10 @@ class Buyer:
         self.begin()
 
     def begin(self) -> None:
-        """Ask for a hold on the next seat."""
+        """Ask for a hold on the next seat, unless the buyer is to stop."""
+        self.is_idle = self.is_stopping
+        if self.is_idle:
+            return
         self._began_ns = time.perf_counter_ns()
         self._order = ""
         seat = next(self._seats)
@@ -94,14 +108,25 @@ class Buyer:
         self.sock.send(post(path, json.dumps(body).encode()))
 
 
+@dataclass(frozen=True, slots=True)
+class _Shop:
+    """A host with its servers and its buyers. `prefix` starts the paths of its figures."""
+
+    prefix: str
+    urls: dict[str, Any]
+    host: HostProcess
+    buyers: list[Buyer]
+    waits_ms: list[float] = field(default_factory=list)
+
+
 def buy(buyers: list[Buyer], seconds: float) -> float:
-    """Let all of them buy for so long; the seconds that it took."""
+    """Let all of them buy for so long, or until all are idle; the seconds that it took."""
     at = {buyer.sock.fileno(): buyer for buyer in buyers}
     began = heard = now = time.perf_counter()
     with select.epoll() as poll:
         for number in at:
             poll.register(number, select.EPOLLIN)
-        while now < began + seconds:
+        while now < began + seconds and not all(buyer.is_idle for buyer in buyers):
             for number, _ in poll.poll(ASK_AGAIN_S):
                 at[number].read()
                 heard = now
@@ -116,66 +141,92 @@ def buy(buyers: list[Buyer], seconds: float) -> float:
 
 def cpu_seconds_of_all(urls: dict[str, Any], host_pid: int) -> dict[str, float]:
     """The processor time used so far: by the host, by Postgres with all its sessions, by Redis, and by this client."""
-    parents: dict[int, int] = {}
-    for stat in Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):
-            parents[int(stat.parent.name)] = int(stat.read_text().rpartition(")")[2].split()[1])
-    postgres = [urls["postgres_pid"], *(pid for pid, parent in parents.items() if parent == urls["postgres_pid"])]
-    return {
-        "host": cpu_seconds(host_pid),
-        "postgres": sum(map(_cpu_seconds_unless_gone, postgres)),
-        "redis": cpu_seconds(urls["redis_pid"]),
-        "client": time.process_time(),
-    }
-
-
-def _cpu_seconds_unless_gone(pid: int) -> float:
-    try:
-        return cpu_seconds(pid)
-    except OSError:
-        return 0.0
+    pids = {"host": host_pid, "postgres": urls["postgres_pid"], "redis": urls["redis_pid"]}
+    return {name: tree_cpu_seconds(pid) for name, pid in pids.items()} | {"client": time.process_time()}
 
 
 def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path) -> dict[str, Any]:
-    """A second of warming up, then the purchases that count."""
+    """A second of warming up for each host, then the turns that count."""
+    rounds, seconds = Rounds(), 0.0
+    with ExitStack() as stack:
+        ours = stack.enter_context(_shop("", host_process, urls, arguments, data_dir / "now"))
+        its_urls = stack.enter_context(servers())
+        theirs = stack.enter_context(_shop("release.", release.host_process, its_urls, arguments, data_dir / "release"))
+        for shop in rounds.turns([ours, theirs], arguments.rounds):
+            took_s = _turn(shop, arguments.seconds / arguments.rounds, rounds)
+            seconds += took_s if shop is ours else 0
+        audit = httpx.post(f"{ours.host.url}/api/frontrow/invariants", timeout=60).raise_for_status().json()
+    return rounds.output(
+        {
+            "at_once": arguments.at_once,
+            "seconds": round(seconds, 2),
+            "journeys": len(ours.waits_ms),
+            "cpu_of_release": rounds.ratio("cpu_ms", "release.cpu_ms"),
+            "load_average": round(os.getloadavg()[0], 2),
+            "refused": sum(buyer.refused for buyer in ours.buyers),
+            "asked_again": sum(buyer.asked_again for buyer in ours.buyers),
+            "invariants": audit["verdict"],
+            "host": {"engine": "native", "python": platform.python_version(), "cores": os.cpu_count()},
+        }
+    )
+
+
+@contextmanager
+def _shop(
+    prefix: str, start: Any, urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path
+) -> Iterator[_Shop]:
+    data_dir.mkdir()
     where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": data_dir}
-    with host_process({"frontrow": {"samples": False}}, **where) as host:
+    with start({"frontrow": {"samples": False}}, **where) as host, ExitStack() as stack:
         event = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Benchmark", "sample": "arena"}, timeout=60)
         event_id = event.raise_for_status().json()["id"]
         seats = httpx.get(f"{host.url}/api/frontrow/events/{event_id}/seats", timeout=60).json()["seats"]
         ids = iter([seat["id"] for seat in seats])
         port = int(host.url.rpartition(":")[2])
-        buyers = [Buyer(connect(port), event_id, ids, is_named=not arguments.unnamed) for _ in range(arguments.at_once)]
-        buy(buyers, 1)
-        for buyer in buyers:
-            buyer.waits_ms.clear()
-        before = cpu_seconds_of_all(urls, host.pid)
-        took_s = buy(buyers, arguments.seconds)
-        after = cpu_seconds_of_all(urls, host.pid)
-        for buyer in buyers:
-            buyer.sock.close()
-        audit = httpx.post(f"{host.url}/api/frontrow/invariants", timeout=60).raise_for_status().json()
-    waits = sorted(wait for buyer in buyers for wait in buyer.waits_ms)
-    return {
-        "at_once": arguments.at_once,
-        "seconds": round(took_s, 2),
-        "journeys": len(waits),
-        "journeys_per_s": round(len(waits) / took_s, 1),
-        "p50_ms": round(percentile(waits, 50), 2),
-        "p99_ms": round(percentile(waits, 99), 2),
-        "cpu_ms_a_journey": {who: round((after[who] - before[who]) * 1e3 / len(waits), 3) for who in before},
-        "load_average": round(os.getloadavg()[0], 2),
-        "refused": sum(buyer.refused for buyer in buyers),
-        "asked_again": sum(buyer.asked_again for buyer in buyers),
-        "invariants": audit["verdict"],
-        "host": {"engine": "native", "python": platform.python_version(), "cores": os.cpu_count()},
+        sockets = [stack.enter_context(connect(port)) for _ in range(arguments.at_once)]
+        buyers = [Buyer(sock, event_id, ids, is_named=not arguments.unnamed) for sock in sockets]
+        _buy_and_finish(buyers, 1)
+        yield _Shop(prefix, urls, host, buyers)
+
+
+def _turn(shop: _Shop, seconds: float, rounds: Rounds) -> float:
+    """Record the figures of one turn. Returns the seconds until the last purchase."""
+    before = cpu_seconds_of_all(shop.urls, shop.host.pid)
+    for buyer in shop.buyers:
+        buyer.waits_ms.clear()
+        buyer.is_stopping = False
+        buyer.begin()
+    took_s = _buy_and_finish(shop.buyers, seconds)
+    after = cpu_seconds_of_all(shop.urls, shop.host.pid)
+    waits = sorted(wait for buyer in shop.buyers for wait in buyer.waits_ms)
+    shop.waits_ms.extend(waits)
+    cpu_ms = {who: (after[who] - before[who]) * 1e3 / len(waits) for who in before}
+    figures = {
+        "journeys_per_s": len(waits) / took_s,
+        "p50_ms": percentile(waits, 50),
+        "p99_ms": percentile(waits, 99),
+        "cpu_ms": cpu_ms["host"] + cpu_ms["postgres"] + cpu_ms["redis"],
+        **{f"cpu_ms_a_journey.{who}": spent for who, spent in cpu_ms.items()},
     }
+    for path, figure in figures.items():
+        rounds.add(shop.prefix + path, figure)
+    return took_s
+
+
+def _buy_and_finish(buyers: list[Buyer], seconds: float) -> float:
+    took_s = buy(buyers, seconds)
+    for buyer in buyers:
+        buyer.is_stopping = True
+    took_s += buy(buyers, math.inf)
+    time.sleep(SETTLE_S)
+    return took_s
 
 
 def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.checkout", description=__doc__)
-    parser.add_argument("--seconds", type=float, default=8.0)
+    parser.add_argument("--seconds", type=float, default=7.0)
+    parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--at-once", type=int, default=96)
     parser.add_argument("--unnamed", action="store_true")
     arguments = parser.parse_args()

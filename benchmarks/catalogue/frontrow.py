@@ -72,23 +72,50 @@ FRONTROW: Final = (
         "checkout",
         "frontrow",
         "Whole purchases",
-        "96 clients hold, order and pay named tickets over HTTP. They share the machine with the host and its servers.",
+        "96 clients hold, order and pay named tickets over HTTP, in seven turns with the release. Processor time is "
+        "that of the host, Postgres and Redis, and includes webhooks, invoices and events.",
         (
-            Measure("purchases", "journeys_per_s", "per second", least=1000),
+            Measure(
+                "processor time per purchase",
+                "cpu_ms",
+                "ms",
+                is_less_better=True,
+                beside=(release("release.cpu_ms", times=1 / 0.7),),
+            ),
+            Measure("purchases", "journeys_per_s", "per second", beside=(release("release.journeys_per_s"),)),
             Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True),
         ),
-        quick=("--seconds", "1"),
+        quick=("--seconds", "1", "--rounds", "1"),
+        limit_s=300,
     ),
     Entry(
         "visitors",
         "frontrow",
         "A crowd on one page",
-        "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment.",
+        "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment. The "
+        "host, the release and the floor take five turns each. Processor time includes Postgres and Redis.",
         (
-            Measure("until all have everything", "total_ms", "ms", is_less_better=True),
+            Measure(
+                "processor time per request",
+                "request_cpu_us",
+                "µs",
+                is_less_better=True,
+                beside=(
+                    Beside("smallest answering app", "floor.request_cpu_us", is_floor=True, times=4),
+                    release("release.request_cpu_us"),
+                ),
+            ),
+            Measure(
+                "until all have everything",
+                "total_ms",
+                "ms",
+                is_less_better=True,
+                beside=(release("release.total_ms"),),
+            ),
             count("failed requests", "failed", 0),
         ),
         quick=("--visitors", "100", "--rounds", "1"),
+        limit_s=300,
     ),
     Entry(
         "live_map",
