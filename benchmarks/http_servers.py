@@ -76,8 +76,9 @@ def serve_granian(files: Files, workers: int) -> None:
     from granian.constants import HTTPModes, Interfaces, Loops
 
     # It takes no socket, only the number of a port.
-    with _announced_listener() as listener:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
+    print(port, flush=True)
     certificate, key = map(Path, files) if files else (None, None)
     Granian(
         "benchmarks.http_servers:app",

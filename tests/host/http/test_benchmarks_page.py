@@ -55,7 +55,7 @@ async def test_figures_stand_beside_their_peers_dated_with_what_was_missed(web: 
     page = await shown(web, measured(printed()))
     assert "Measured 22 November 2026, not live" in page
     assert "Every number here comes from the running host." not in page
-    missed = '<b class="figure">2.50×</b> <span class="soft">at most 2.00× the floor (target)'
+    missed = '<b class="figure">2.50×</b> <span class="soft">Target: at most 2.00× the floor'
     assert f"A relay: p99</a> <span>{missed}" in page
     assert 'href="#fanout-p99"' in page
     assert 'id="fanout-p99"' in page
