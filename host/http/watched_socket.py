@@ -40,6 +40,8 @@ class WatchedSocket:
         self.on_ended: Callable[[], None] | None = None
         self._reader: trio.lowlevel.Task | None = None
         self._deadline = math.inf
+        # While it is set, the watch calls this with the time, and wakes the reader only if it returns False.
+        self.on_news: Callable[[float], bool] | None = None
 
     def receive_now(self) -> bytes | None:
         """Bytes that are there already; None when there are none; b"" at the end. Raises OSError."""
@@ -66,7 +68,8 @@ class WatchedSocket:
 
     def wake(self, result: "outcome.Outcome[None] | None" = None) -> None:
         """Wake the task waiting on the watch; `result` may be an error."""
-        reader, self._reader = self._reader, None
+        reader = self._reader
+        self._reader = self.on_news = None
         if reader is not None:
             if result is None:
                 reschedule(reader)
@@ -98,7 +101,7 @@ class WatchedSocket:
         self.may_have_bytes = True
 
     def _forget_reader(self, _: object) -> trio.lowlevel.Abort:
-        self._reader = None
+        self._reader = self.on_news = None
         return trio.lowlevel.Abort.SUCCEEDED
 
 
@@ -108,6 +111,7 @@ class SocketWatch:
     def __init__(self) -> None:
         self._epoll: Any = None
         self.sockets: dict[int, WatchedSocket] = {}
+        self._unused_clock = trio.lowlevel.ParkingLot()
 
     def add(self, sock: WatchedSocket) -> None:
         """Watch a socket until `discard`. One that cannot be watched waits by Trio's own means."""
@@ -119,6 +123,8 @@ class SocketWatch:
                 return
             sock.is_watched = True
             self.sockets[sock.number] = sock
+            if self._unused_clock:
+                self._unused_clock.unpark()
 
     def discard(self, sock: WatchedSocket) -> None:
         """The socket is being closed, with which it leaves the epoll."""
@@ -149,6 +155,8 @@ class SocketWatch:
     async def run_clock(self) -> NoReturn:
         """Hold the waits of sockets to their deadlines, for ever."""
         while True:
+            if not self.sockets:
+                await self._unused_clock.park()
             await trio.sleep(TICK_S)
             for count, sock in enumerate(list(self.sockets.values()), 1):
                 if not count % _LOOKS_PER_TURN:
@@ -159,10 +167,18 @@ class SocketWatch:
         epoll = self._epoll
         while True:
             await trio.lowlevel.wait_readable(epoll.fileno())
+            now_s = trio.current_time()
             for number, event in epoll.poll(0):
                 # Of one that was closed a moment ago, news may still be on its way.
                 if (sock := self.sockets.get(number)) is not None:
                     sock.may_have_bytes = True
                     if event & _END_EVENTS:
                         sock.note_end()
+                    elif sock.on_news is not None:
+                        try:
+                            if sock.on_news(now_s):
+                                continue
+                        except Exception as error:
+                            # The error belongs to the reader, and must end no other socket's wait.
+                            sock.wake(outcome.Error(error))
                     sock.wake()

@@ -1,13 +1,15 @@
 """A response with its streamed body. It holds its connection until the body is read or closed."""
 
+import math
 import warnings
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 
 import httpx
 import trio
 
 from host.http.client.clocks import Timer
 from host.http.client.connection import Connection
+from host.http.client.wire import LOST, PlainWire, RaggedEof
 
 
 class Reply(httpx.AsyncByteStream):
@@ -55,19 +57,40 @@ class Reply(httpx.AsyncByteStream):
         try:
             data = await connection.receive_body(self.timer)
         except BaseException as error:
-            if self._connection is not connection:
-                raise  # another task has closed the response, and that is why reading failed
-            self._connection = None
-            connection.abandon()
-            # Asked again, a broken body must not look like one that has ended.
-            cut = httpx.ReadError("The reader of the response was stopped before its end")
-            self._ended = error if isinstance(error, httpx.TransportError) else cut
+            self._break_off(connection, error)
             raise
         if connection.parser.complete:
             self._connection = None
         if not data:
             raise StopAsyncIteration
         return data
+
+    async def pass_on(self, take: Callable[[bytes], bool]) -> None:
+        """Have `take` called with each part of the body as it arrives, while this task sleeps.
+
+        Waking a task costs more than relaying a small part. `take` runs in the task of `TrioTransport.run_watch`, owns
+        the part, and returns whether it wants the next one too. This returns when it does not, at the body's end, and
+        whenever only ordinary reading can go on, for example without a watch. So follow it with ordinary reading.
+
+        Raises what reading raises, and what `take` raises, which must be no `OSError`. An error or a cancellation
+        closes the connection.
+        """
+        connection = self._connection
+        if connection is None:
+            return
+        wire, parser = connection.wire, connection.parser
+        if not isinstance(wire, PlainWire) or not wire.is_watched:
+            return
+        if wire.may_have_bytes or parser.parts or parser.fault:
+            return
+        try:
+            await _pass_on(connection, wire, self.timer, take)
+        except BaseException as error:
+            self._break_off(connection, error)
+            raise
+        if parser.complete and self._connection is connection:
+            self._ready, self._connection = parser.take(), None
+            connection.finish()
 
     def header(self, name: bytes) -> bytes | None:
         """The value of the first header of that name (lower case), or None."""
@@ -93,6 +116,15 @@ class Reply(httpx.AsyncByteStream):
         """`close`, by httpx's name."""
         self.close()
 
+    def _break_off(self, connection: Connection, error: BaseException) -> None:
+        # Otherwise another task has closed the response, and that is why reading failed.
+        if self._connection is connection:
+            self._connection = None
+            connection.abandon()
+            # Asked again, a broken body must not look like one that has ended.
+            cut = httpx.ReadError("The reader of the response was stopped before its end")
+            self._ended = error if isinstance(error, httpx.TransportError) else cut
+
     def __del__(self) -> None:
         connection, self._connection = self._connection, None
         if connection is not None and self._token is not None:
@@ -102,3 +134,23 @@ class Reply(httpx.AsyncByteStream):
             except trio.RunFinishedError:
                 return
             warnings.warn(f"A response from {connection.origin} was neither read nor closed", ResourceWarning, 1, self)
+
+
+async def _pass_on(connection: Connection, wire: PlainWire, timer: Timer, take: Callable[[bytes], bool]) -> None:
+    parser, seconds = connection.parser, timer.clocks.between_chunks_s
+
+    def feed(data: bytes) -> bool:
+        if not data:
+            parser.feed_eof()
+            return False
+        parser.feed(data)
+        if parser.complete or parser.fault:
+            return False
+        return not parser.parts or take(parser.take())
+
+    try:
+        await wire.pass_on(feed, math.inf if seconds is None else seconds, timer.total_at)
+    except trio.TooSlowError:
+        raise timer.expired(httpx.ReadTimeout, "between_chunks", seconds, "waiting for more of the body") from None
+    except (RaggedEof, *LOST) as error:
+        connection.note_loss(error)

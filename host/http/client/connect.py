@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 import httpx
 import trio
 
+from host.http.client.watched_tls_wire import WatchedTlsWire
 from host.http.client.wire import LOST, NotingStream, PlainWire, TlsWire, Wire, reason_of
 from host.http.watched_socket import SocketWatch
 
@@ -38,7 +39,7 @@ class Connector:
 
     `verify`, `cert` and `trust_env` mean what they mean to httpx. With `uds` every connection goes to that unix socket,
     whatever the host; TLS and the Host header still speak of the host. `socket_options` are set once connected.
-    `connect` opens connections in another way, through a tunnel for one. Wires without TLS wait for `watch`.
+    `connect` opens connections in another way, through a tunnel for one. Wires wait for `watch` while it runs.
     """
 
     def __init__(
@@ -99,16 +100,22 @@ class Connector:
         return stream
 
     async def _handshake(self, stream: trio.SocketStream, origin: Origin) -> Wire:
+        close = stream.socket.close
         try:
             context = self._tls_context()
             name = origin.sni or origin.host.decode("ascii")
+            if self._watch.is_running:
+                wire = WatchedTlsWire(stream, self._watch, context, name)
+                close = wire.close
+                await wire.shake_hands()
+                return wire
             tls = trio.SSLStream(NotingStream(stream), context, server_hostname=name)
             await tls.do_handshake()
         except (*LOST, ValueError) as error:
-            stream.socket.close()
+            close()
             raise httpx.ConnectError(f"TLS handshake with {origin} failed: {reason_of(error)}") from error
         except BaseException:
-            stream.socket.close()
+            close()
             raise
         return TlsWire(tls)
 

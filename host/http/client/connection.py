@@ -76,6 +76,10 @@ class Connection:
         """Whether there is a wire to the peer."""
         return self._wire is not None
 
+    @property
+    def wire(self) -> Wire | None:
+        return self._wire
+
     async def open(self, connector: Connector, timer: Timer) -> None:
         """Connect.
 
@@ -322,8 +326,8 @@ class Connection:
         if wire is not None and wire.may_have_bytes:
             try:
                 data = wire.receive_now()
-            except LOST as error:
-                self._note_loss(error)
+            except (RaggedEof, *LOST) as error:
+                self.note_loss(error)
                 return
             if data is not None:
                 await self._take_turn(timer)
@@ -349,28 +353,30 @@ class Connection:
     async def _receive(self, deadline: float = math.inf) -> None:
         wire = self._wire
         if wire is None:
-            self._note_loss(trio.ClosedResourceError("The transport is closed"))
+            self.note_loss(trio.ClosedResourceError("The transport is closed"))
             return
         try:
             data = await wire.receive(deadline)
-        except RaggedEof:
-            self.parser.feed_reset("TLS ended without close_notify: the response may have been cut.")
-        except LOST as error:
-            self._note_loss(error)
+        except (RaggedEof, *LOST) as error:
+            self.note_loss(error)
         else:
             self._feed(data)
 
     def _feed(self, data: bytes) -> None:
         if self.is_closed:
-            self._note_loss(trio.ClosedResourceError("The transport is closed"))
+            self.note_loss(trio.ClosedResourceError("The transport is closed"))
         elif data:
             self.parser.feed(data)
         else:
             self.parser.feed_eof()
 
-    def _note_loss(self, error: BaseException) -> None:
-        self._read_error = error
-        self.parser.feed_reset(reason_of(error))
+    def note_loss(self, error: BaseException) -> None:
+        """Record why reading failed. The reader gets the error after the bytes that came before it."""
+        if isinstance(error, RaggedEof):
+            self.parser.feed_reset("TLS ended without close_notify: the response may have been cut.")
+        else:
+            self._read_error = error
+            self.parser.feed_reset(reason_of(error))
 
     def _failure(self) -> httpx.TransportError:
         """Why there is no response, or no more of it, as httpx calls it."""

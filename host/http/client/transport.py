@@ -138,7 +138,7 @@ class TrioTransport(httpx.AsyncBaseTransport):
         return reply
 
     async def run_watch(self) -> None:
-        """Wait for the sockets of all connections without TLS in one task, until cancelled.
+        """Wait for the sockets of all connections in one task, until cancelled.
 
         Whoever has many requests or long streams under way then pays half as much for a read; clocks of reads are
         noticed up to `watched_socket.TICK_S` late. Without it each reader waits by itself, as it does on a connection

@@ -8,6 +8,7 @@ import math
 import select
 import socket
 import ssl
+from collections.abc import Callable
 from typing import Any, ClassVar, Protocol, cast
 
 import outcome
@@ -105,6 +106,25 @@ class PlainWire(WatchedSocket):
             data = self.receive_now()
             if data is not None:
                 return data
+
+    async def pass_on(self, take: Callable[[bytes], bool], silence_s: float, total_at: float) -> None:
+        """Wait while the watch calls `take` with the bytes that arrive, b"" at the end. The wire must be watched.
+
+        Returns when `take` returns False, or when the next bytes need `receive`. Raises like `receive`, after a silence
+        of `silence_s` or at `total_at`, and raises what `take` raises. A cancellation loses nothing.
+        """
+
+        def on_news(now_s: float) -> bool:
+            data = self.receive_now()
+            if data is None:
+                return not self.may_have_bytes
+            deadline = now_s + silence_s
+            self._deadline = deadline if deadline < total_at else total_at
+            return take(data) and not self.may_have_bytes
+
+        news = self.wait_for_news(min(trio.current_time() + silence_s, total_at))
+        self.on_news = on_news
+        await news
 
     def is_readable(self) -> bool:
         return bool(self._poll.poll(0))

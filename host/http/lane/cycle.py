@@ -9,6 +9,9 @@ from host.http.lane.request import Request
 
 # After so many parts of a body others have their turn, whether the kernel takes them or not.
 _TURN_EVERY = 16
+# An app sets this key in a part of a body, and finds `RequestResponseCycle.send_now` under it afterwards. Middleware
+# that changes or reads bodies sends a copy of the message on, so the app gets no way around it.
+SEND_NOW = "quartet.send_now"
 
 
 class RequestResponseCycle(ABC):
@@ -57,6 +60,8 @@ class RequestResponseCycle(ABC):
             if not self._write_body(message.get("body", b""), more):
                 await self._flush()
             if more:
+                if SEND_NOW in message:
+                    message[SEND_NOW] = self.send_now
                 await self._take_turn()
             elif self._end is not None:
                 self._end.set()
@@ -68,6 +73,15 @@ class RequestResponseCycle(ABC):
             await self._send_file(message["path"])
         else:
             raise RuntimeError(f"{kind} is not known to this server, or not in its place")
+
+    def send_now(self, body: bytes) -> bool:
+        """Send one more part of the body without waiting. After False, the app must await `send` before it goes on.
+
+        That call may have an empty body. It returns when the client has taken the rest. Raises like `send`.
+        """
+        if self.is_complete:
+            raise RuntimeError("the answer is complete")
+        return self._write_body(body, True)
 
     def client_left(self) -> None:
         """Notify waiting tasks that the client has closed its side."""

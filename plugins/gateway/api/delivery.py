@@ -145,7 +145,7 @@ class ClientSink:
         self._exchange = exchange
         self._parsed = parsed
         self._has_begun = False
-        self._has_null_usage = _has_null_usage(exchange, parsed)
+        self.frames_now = exchange.frames_now
 
     async def begin(self, meta: Meta) -> None:
         """See `Sink`."""
@@ -174,7 +174,7 @@ class ClientSink:
                 message = f"{self.meta.target.provider.name} sent no events. Ask again without a stream."
                 raise ApiError(502, "upstream_malformed", message)
             await exchange.begin(headers_of(self.meta, exchange.cache, exchange.bypass_reason), self.meta.content_type)
-        data = joined(frames, null_usage=self._has_null_usage)
+        data = joined(frames, null_usage=exchange.has_null_usage)
         await exchange.send_part(data)
 
     async def end(self, reader: Reader | None, outcome: Outcome) -> None:
@@ -197,12 +197,11 @@ async def _follow_stream(exchange: Exchange, reader: Subscriber, parsed: ParsedR
         raise flight.failure
     assert flight.meta is not None
     await exchange.begin(headers_of(flight.meta, exchange.cache, exchange.bypass_reason))
-    null_usage = _has_null_usage(exchange, parsed)
     while frames:
-        data = joined(frames, null_usage=null_usage)
+        data = joined(frames, null_usage=exchange.has_null_usage)
         await exchange.send_part(data)
         reader.sent(len(data))
-        frames = await reader.next_frames()
+        frames = await reader.next_frames(exchange.frames_now)
     if flight.entry is not None and not reader.is_cut:
         tail = (flight.entry.usage_frame if parsed.include_usage else b"") + flight.entry.trailer
         exchange.status = 200
@@ -234,8 +233,3 @@ async def _send_finished(exchange: Exchange, reader: Subscriber, parsed: ParsedR
         await exchange.send_part(entry.as_stream(include_usage=parsed.include_usage), is_last=True)
     else:
         await send_whole(exchange.send, entry.as_body(), headers)
-
-
-def _has_null_usage(exchange: Exchange, parsed: ParsedRequest) -> bool:
-    """Whether every chunk says that the usage is still to come."""
-    return parsed.include_usage and exchange.endpoint in ("chat", "completions")

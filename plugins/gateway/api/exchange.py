@@ -2,18 +2,22 @@
 
 import math
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from typing import Final
 
 import trio
 
-from host.api import ClientDisconnected, Receive, Scope, Send
+from host.api import ClientDisconnected, Message, Receive, Scope, Send
 from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.parsed_request import ParsedRequest
-from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_stream, error_frame
+from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_stream, error_frame, joined
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.telemetry.counters import Record
 from plugins.gateway.upstream.calls import Call, Meta
+
+SEND_NOW: Final = "quartet.send_now"
+"""The key of a body's message under which the native engine puts a function that sends without waiting."""
 
 
 class Exchange:
@@ -25,6 +29,8 @@ class Exchange:
 
     status = attempts = 0
     stream = has_begun = has_early_head = False
+    has_null_usage = False
+    """Whether every chunk says that the usage is still to come."""
     is_stranger = True
     """Until the request has shown a valid key, or has proved to be the administrator's."""
     cache = "bypass"
@@ -36,6 +42,7 @@ class Exchange:
     call: Call | None = None
     comment: tuple[trio.CancelScope, trio.Event] | None = None
     usage: Usage | None = None
+    send_now: Callable[[bytes], bool] | None = None
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, endpoint: str, request_id: str) -> None:
         self.began_ns = time.perf_counter_ns()
@@ -51,6 +58,7 @@ class Exchange:
         self.model = parsed.model
         self.stream = parsed.stream
         self.bypass_reason = parsed.bypass_reason
+        self.has_null_usage = parsed.include_usage and self.endpoint in ("chat", "completions")
 
     async def begin(self, headers: Sequence[Header], content_type: bytes = EVENTS) -> None:
         """Begin the answer's stream. If the head has gone out already, the headers follow as comments."""
@@ -67,9 +75,20 @@ class Exchange:
         if self.comment is not None:
             await self.comment[1].wait()
         self.quiet_s = -math.inf
-        await self.send({"type": "http.response.body", "body": data, "more_body": not is_last})
+        message: Message = {"type": "http.response.body", "body": data, "more_body": not is_last, SEND_NOW: None}
+        await self.send(message)
         if not is_last:
-            self.quiet_s = 0.0
+            self.quiet_s, self.send_now = 0.0, message[SEND_NOW]
+
+    def frames_now(self, frames: list[bytes]) -> list[bytes]:
+        """Send frames without waiting, if possible. See `FramesNow` for the result."""
+        send_now = self.send_now
+        if send_now is None or self.comment is not None:
+            return frames
+        self.quiet_s = 0.0
+        is_plain = len(frames) == 1 and not self.has_null_usage
+        # An empty part waits until a slow client has taken the rest.
+        return [] if send_now(frames[0] if is_plain else joined(frames, null_usage=self.has_null_usage)) else [b""]
 
     def answered_by(self, meta: Meta) -> None:
         """Record the target that answers the request."""

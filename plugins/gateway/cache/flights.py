@@ -16,7 +16,7 @@ import trio
 from plugins.gateway.cache.entries import Entry
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Reader, Whole
-from plugins.gateway.upstream.calls import Call, Meta, Outcome, StreamInterrupted
+from plugins.gateway.upstream.calls import Call, FramesNow, Meta, Outcome, StreamInterrupted
 from plugins.gateway.upstream.pipeline import Pipeline
 from plugins.gateway.upstream.storing import storing
 
@@ -117,6 +117,27 @@ class Flight:
         while self._is_far_ahead():
             await self._room.park()
 
+    def frames_now(self, frames: list[bytes]) -> list[bytes]:
+        """Log frames and send them to all readers, if each waits at the end of the log. See `FramesNow`."""
+        size, end = sum(map(len, frames)), self._dropped_frames + len(self._log)
+        if self._log_bytes + size > self._log_bytes_max:
+            return frames
+        for reader in self.subscribers:
+            if reader.frames_now is None or reader.position != end or reader.unsent:
+                return frames
+        self._log += frames
+        self._log_bytes += size
+        self._written_bytes += size
+        for reader in self.subscribers:
+            assert reader.frames_now is not None
+            reader.position += len(frames)
+            reader.read_bytes += size
+            if unsent := reader.frames_now(frames):
+                reader.unsent = unsent
+                reader.read_bytes -= sum(map(len, unsent))
+                self._news.unpark_all()
+        return []
+
     async def end(self, reader: Reader | None, outcome: Outcome) -> None:
         """See `Sink`."""
         target = outcome.meta.target
@@ -193,6 +214,10 @@ class Subscriber:
         self.position = 0
         self.read_bytes = 0
         self.is_cut = False
+        self.frames_now: FramesNow | None = None
+        """Set while the reader waits for frames, which the flight may then send for it."""
+        self.unsent: list[bytes] = []
+        """The frames that `frames_now` has left for the reader's own task."""
 
     async def wait_begun(self) -> None:
         """Wait until a target starts to respond or it is clear that none will."""
@@ -205,10 +230,16 @@ class Subscriber:
         while frames := await self.next_frames():
             self.sent(sum(map(len, frames)))
 
-    async def next_frames(self) -> list[bytes]:
-        """The frames since the last call, waiting for some; [] once the answer is over, well or not."""
+    async def next_frames(self, frames_now: FramesNow | None = None) -> list[bytes]:
+        """The frames since the last call, waiting for some; [] once the answer is over, well or not.
+
+        Frames that `frames_now` takes during the wait are left out, and count as sent.
+        """
         flight = self.flight
         while True:
+            if self.unsent:
+                frames, self.unsent = self.unsent, []
+                return frames
             if self.is_cut or flight.has_fallen_out(self.position):
                 self.is_cut = True
                 return []
@@ -216,7 +247,11 @@ class Subscriber:
             if frames or flight.is_over:
                 self.position += len(frames)
                 return frames
-            await flight.news()
+            self.frames_now = frames_now
+            try:
+                await flight.news()
+            finally:
+                self.frames_now = None
 
     def sent(self, size: int) -> None:
         """Record that the client has consumed `size` bytes."""

@@ -48,7 +48,8 @@ class Shares:
 
         async def send_counted(message: Message) -> None:
             self._bytes.charge(scope, len(message.get("body", b"")) * SENT_SHARE)
-            await send(message)
+            # With the original, the engine would give the sender a way around this count.
+            await send(dict(message))
 
         try:
             self._requests.take(scope)

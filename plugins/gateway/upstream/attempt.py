@@ -168,10 +168,10 @@ async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) ->
         await sink.end(None, outcome)
         return outcome
     assert reader is not None
-    frames = opened.frames
+    frames, frames_now = opened.frames, getattr(sink, "frames_now", None)
     while frames:
         await sink.frames(frames)
-        frames = await opened.more()
+        frames = await opened.more(frames_now)
     outcome = Outcome(meta, *charge_for(opened, call), is_final=reader.is_final)
     await sink.end(reader, outcome)
     await opened.drain()

@@ -123,8 +123,15 @@ class Outcome:
     is_final: bool
 
 
+FramesNow = Callable[[list[bytes]], list[bytes]]
+"""Takes frames without waiting. It returns [] on success, or else the frames that must go to `Sink.frames` next."""
+
+
 class Sink(Protocol):
-    """Takes one answer: `begin`, then either `whole` or any number of `frames`, then, if all went well, `end`."""
+    """Takes one answer: `begin`, then either `whole` or any number of `frames`, then, if all went well, `end`.
+
+    A sink may also have `frames_now`, a `FramesNow`. It is offered frames as they arrive, in another task.
+    """
 
     async def begin(self, meta: Meta) -> None: ...
     async def whole(self, whole: Whole) -> None: ...

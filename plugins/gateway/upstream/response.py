@@ -28,11 +28,11 @@ from plugins.gateway.core.reading import (
     read_end,
     read_event,
 )
-from plugins.gateway.core.sse import EventDecoder, EventTooLarge
+from plugins.gateway.core.sse import Event, EventDecoder, EventTooLarge
 from plugins.gateway.core.translation.codec import TranslatedReader
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
-from plugins.gateway.upstream.calls import Attempt, StreamInterrupted
+from plugins.gateway.upstream.calls import Attempt, FramesNow, StreamInterrupted
 
 FRAMES_BEFORE_TOKEN_MAX: Final = 10_000
 """Events held back while no token has come; pings count, and may come for ten minutes."""
@@ -75,8 +75,8 @@ class UpstreamResponse:
         if self._parts is not None and self._parts is not self.reply:
             await close_parts(self._parts)
 
-    async def more(self) -> list[bytes]:
-        """The next frames, [] once the stream is over.
+    async def more(self, frames_now: FramesNow | None = None) -> list[bytes]:
+        """The next frames that `frames_now` does not take, [] once the stream is over.
 
         Raises:
             StreamInterrupted: it broke off, fell silent, or said that it failed.
@@ -84,6 +84,10 @@ class UpstreamResponse:
         assert self.reader is not None
         try:
             while not self.reader.is_done:
+                if frames_now is not None and self._parts is self.reply:
+                    held = await self._pass_on(frames_now)
+                    if held or self.reader.is_done:
+                        return held
                 frames = await self._read_on()
                 if frames is None:
                     return read_end(self.reader)
@@ -136,6 +140,29 @@ class UpstreamResponse:
             async for _ in self._parts:
                 pass
 
+    async def _pass_on(self, frames_now: FramesNow) -> list[bytes]:
+        """Hand frames on as they arrive, without waking this task. Return those that need it, if any."""
+        reader, decoder = self.reader, self._decoder
+        assert reader is not None
+        assert decoder is not None
+        held: list[bytes] = []
+
+        def take(data: bytes) -> bool:
+            nonlocal held
+            frames = self._known(data)
+            if frames is None:
+                frames = self._frames_of(decoder.feed(data))
+                if reader.is_done:
+                    held = frames
+                    return False
+                if not frames:
+                    return True
+            held = frames_now(frames)
+            return not held
+
+        await self.reply.pass_on(take)
+        return held
+
     async def _read_on(self) -> list[bytes] | None:
         """Frames out of one read, None at the end of the stream."""
         assert self._decoder is not None
@@ -151,6 +178,10 @@ class UpstreamResponse:
             if (known := self._known(data)) is not None:
                 return known
             events = self._decoder.feed(data)
+        return self._frames_of(events)
+
+    def _frames_of(self, events: list[Event]) -> list[bytes]:
+        assert self.reader is not None
         frames: list[bytes] = []
         for name, payload in events:
             frames += read_event(self.reader, name, payload)

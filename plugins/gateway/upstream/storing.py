@@ -15,7 +15,7 @@ from plugins.gateway.responses.keeping import may_store
 from plugins.gateway.responses.owners import Owner
 from plugins.gateway.responses.state import ResponseState, response_in
 from plugins.gateway.responses.store import is_id
-from plugins.gateway.upstream.calls import Call, Meta, Outcome, Sink
+from plugins.gateway.upstream.calls import Call, FramesNow, Meta, Outcome, Sink
 
 _BEGIN: Final = b"event: response.created"
 _ENDS: Final = (b"event: response.completed", b"event: response.incomplete", b"event: response.failed")
@@ -82,6 +82,7 @@ class _StoringSink(_PassingSink):
         self._owner = call.owner
         self._provider = ""
         self._suffix: str | None = None
+        self._frames_now: FramesNow | None = getattr(sink, "frames_now", None)
 
     async def begin(self, meta: Meta) -> None:
         self._provider = self._state.native.get(meta.target.name, "")
@@ -110,6 +111,12 @@ class _StoringSink(_PassingSink):
             if is_last or (has_response and self._state.is_background and each.startswith(_BEGIN)):
                 await self._keep(response_in(sent[-1]))
         await self._sink.frames(sent)
+
+    def frames_now(self, frames: list[bytes]) -> list[bytes]:
+        """Pass on the frames that are neither stored nor amended. See `FramesNow`."""
+        if self._frames_now is None or self._suffix or any(each.startswith(_WITH_RESPONSE) for each in frames):
+            return frames
+        return self._frames_now(frames)
 
     async def _choose_suffix(self, response: Any) -> None:
         if self._suffix is not None:

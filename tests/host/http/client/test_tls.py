@@ -9,10 +9,17 @@ import trio.testing
 import trustme
 
 from host.http.client.transport import PoolLimits, TrioTransport, open_client
+from host.http.watched_socket import SocketWatch
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
 
 AUTHORITY = trustme.CA()
 OTHER_AUTHORITY = trustme.CA()
+
+
+@pytest.fixture(autouse=True, params=["trio's stream", "watched wire"])
+def wire(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Run each test on both wires. The watched one also works without a watch."""
+    monkeypatch.setattr(SocketWatch, "is_running", request.param == "watched wire")
 
 
 def server_context(*names: str, authority: trustme.CA = AUTHORITY) -> ssl.SSLContext:
@@ -97,7 +104,7 @@ async def test_client_certificate_is_shown() -> None:
 async def test_name_that_tls_cannot_ask_for_is_a_connect_error() -> None:
     before = open_sockets()
     async with serving(answering(OK), server_context()) as peer, open_client(verify=trusting()) as client:
-        with pytest.raises(httpx.ConnectError, match="leading dot"):
+        with pytest.raises(httpx.ConnectError, match=r"leading dot|label empty"):
             await client.get(peer.url, extensions={"sni_hostname": ".name"})
     assert open_sockets() <= before
 
