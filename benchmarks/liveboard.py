@@ -59,6 +59,8 @@ MOVES_HZ: Final = 30
 STROKES_JOINED: Final = 10_000
 POINTS: Final = 50
 JOINS: Final = 5
+RELEASE_PROTOCOL_VERSION: Final = 2
+"""The clients speak the protocol of each host's own page."""
 SETTINGS: Final = {"operations_per_s": 1e6, "operations_burst": 1_000_000, "operations_max": 2_000_000}
 # Who does not draw here does not ping, either.
 SETTINGS_TEXT: Final = {"board_bytes_max": "1GiB", "silence_max": "10m"}
@@ -78,8 +80,9 @@ class Writer:
         # Behind kind, site, and a number and a clock of a byte each.
         self._body = first[11:]
 
-    def hello(self) -> bytes:
-        return f.encode_frame(f.Hello(1, self.site, secrets.token_bytes(16), "", "", "bench", 0x2468CF, 0, bytes(32)))
+    def hello(self, version: int = f.PROTOCOL_VERSION) -> bytes:
+        token = secrets.token_bytes(16)
+        return f.encode_frame(f.Hello(version, self.site, token, "", "", "bench", 0x2468CF, 0, bytes(32)))
 
     def operation(self) -> bytes:
         """The next stroke."""
@@ -131,13 +134,15 @@ def board_host(urls: dict[str, Any], *, is_release: bool = False) -> Iterator[Ho
         yield host
 
 
-def gathered(host: HostProcess, clients: int, room: str) -> tuple[Crowd, list[Writer]]:
+def gathered(
+    host: HostProcess, clients: int, room: str, version: int = f.PROTOCOL_VERSION
+) -> tuple[Crowd, list[Writer]]:
     """That many clients in a room, all synced."""
     port, crowd = int(host.url.rpartition(":")[2]), Crowd()
     writers = []
     for _ in range(clients):
         writer = Writer()
-        writer.screen = crowd.join(port, f"/api/liveboard/rooms/{room}/socket", writer.hello())
+        writer.screen = crowd.join(port, f"/api/liveboard/rooms/{room}/socket", writer.hello(version))
         writers.append(writer)
         crowd.turn(0)
     crowd.until(lambda: all(screen.is_synced for screen in crowd.screens.values()))
@@ -210,10 +215,10 @@ def move_and_draw(host: HostProcess, crowd: Crowd, writers: list[Writer], second
     }
 
 
-def join_ms(host: HostProcess) -> float:
+def join_ms(host: HostProcess, version: int = f.PROTOCOL_VERSION) -> float:
     """A newcomer to a board of 10,000 strokes, the median of a few."""
     room = f"joined-{secrets.token_hex(4)}"
-    crowd, (writer,) = gathered(host, 1, room)
+    crowd, (writer,) = gathered(host, 1, room, version)
     assert writer.screen is not None
     for _ in range(STROKES_JOINED // 200):
         crowd.send(writer.screen, offer(*(writer.operation() for _ in range(200))))
@@ -223,7 +228,7 @@ def join_ms(host: HostProcess) -> float:
     times = []
     for _ in range(JOINS):
         start = time.perf_counter()
-        crowd, _ = gathered(host, 1, room)
+        crowd, _ = gathered(host, 1, room, version)
         times.append(time.perf_counter() - start)
         assert crowd.lowest == STROKES_JOINED
         crowd.close()
@@ -232,17 +237,19 @@ def join_ms(host: HostProcess) -> float:
 
 def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_release: bool = False) -> dict[str, Any]:
     """One round with a host of its own."""
+    version = RELEASE_PROTOCOL_VERSION if is_release else f.PROTOCOL_VERSION
     with board_host(urls, is_release=is_release) as host:
         # What is loaded and made with the first client is none's own.
-        gathered(host, 1, f"first-{secrets.token_hex(4)}")[0].close()
+        gathered(host, 1, f"first-{secrets.token_hex(4)}", version)[0].close()
         before_kb = rss_kb(host.pid)
-        crowd, writers = gathered(host, clients, f"board-{secrets.token_hex(4)}")
+        crowd, writers = gathered(host, clients, f"board-{secrets.token_hex(4)}", version)
         idle_kb = (rss_kb(host.pid) - before_kb) / clients
         moved = move_and_draw(host, crowd, writers[:MOVERS], seconds)
         drawn = draw_fast(host, crowd, writers[:WRITERS], seconds)
         rss_mb = round(rss_kb(host.pid) / 1024, 1)
         crowd.close()
-        return {**drawn, **moved, "join_ms": join_ms(host), "idle_kb_per_client": round(idle_kb, 1), "rss_mb": rss_mb}
+        joined_ms = join_ms(host, version)
+        return {**drawn, **moved, "join_ms": joined_ms, "idle_kb_per_client": round(idle_kb, 1), "rss_mb": rss_mb}
 
 
 def measure_node(clients: int, seconds: float) -> float:
