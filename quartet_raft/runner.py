@@ -233,6 +233,10 @@ class NodeRunner:
         self._is_paused = False
         self._wake()
 
+    def reset_timer(self) -> None:
+        """Ask the clock again how far away the node's deadline is."""
+        self._timer.cancel(reason="the clock has changed")
+
     @property
     def is_paused(self) -> bool:
         """Whether the node is paused."""

@@ -44,6 +44,7 @@ def quartet_metrics() -> Iterable[Metric]:
     yield Metric("gauge", "commit_index", "The highest index known to be committed")
     yield Metric("gauge", "led", "1 while a leader leads a majority")
     yield Metric("gauge", "viewers", "Pages that watch the lab")
+    yield Metric("gauge", "resting", "1 while the lab's time stands still, because nobody uses it")
 
 
 @hookimpl
@@ -58,11 +59,11 @@ def quartet_routes(ctx: PluginContext, state: RaftLab) -> Iterable[Mount | Page]
     operations = routes.operations(visitors_may_break=state.settings.visitors_may_break)
     operations += kv_routes.operations(f"{routes.API}/kv", admin=True)
     operations += rule_routes.operations(f"{routes.API}/rules") + figure_routes.OPERATIONS
-    yield Mount(routes.API, state.router, operations, body_bytes_max=BODY_BYTES_MAX)
-    yield Mount(routes.FAILOVER, state.router, (routes.FAILOVER_OPERATION,), body_bytes_max=BODY_BYTES_MAX)
+    yield Mount(routes.API, state.serve_api, operations, body_bytes_max=BODY_BYTES_MAX)
+    yield Mount(routes.FAILOVER, state.serve_api, (routes.FAILOVER_OPERATION,), body_bytes_max=BODY_BYTES_MAX)
     yield Mount(
         routes.REPLAYS,
-        state.router,
+        state.serve_api,
         (routes.REPLAY_OPERATION,),
         content_types=("application/octet-stream",),
         body_bytes_max=FILE_BYTES_MAX,

@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Figure, PluginContext, Router
+from host.api import Figure, PluginContext, Receive, Router, Scope, Send
 from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.lab.archive import Archive
@@ -14,6 +14,7 @@ from plugins.raft.lab.clients import LabStore
 from plugins.raft.lab.cluster import Cluster
 from plugins.raft.lab.narrate import LabEvent
 from plugins.raft.lab.operate import Operator
+from plugins.raft.lab.rest import Rest
 from plugins.raft.lab.routes import API, LabRoutes
 from plugins.raft.lab.rule_routes import RuleRoutes
 from plugins.raft.lab.topologies import Player
@@ -34,6 +35,7 @@ class RaftLab:
         self.cluster = Cluster(settings, ctx.data_dir / "lab", ctx.threads)
         self.store = LabStore(self.cluster, settings.request_timeout)
         self.operator = Operator(self.cluster, self.store, settings.request_timeout)
+        self.rest = Rest(self.operator)
         self.player = Player(self.cluster, self.operator)
         archive = Archive(ctx.data_dir / "recordings", settings.recordings_kept)
         self.routes = LabRoutes(ctx, self.cluster, self.operator, self.store, self.player, archive)
@@ -54,6 +56,11 @@ class RaftLab:
             nursery.start_soon(self.visitors.run)
             nursery.start_soon(self.workshop.run)
             task_status.started()
+
+    async def serve_api(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Serve a request, with the lab awake."""
+        with self.rest.in_use():
+            await self.router(scope, receive, send)
 
     async def figures(self) -> Sequence[Figure]:
         """The live cluster in five numbers."""
@@ -79,12 +86,17 @@ class RaftLab:
             raise RuntimeError("; ".join(f"{name} is broken: {detail}" for name, detail in found.items()))
 
     async def _keep(self) -> None:
-        """Once per second, heal the lab if it is idle and export the metrics."""
+        """Once per second, heal the lab if it is idle, let it rest if it is unused, and export the metrics."""
         exported: dict[str, int] = {}
         while True:
             await self._heal_if_idle()
+            if not self.visitors.has_keys:
+                self.rest.begin_if_due()
             self._export(exported)
-            await trio.sleep(KEEP_INTERVAL_S)
+            if self.cluster.time.is_stopped:
+                await self.cluster.time.wait_until_running()
+            else:
+                await trio.sleep(KEEP_INTERVAL_S)
 
     async def _heal_if_idle(self) -> None:
         cluster, operator = self.cluster, self.operator
@@ -123,6 +135,7 @@ class RaftLab:
             "commit_index": cluster.watch.newest_commit,
             "led": int(cluster.leader != 0),
             "viewers": cluster.feed.viewers,
+            "resting": int(cluster.time.is_stopped),
         }
         for name, value in gauges.items():
             metrics[name].set(value)

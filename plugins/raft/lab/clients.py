@@ -97,6 +97,7 @@ class LabStore:
         """Write and read in turn while somebody looks on, until cancelled."""
         count = 0
         while True:
+            await self._cluster.time.wait_until_running()
             await trio.sleep(interval_s)
             if not self._cluster.feed.is_watched or not self._cluster.leader:
                 continue

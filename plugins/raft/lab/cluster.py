@@ -16,6 +16,7 @@ from host.api import HttpProblem
 from plugins.raft.lab.feed import Feed
 from plugins.raft.lab.history import History
 from plugins.raft.lab.lab_node import LabNode, open_disk
+from plugins.raft.lab.lab_time import LabClock, LabTime
 from plugins.raft.lab.links import Link
 from plugins.raft.lab.narrate import LabEvent, told
 from plugins.raft.lab.network import Network
@@ -25,7 +26,6 @@ from plugins.raft.lab.sentences import Before, sentence, started
 from plugins.raft.lab.watch import Watch
 from plugins.raft.settings import Settings
 from plugins.raft.sim.plan import NODE_VERSION
-from quartet_raft.clock import now_us
 from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Effects, Role
@@ -66,6 +66,7 @@ class Cluster:
         self.heals_at_us: int | None = None
         self.led = trio.Event()
         """Set while a leader leads a majority."""
+        self.time = LabTime(self._reset_timers)
         self._start_us = 0
         self._takes: list[int] = []
         self._leader = 0
@@ -78,7 +79,7 @@ class Cluster:
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run a fresh cluster until cancelled; ready once a leader leads it, or could not be elected for long."""
-        self._start_us = now_us()
+        self._start_us = self.time.now_us()
         await trio.to_thread.run_sync(self._wipe)
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
@@ -108,9 +109,9 @@ class Cluster:
     def make_node(self, number: int) -> LabNode:
         """A place for a node, with an empty disk of its own."""
         self._generation += 1
-        lab_node = LabNode(number, self.folder / f"n{number}-{self._generation}", self._ended)
-        self.nodes[number] = lab_node
-        return lab_node
+        folder = self.folder / f"n{number}-{self._generation}"
+        self.nodes[number] = LabNode(number, folder, self._ended, LabClock(self.time))
+        return self.nodes[number]
 
     async def start(self, number: int, durable: Durable | None = None) -> bool:
         """Start a node from its disk, which begins with `durable` when it is empty. Says whether it runs."""
@@ -141,6 +142,11 @@ class Cluster:
     async def stop(self, number: int, reason: str) -> None:
         """Stop a node as a crash does."""
         await self.nodes[number].stop(reason)
+
+    def _reset_timers(self) -> None:
+        for lab_node in self.nodes.values():
+            if lab_node.runner is not None:
+                lab_node.runner.reset_timer()
 
     def _ended(self, lab_node: LabNode) -> None:
         if self.nodes.get(lab_node.number) is lab_node:
@@ -296,8 +302,8 @@ class Cluster:
     # --- What a page sees (`picture.Scene`)
 
     def now_us(self) -> int:
-        """Microseconds since the lab started."""
-        return now_us() - self._start_us
+        """Microseconds since the lab started, without its rests."""
+        return self.time.now_us() - self._start_us
 
     def now_ms(self) -> int:
         """Milliseconds since the lab started."""
@@ -383,15 +389,11 @@ class Cluster:
 
     def document(self) -> dict[str, Any]:
         """The state document."""
-        head = {"id": self.feed.last_id, "epoch": self.epoch, "at": _unix_s(), "hash": self.recorder.hash.hex()[:16]}
-        return head | self.picture.state()
+        head = {"id": self.feed.last_id, "epoch": self.epoch, "at": round(time.time(), 3)}
+        return head | {"hash": self.recorder.hash.hex()[:16]} | self.picture.state()
 
     def _frame(self, with_checks: bool) -> dict[str, Any] | None:
         delta = self.picture.delta()
         if with_checks and (checks := self.picture.checks_delta()) is not None:
             delta = (delta or {"t": self.now_ms()}) | {"k": checks}
         return delta
-
-
-def _unix_s() -> float:
-    return round(time.time(), 3)

@@ -39,6 +39,7 @@ class Feed:
         self._number = 0
         self._frames: deque[tuple[int, bytes]] = deque(maxlen=FRAMES_KEPT)
         self._news = trio.Event()
+        self._viewer_came = trio.Event()
         self._watched_until = 0.0
 
     def restart(self, epoch: str) -> None:
@@ -63,7 +64,8 @@ class Feed:
         checks_at = 0.0
         while True:
             if not self.is_watched:
-                await trio.sleep(CHECKS_S / 4)
+                self._viewer_came = trio.Event()
+                await self._viewer_came.wait()
                 continue
             now = trio.current_time()
             with_checks = now >= checks_at
@@ -83,6 +85,7 @@ class Feed:
     async def serve(self, stream: EventStream) -> None:
         """Send the state or the missed updates, then stream new updates until cancelled."""
         self.viewers += 1
+        self._viewer_came.set()
         try:
             cursor = self._resumed(stream.last_event_id)
             while True:

@@ -48,11 +48,13 @@ class LabFiles(Files):
 class LabNode:
     """One node, running or not. `state` is "up", "down" or "damaged"; `core` the last node that ran here."""
 
-    def __init__(self, number: int, folder: Path, ended: Callable[["LabNode"], None]) -> None:
+    def __init__(
+        self, number: int, folder: Path, ended: Callable[["LabNode"], None], clock: Clock | None = None
+    ) -> None:
         self.number = number
         self.folder = folder
         self.files = LabFiles()
-        self.clock = Clock()
+        self.clock = clock or Clock()
         self.state = "down"
         self.reason = ""
         self.core: Node | None = None

@@ -32,6 +32,11 @@ class Network(Links):
         self._sequence = 0
         self._wake = trio.Event()
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether no message is under way."""
+        return not self._heap
+
     def send(self, message: Message) -> None:
         """Let a message go. Never waits."""
         link = self.between(message.sender, message.to)

@@ -33,7 +33,8 @@ class Operator:
         self._turn = trio.Lock()
 
     def touch(self) -> None:
-        """Reset the idle timer after user activity."""
+        """Reset the idle timer after user activity, and wake the lab."""
+        self.cluster.time.go_on()
         self.last_touch_s = trio.current_time()
 
     async def do(self, action: Any) -> Result:

@@ -37,6 +37,11 @@ class VisitorKeys:
         self._written_at_s: dict[str, float] = {}
         """By key, oldest first."""
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether no key is left to expire."""
+        return not self._written_at_s
+
     async def do(self, visitor: str, action: actions.Propose | actions.Read) -> dict[str, Any]:
         """Write or read the visitor's own key of that name. Raises HttpProblem."""
         prefix = f"{VISITORS_PREFIX}{visitor}/"

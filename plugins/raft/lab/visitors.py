@@ -46,9 +46,15 @@ class Visitors:
         self._own_clusters = Turns("proofs", ctx.is_admin)
         self._lock = trio.Lock()
 
+    @property
+    def has_keys(self) -> bool:
+        """Whether keys of visitors are left to expire. The lab must not rest until they have."""
+        return not self._keys.is_empty
+
     async def run(self) -> None:
         """Heal visitors' faults and delete their keys when their time is over, until cancelled."""
         while True:
+            await self._cluster.time.wait_until_running()
             await trio.sleep(TIDY_INTERVAL_S)
             async with self._lock:
                 await self.faults.heal_due()
