@@ -74,6 +74,7 @@ from host.hookspecs import hookimpl as hookimpl
 from host.json_file import read_json_file as read_json_file
 from host.secret import Secret as Secret
 from host.siblings import Siblings as Siblings
+from host.ticks import next_tick as next_tick
 from host.units import Duration as Duration
 from host.units import Size as Size
 

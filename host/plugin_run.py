@@ -27,6 +27,7 @@ from host.service_checks import trouble_of, with_services
 from host.services.metrics import MetricsPage, plugin_metrics
 from host.shared_service import SharedService
 from host.siblings import Siblings
+from host.ticks import next_tick
 
 TASK_CANCEL_WARN_S = 5.0
 """How long a cancelled task may clean up before the log names it."""
@@ -370,7 +371,7 @@ class PluginRun:
                 log("health check changed", check=check.name, error=result.error or None)
                 self.on_health()
             # One that fails is asked again soon, so that a recovery shows.
-            await trio.sleep(min(check.interval_s, FAILING_INTERVAL_S) if result.error else check.interval_s)
+            await next_tick(min(check.interval_s, FAILING_INTERVAL_S) if result.error else check.interval_s)
 
 
 def _lifespans(routes: list[Mount | Page]) -> list[Task]:

@@ -8,9 +8,11 @@ _ROUNDING_S: Final = 1e-6
 """A task that wakes exactly at a tick must find the next one, although floats round."""
 
 
-async def next_tick(interval_s: float) -> None:
+async def next_tick(interval_s: float) -> float:
     """Sleep until Trio's clock shows the next multiple of `interval_s`, which is at most `interval_s` away.
 
-    Tasks whose intervals are multiples of each other wake in the same turn of the loop.
+    Tasks whose intervals are multiples of each other wake in the same turn of the loop. Returns that multiple.
     """
-    await trio.sleep_until(((trio.current_time() + _ROUNDING_S) // interval_s + 1) * interval_s)
+    due_s = ((trio.current_time() + _ROUNDING_S) // interval_s + 1) * interval_s
+    await trio.sleep_until(due_s)
+    return due_s

@@ -17,13 +17,14 @@ from types import FrameType
 from typing import Final
 
 import structlog
-import trio
 
 from host.process import EXIT_FORCED
+from host.ticks import next_tick
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
 CHECK_S: Final = 0.25
+BEAT_S: Final = 0.2
 BLOCKED_S: Final = 1.0
 """A loop that has not run for so long is reported."""
 SIGNAL_S: Final = 3.0
@@ -49,7 +50,7 @@ class LoopWatchdog:
         with self._thread():
             while True:
                 self._last_beat_s = time.monotonic()
-                await trio.sleep(CHECK_S)
+                await next_tick(BEAT_S)
 
     @contextmanager
     def _thread(self) -> Iterator[None]:

@@ -127,6 +127,10 @@ class Dispatcher:
         self._has_clock = True
         try:
             while True:
+                if self._table.is_idle:
+                    # No request that begins now can be overdue sooner. A new mount may have a shorter limit.
+                    with trio.move_on_after(self._table.shortest_request_s):
+                        await self._returned.wait()
                 await trio.sleep(CLOCK_S)
                 self._table.expire(trio.current_time())
         finally:

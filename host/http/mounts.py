@@ -58,6 +58,11 @@ class Owner:
         self._overdue: set[trio.CancelScope] = set()
         self._waiting: trio.Event | None = None
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether none of its requests is under way."""
+        return not self._under_way
+
     def check_open(self) -> None:
         """Raise the `HttpProblem` 503 that a closed owner answers with."""
         if not self.is_open:
@@ -181,6 +186,16 @@ class MountTable:
         self._found: dict[str, Entry] = {}
         self._owners: dict[str, Owner] = {}
         self.nobody = Owner("")
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether no request is under way."""
+        return all(owner.is_idle for owner in self._owners.values())
+
+    @property
+    def shortest_request_s(self) -> float:
+        """The shortest time limit of all mounts."""
+        return min((entry.request_s for entry in self._entries.values()), default=math.inf)
 
     def owner(self, name: str) -> Owner:
         """The owner of that name, made when it is new."""

@@ -5,9 +5,7 @@ from collections.abc import Iterable
 from dataclasses import asdict, fields
 from typing import Final
 
-import trio
-
-from host.api import Metric, PluginContext
+from host.api import Metric, PluginContext, next_tick
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.orders.tally import CheckoutTally
 from plugins.frontrow.outbox.service import Outbox
@@ -66,4 +64,4 @@ async def export_totals(ctx: PluginContext, office: Office, outbox: Outbox) -> N
         ctx.metrics["map_watchers"].set(office.sale.maps.watchers)
         ctx.metrics["claims_waiting"].set(box_office.line.waiting)
         ctx.metrics["layer_one_open"].set(box_office.holds.breaker.state != "closed")
-        await trio.sleep(INTERVAL_S)
+        await next_tick(INTERVAL_S)

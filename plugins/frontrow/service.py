@@ -60,7 +60,8 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
         tickets = open_tickets(nursery, ctx, router, seats, sale, orders)
         door = open_door(ctx, router, seats, tickets)
         office = open_office(nursery, ctx, router, seats, sale, orders, tickets.mails)
-        outbox = open_outbox(nursery, ctx, router, installation)
+        outbox = open_outbox(nursery, ctx, router, installation, seats.queues)
+        nursery.start_soon(seats.queues.run, ctx.postgres)
         stampede = await open_stampedes(nursery, ctx, router, seats, office)
         if ctx.config.demo:
             FigureRoutes(ctx, installation.namespace).add_to(router)

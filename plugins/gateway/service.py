@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
-from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport
+from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport, next_tick
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.proof import Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
@@ -55,8 +55,8 @@ if TYPE_CHECKING:
     from plugins.gateway.mcp.endpoint import McpEndpoint
 
 METRICS_INTERVAL_S: Final = 1.0
-IDLE_MAX: Final = 256
-"""Connections kept open for the next request."""
+IDLE_MAX: Final = 1024
+"""Connections kept open for the next request. Opening one costs as much as relaying a short stream, TLS aside."""
 _FIXED: Final[tuple[Callable[[Settings], Any], ...]] = (
     lambda settings: (settings.use_postgres, settings.use_redis),
     lambda settings: (settings.upstream_connections_max, settings.body_bytes_max, settings.clocks.total),
@@ -295,7 +295,7 @@ class Gateway:
                 "redis_away": self.redis is not None and self.redis.is_unavailable,
             }
             self.telemetry.publish(gauges, worst)
-            await trio.sleep(METRICS_INTERVAL_S)
+            await next_tick(METRICS_INTERVAL_S)
 
 
 def _spans(settings: Settings, dialect_of: Callable[[str], str]) -> "Spans | None":

@@ -16,7 +16,7 @@ from weakref import WeakValueDictionary
 import trio
 from redis.exceptions import RedisError
 
-from host.api import HttpProblem, OutcomeUnknown, Redis, Scope, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, Redis, Scope, ServiceUnavailable, next_tick
 from plugins.liveboard.access import ROOM_NAME
 from plugins.liveboard.commits import RevisionRegressed
 from plugins.liveboard.core.errors import CodecError
@@ -283,7 +283,7 @@ class Rooms:
 
     async def _poll(self) -> None:
         while True:
-            await trio.sleep(self.settings.poll_interval)
+            await next_tick(self.settings.poll_interval)
             await self._ask()
             self._close_idle()
 

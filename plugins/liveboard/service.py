@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable
+from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, next_tick
 from plugins.liveboard.administration import Administration
 from plugins.liveboard.demo import LIFE_TTLS
 from plugins.liveboard.entrance import WebSocketHandler
@@ -124,7 +124,7 @@ class Liveboard:
         try:
             while True:
                 await self._count()
-                await trio.sleep(COUNTS_INTERVAL_S)
+                await next_tick(COUNTS_INTERVAL_S)
         finally:
             with trio.move_on_after(LAST_COUNTS_S, shield=True):
                 await self._count()

@@ -8,6 +8,7 @@ import trio
 
 from host.http.lane.http1 import HttpConnection
 from host.http.lane.server_state import ServerState
+from host.ticks import next_tick
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
@@ -15,7 +16,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 OpenConnections = dict[int, HttpConnection]
 
 # The shortest and longest time between two looks at the clocks.
-TICK_S_MIN, TICK_S_MAX = 0.02, 0.5
+TICK_S_MIN, TICK_S_MAX = 0.02, 0.4
 # Connections that are looked at before others have their turn.
 _LOOKS_PER_TURN = 256
 
@@ -38,7 +39,7 @@ async def run_clocks(server_state: ServerState, connections: OpenConnections) ->
             except Exception:
                 log.exception("the clock of a connection failed")
                 connection.abort("its clock failed")
-        await trio.sleep(min(TICK_S_MAX, max(TICK_S_MIN, shortest_s / 4)))
+        await next_tick(min(TICK_S_MAX, max(TICK_S_MIN, shortest_s / 4)))
 
 
 async def run_leaver_search(connections: OpenConnections) -> NoReturn:

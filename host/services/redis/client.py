@@ -17,7 +17,7 @@ EXEC travel as one unit (`pipeline`).
 
 from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager, suppress
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass, fields
 from time import monotonic
 from typing import Any, Final
 
@@ -267,7 +267,7 @@ class Redis(Commands):
             in_flight_max=self._settings.in_flight_max,
             queued=sum(len(calls.queued) for calls in queues),
             primaries=len(nodes.primaries or links) if nodes is not None else 1,
-            **asdict(self._counters),
+            **{field.name: getattr(self._counters, field.name) for field in fields(self._counters)},
         )
 
     def _state(self) -> tuple[RedisState, str]:

@@ -60,7 +60,7 @@ def open_office(
     prices = Prices(ctx.postgres, sale.venues)
     programme = Programme(ctx.postgres, sale.venues, prices, sale.performances, sale.drafts)
     cancellations = Cancellations(ctx.postgres, orders.checkout, orders.free_bookings, ctx.log)
-    nursery.start_soon(cancellations.run)
+    nursery.start_soon(cancellations.run, seats.queues.waiter("cancellations"))
     desk = Desk(ctx.postgres, sale.venues, sale.hold_service, orders.checkout, operators)
     order_changes = OrderChanges(ctx.postgres, orders.checkout.refunds, sale.hold_service)
     accounts = Accounts(ctx.postgres)

@@ -100,7 +100,7 @@ class Checkout:
             task_status.started()
             while True:
                 await self.resume_pending()
-                await trio.sleep(LOOK_INTERVAL_S)
+                await self.store.pause(LOOK_INTERVAL_S)
 
     async def price(self, hold: Hold) -> tuple[int, str]:
         """The price of a hold before any voucher, and its currency. Raises `HttpProblem` 404."""

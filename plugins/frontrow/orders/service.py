@@ -76,15 +76,15 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         nursery.start_soon(status.run)
         online = DemoPaymentProvider(online, HttpPaymentProvider(transport, simulated_url, settings.payment_timeout))
     provider = DeskPaymentProvider(online)
-    store = OrderStore(ctx.postgres)
+    store = OrderStore(ctx.postgres, wait_for_work=seats.queues.waiter("orders"))
     checkout = Checkout(sale.hold_service, store, provider, sale.venues, ctx.postgres, settings, ctx.log)
     await nursery.start(checkout.run)
     invoices = Invoices(ctx.postgres)
-    for work, batch_max, text in (
-        (checkout.refunds.settle_due, REFUNDS_AT_ONCE_MAX, "refunds are not sent now"),
-        (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now"),
+    for work, batch_max, text, wait_for_work in (
+        (checkout.refunds.settle_due, REFUNDS_AT_ONCE_MAX, "refunds are not sent now", seats.queues.waiter("refunds")),
+        (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now", seats.queues.waiter("invoices")),
     ):
-        nursery.start_soon(run_queue, work, batch_max, QUEUE_INTERVAL_S, OutageLog(ctx.log, text))
+        nursery.start_soon(run_queue, work, batch_max, QUEUE_INTERVAL_S, OutageLog(ctx.log, text), wait_for_work)
     reset, outage = DemoReset(ctx.postgres, sale.hold_service), OutageLog(ctx.log, "samples are not reset now")
     nursery.start_soon(run_queue, reset.delete_due, demo_reset.AT_ONCE_MAX, demo_reset.INTERVAL_S, outage)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)

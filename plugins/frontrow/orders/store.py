@@ -23,6 +23,7 @@ from plugins.frontrow.orders.statements import (
     REST,
     STEP_MANY,
 )
+from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.seats.batcher import Batcher, records
 
 if TYPE_CHECKING:
@@ -116,7 +117,10 @@ class NoOrder(HostError):
 class OrderStore:
     """Makes, finds and moves orders. `run` must be running."""
 
-    def __init__(self, postgres: "Postgres", *, step_sql: str = STEP_MANY) -> None:
+    def __init__(
+        self, postgres: "Postgres", *, step_sql: str = STEP_MANY, wait_for_work: WaitForWork = trio.lowlevel.checkpoint
+    ) -> None:
+        self._wait_for_work = wait_for_work
         self._postgres = postgres
         self._step_sql = step_sql
         alone = (sql_error.UniqueViolation, sql_error.IntegrityError)
@@ -154,6 +158,11 @@ class OrderStore:
         """Steps of several orders, none of which frees seats: as `apply`, with the error of each as its answer."""
         answers = await self._transitions.ask_all(transitions)
         return [answer if isinstance(answer, Exception) else answer or _no_order() for answer in answers]
+
+    async def pause(self, interval_s: float) -> None:
+        """Sleep between two leases: for `interval_s`, and then until an order may be due."""
+        await trio.sleep(interval_s)
+        await self._wait_for_work()
 
     async def lease(self, limit: int) -> list[str]:
         """Take an exclusive lease on orders that are due. An order's lease time doubles with each lease."""

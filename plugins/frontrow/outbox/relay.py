@@ -26,6 +26,7 @@ from redis.exceptions import RedisError
 
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.outage_log import OutageLog
+from plugins.frontrow.queue_watch import QueueWatch
 
 if TYPE_CHECKING:
     from host.api import Postgres, Redis
@@ -219,6 +220,7 @@ class Relay:
         """
         self._postgres = postgres
         self._sinks = sinks
+        self._streams = [sink for sink in sinks if isinstance(sink, RedisStream)]
         self._log = log
         self._outage = OutageLog(log, "events wait in the outbox")
         self._has_mail = has_mail
@@ -230,13 +232,18 @@ class Relay:
         """The last position queued for subscribers while the sinks are failing."""
         self._check_at = 0.0
 
-    async def run(self) -> None:
-        """Relay until cancelled. The next relay resends any messages that were in flight."""
+    async def run(self, queues: QueueWatch | None = None) -> None:
+        """Relay until cancelled. The next relay resends any messages that were in flight.
+
+        With `queues`, the relay sends no statements while it has nothing to do.
+        """
         while True:
+            has_failed = False
             try:
                 while await self.relay_some() == BATCH_MAX:
                     pass
             except _AWAY as error:
+                has_failed = True
                 self.failures_total += 1
                 self._outage.failed(error)
                 with suppress(*_AWAY):
@@ -246,6 +253,17 @@ class Relay:
             with suppress(*_AWAY):
                 self.backlog = await self._postgres.fetch_value(_BACKLOG)
             await trio.sleep(INTERVAL_S)
+            if queues is not None and not has_failed:
+                await self._wait_for_work(queues)
+
+    async def _wait_for_work(self, queues: QueueWatch) -> None:
+        """Wait until the outbox has unsent events, or a stream lacks a batch."""
+        while True:
+            with trio.move_on_after(max(CHECK_INTERVAL_S, INTERVAL_S)):
+                await queues.waiter("outbox")()
+                return
+            if await self._lacks(queues.last_batch):
+                return
 
     async def _owe_meanwhile(self) -> None:
         """Queue messages for subscribers even though the sinks have not accepted them."""
@@ -312,13 +330,15 @@ class Relay:
 
     async def _finds_loss(self) -> bool:
         """Whether a stream lacks a batch. Looks only every `CHECK_INTERVAL_S`."""
-        streams = [sink for sink in self._sinks if isinstance(sink, RedisStream)]
-        if not streams or trio.current_time() < self._check_at:
+        if not self._streams or trio.current_time() < self._check_at:
             return False
         self._check_at = trio.current_time() + CHECK_INTERVAL_S
-        last = await self._postgres.fetch_value(_LAST_BATCH)
+        return await self._lacks(await self._postgres.fetch_value(_LAST_BATCH))
+
+    async def _lacks(self, batch: int) -> bool:
+        """Whether a stream answers, and ends before this batch."""
         with suppress(*_AWAY):
-            return bool(last) and min([await stream.last_batch() for stream in streams]) < last
+            return bool(batch) and any([await stream.last_batch() < batch for stream in self._streams])
         return False
 
     async def _resend_lost(self, stream: RedisStream) -> None:

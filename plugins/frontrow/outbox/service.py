@@ -9,6 +9,7 @@ from plugins.frontrow.outbox.kafka import KafkaTopic, security_options
 from plugins.frontrow.outbox.relay import RedisStream, Relay, Sink
 from plugins.frontrow.outbox.webhook_routes import WebhookRoutes
 from plugins.frontrow.outbox.webhooks import Webhooks
+from plugins.frontrow.queue_watch import QueueWatch
 from plugins.frontrow.seats.inventory import Installation
 from plugins.frontrow.settings import Settings
 
@@ -21,14 +22,20 @@ class Outbox:
     webhooks: Webhooks
 
 
-def open_outbox(nursery: trio.Nursery, ctx: PluginContext, router: Router, installation: Installation) -> Outbox:
-    """Start both, and add the routes."""
+def open_outbox(
+    nursery: trio.Nursery,
+    ctx: PluginContext,
+    router: Router,
+    installation: Installation,
+    queues: QueueWatch | None = None,
+) -> Outbox:
+    """Start both, and add the routes. Without `queues`, both poll."""
     settings: Settings = ctx.config
     relay = Relay(ctx.postgres, [_sink(ctx, installation)], ctx.log, has_mail=bool(settings.mail_server))
     webhooks = Webhooks(ctx.postgres, ctx.http, ctx.log)
     WebhookRoutes(ctx, webhooks).add_to(router)
-    nursery.start_soon(relay.run)
-    nursery.start_soon(webhooks.run)
+    nursery.start_soon(relay.run, queues)
+    nursery.start_soon(webhooks.run, (queues or QueueWatch()).waiter("deliveries"))
     return Outbox(relay, webhooks)
 
 

@@ -20,6 +20,7 @@ from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
 from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.outbox.relay import OutboxEvent
+from plugins.frontrow.queue_watch import WaitForWork
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -97,7 +98,7 @@ class Webhooks:
         """The subscriptions, with how much each was sent and is owed."""
         return [dict(zip(_FIELDS, row, strict=True)) for row in await self._postgres.fetch_all(_ALL)]
 
-    async def run(self) -> None:
+    async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Deliver until cancelled. A delivery under way then is made again: at least once."""
         while True:
             try:
@@ -107,6 +108,7 @@ class Webhooks:
             except (ServiceUnavailable, OutcomeUnknown) as error:
                 self._outage.failed(error)
             await trio.sleep(INTERVAL_S)
+            await wait_for_work()
 
     async def deliver_some(self) -> int:
         """Deliver due webhooks, several at a time. Returns the number attempted."""

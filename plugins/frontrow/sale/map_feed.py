@@ -6,13 +6,14 @@ the map: when Redis is away the map is late, and no sale is.
 """
 
 import heapq
+import math
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import structlog
 import trio
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, ServiceUnavailable, next_tick
 from plugins.frontrow.core.seating import FREE, HELD, STATE_LETTERS
 from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.seats.holds import SeatHolds
@@ -49,6 +50,7 @@ class MapFeed:
         self._holds = holds
         self._pending: dict[int, dict[int, int]] = {}
         self._areas_of: set[int] = set()
+        self._published = trio.Event()
         self._rejections = OutageLog(structlog.get_logger("plugin.frontrow"), "Redis rejects changes of seat maps")
         self._lapses: list[tuple[float, int, tuple[tuple[int, int], ...]]] = []
 
@@ -59,10 +61,12 @@ class MapFeed:
         pending = self._pending.setdefault(event_id, {})
         for position in positions:
             pending[position] = state
+        self._published.set()
 
     def publish_areas(self, event_id: int) -> None:
         """Let everybody know that places of an event's areas were sold, or came back. Never blocks."""
         self._areas_of.add(event_id)
+        self._published.set()
 
     def publish_held(self, event_id: int, seats: tuple[tuple[int, int], ...], ttl_ms: int) -> None:
         """Let everybody know that seats, as (position, id), are held for so long, and later that they are not."""
@@ -73,7 +77,11 @@ class MapFeed:
     async def run(self) -> None:
         """Write the published changes until cancelled."""
         while True:
-            await trio.sleep(INTERVAL_S)
+            if not self._pending and not self._areas_of:
+                self._published = trio.Event()
+                with trio.move_on_at(self._lapses[0][0] if self._lapses else math.inf):
+                    await self._published.wait()
+            await next_tick(INTERVAL_S)
             await self._look_at_lapsed()
             pending, self._pending = self._pending, {}
             areas_of, self._areas_of = self._areas_of, set()

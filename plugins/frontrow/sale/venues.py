@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import trio
 from psycopg import errors as sql_error
 
-from host.api import HostError, OutcomeUnknown, ServiceUnavailable
+from host.api import HostError, OutcomeUnknown, ServiceUnavailable, next_tick
 from plugins.frontrow.core.seating import Place, Seating
 from plugins.frontrow.sale.plan_text import plan_text, seats_text
 from plugins.frontrow.sale.venue_plan import VenuePlan
@@ -264,7 +264,7 @@ class Venues:
     async def run(self) -> None:
         """Forget the seat maps of events that were corrected, wherever that was done, until cancelled."""
         while True:
-            await trio.sleep(CORRECTIONS_S)
+            await next_tick(CORRECTIONS_S)
             if not self._seat_maps:
                 continue
             try:

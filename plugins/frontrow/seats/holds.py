@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import trio
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, ServiceUnavailable, next_tick
 from plugins.frontrow.core.breaker import Breaker
 from plugins.frontrow.core.tokens import MARK_BYTES, SEATS_MAX, Hold
 from plugins.frontrow.seats.breakers import Breakers
@@ -39,7 +39,7 @@ _SOLD: Final = "sold"
 _NOT_HELD: Final = frozenset({None, _SOLD, _SOLD.encode()})
 _NO_EVENT: Final = 0
 """Stands for an event in calls about keys that belong to none."""
-_TELL_INTERVAL_S: Final = 0.25
+_TELL_INTERVAL_S: Final = 0.2
 _LOOK_AT: Final = 5000
 """Keys in one MGET: about a millisecond of the server's."""
 
@@ -158,7 +158,7 @@ class SeatHolds:
             self._releases.forget_old(trio.current_time())
             self._breakers.forget_idle()
             await self._releases.send(self._send_queued)
-            await trio.sleep(_TELL_INTERVAL_S)
+            await next_tick(_TELL_INTERVAL_S)
 
     def key(self, event_id: int, seat: int) -> str:
         """The key of a seat. The braces put all seats of an event into one slot of a Redis cluster."""

@@ -1,10 +1,11 @@
 """Builds the two layers, which all other folders use."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import trio
 
 from host.api import PluginContext
+from plugins.frontrow.queue_watch import QueueWatch
 from plugins.frontrow.seats.box_office import BoxOffice
 from plugins.frontrow.seats.claims import SeatClaims
 from plugins.frontrow.seats.holds import SeatHolds
@@ -25,6 +26,7 @@ class Seats:
     sold_marks: SoldMarks
     keys: IdempotencyKeys
     clock: WallClock
+    queues: QueueWatch = field(default_factory=QueueWatch)
 
 
 async def open_seats(

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 import structlog
 import trio
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable, next_tick
 from plugins.frontrow.core import documents, outcome
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.core.history import History, to_lines
@@ -130,7 +130,7 @@ class RunService:
                 task_status.started()
                 while True:
                     await self._verify_abandoned_runs()
-                    await trio.sleep(ABANDONED_INTERVAL_S)
+                    await next_tick(ABANDONED_INTERVAL_S)
         finally:
             self._nursery = None
 

@@ -18,6 +18,7 @@ from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
 from plugins.frontrow.orders.polling import run_queue
 from plugins.frontrow.outage_log import OutageLog
+from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language, texts_in
 from plugins.frontrow.tickets.messages import Kind, plain_message
@@ -147,9 +148,9 @@ class MailQueue:
             return f"{type(error).__name__}: {error}"[:300]
         return ""
 
-    async def run(self) -> None:
+    async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Send until cancelled."""
-        await run_queue(self.send_some, 1, INTERVAL_S, self._outage)
+        await run_queue(self.send_some, 1, INTERVAL_S, self._outage, wait_for_work)
 
     async def send_some(self) -> int:
         """Send due e-mails, several at a time. Returns the number attempted."""

@@ -63,7 +63,7 @@ def open_tickets(
     mails = MailQueue(ctx.postgres, settings, compose, ctx.log)
     TicketRoutes(tickets, orders, print_tickets).add_to(router)
     if settings.mail_server:
-        nursery.start_soon(mails.run)
+        nursery.start_soon(mails.run, seats.queues.waiter("mails"))
     return TicketOffice(tickets, mails)
 
 

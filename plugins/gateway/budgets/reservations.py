@@ -93,6 +93,7 @@ class Budgets:
         self._batch_count = 0
         self._settling = trio.Lock()
         self._woken = trio.Event()
+        self._needed = trio.Event()
         self._is_book_away = False
         self._answered: set[Share] = set()
         """The shares that got a grant although the last batch was settled only in part."""
@@ -145,8 +146,13 @@ class Budgets:
     def bill(self, tenant: str, nano_usd: int) -> None:
         """An account has spent so much."""
         self._charges[tenant] += nano_usd
+        self._needed.set()
         if (share := self._shares.get(tenant)) is not None:
             share.bill(nano_usd)
+
+    def expect_lines(self) -> None:
+        """The ledger has new lines, which `run` writes with the next bills."""
+        self._needed.set()
 
     async def update_spend(
         self, read: Callable[[], Awaitable[Spend]], accounts: Callable[[], Sequence[Account]]
@@ -185,6 +191,10 @@ class Budgets:
         """Serve the waiting requests and write to the book, until cancelled."""
         tick_at = renew_at = trio.current_time()
         while True:
+            if not (self._shares or self._woken.is_set() or self._has_news()):
+                self._needed = trio.Event()
+                await self._needed.wait()
+                tick_at = trio.current_time() + TICK_S
             has_work = self._shares or self._charges or self._batch is not None
             with trio.move_on_at(tick_at if has_work else trio.current_time() + TICK_S):
                 await self._woken.wait()
@@ -337,6 +347,7 @@ class Budgets:
         share = self._shares.get(account.tenant)
         if share is None:
             share = self._shares[account.tenant] = Share(account)
+            self._needed.set()
             share.bill(self._charges[account.tenant])
             share.follow(account)
         elif share.account is not account:
@@ -345,6 +356,7 @@ class Budgets:
 
     def _wake(self) -> None:
         self._woken.set()
+        self._needed.set()
 
 
 def _blocker(parts: Sequence[tuple[Share, int, int]]) -> tuple[Share, str] | None:

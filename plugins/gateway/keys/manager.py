@@ -19,7 +19,7 @@ import trio
 from pydantic import Field
 from pydantic_core import from_json
 
-from host.api import HttpProblem, OutcomeUnknown, Secret, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, Secret, ServiceUnavailable, next_tick
 from plugins.gateway.budgets.books import Book, MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.postgres_book import PostgresBook
@@ -117,6 +117,7 @@ class KeyManager:
             self.budgets.bill(f"{TEAM}{team}", cost_nano_usd)
         if not tenant.startswith(TEMPORARY):
             self.ledger.add(tenant, team, model, usage, cost_nano_usd)
+            self.budgets.expect_lines()
 
     @asynccontextmanager
     async def changing(self) -> AsyncIterator[None]:
@@ -262,7 +263,7 @@ class KeyManager:
             nursery.start_soon(self.budgets.run)
             task_status.started()
             while self._postgres is not None:
-                await trio.sleep(WRITE_INTERVAL_S)
+                await next_tick(WRITE_INTERVAL_S)
                 await self._reload()
 
     async def close(self) -> None:
@@ -301,7 +302,7 @@ class KeyManager:
         self._loaded = {name: limits for name, _, limits in rows}
         for name in [name for name in self._admission.by_name if name not in present]:
             self._admission.remove(name)
-        if isinstance(self._book, PostgresBook):
+        if isinstance(self._book, PostgresBook) and self._accounts():
             await self.budgets.update_spend(self._book.read_spend, self._accounts)
         self._admission.awaits_stored_keys = False
 

@@ -13,7 +13,17 @@ from typing import TYPE_CHECKING, Final
 import structlog
 import trio
 
-from host.api import ClientLimiter, HttpProblem, Message, OutcomeUnknown, RateLimit, Scope, Send, ServiceUnavailable
+from host.api import (
+    ClientLimiter,
+    HttpProblem,
+    Message,
+    OutcomeUnknown,
+    RateLimit,
+    Scope,
+    Send,
+    ServiceUnavailable,
+    next_tick,
+)
 from plugins.gateway.config.settings import RequestLogSettings
 from plugins.gateway.request_log.entries import Logged, Noted, Search
 from plugins.gateway.request_log.table import delete_old, fetch_one, fetch_some, insert_rows
@@ -59,6 +69,8 @@ class Capture:
             part = message.get("body", b"")[: self._bytes_max - self._size]
             self._parts.append(part)
             self._size += len(part)
+            # With the original, the engine would give the sender a way around this capture.
+            message = dict(message)
         await self._send(message)
 
     @property
@@ -156,7 +168,7 @@ class RequestLog:
         swept_at = -SWEEP_S
         try:
             while True:
-                await trio.sleep(WRITE_INTERVAL_S)
+                await next_tick(WRITE_INTERVAL_S)
                 try:
                     await self._write()
                     if trio.current_time() - swept_at >= SWEEP_S:
