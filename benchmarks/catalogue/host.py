@@ -20,6 +20,24 @@ HOST: Final = (
         limit_s=240,
     ),
     Entry(
+        "idle",
+        "host",
+        "An idle host",
+        "All four plugins on embedded Postgres and Redis, with no requests; the processor time of all their processes. "
+        "The release runs beside it, and each round reads both over the same ten seconds.",
+        (
+            Measure(
+                "processor time of an idle host",
+                "ours.core_percent",
+                "% of a core",
+                is_less_better=True,
+                beside=(release("release.core_percent", times=5.7),),
+            ),
+        ),
+        quick=("--rounds", "1", "--seconds", "1", "--settle-seconds", "0"),
+        limit_s=300,
+    ),
+    Entry(
         "fairness",
         "host",
         "What one visitor's work costs the others",
