@@ -85,6 +85,7 @@ autobahn: setup
 ## bench: run every benchmark (about half an hour on an idle machine), report in docs/benchmarks.md and on /benchmarks
 bench: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg
+	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd
 	@$(BIN)/python -m benchmarks
 
 ## bench-peers: install the other gateways under .cache/peers and measure beside them; a later `make bench` does so too

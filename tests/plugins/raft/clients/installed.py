@@ -1,10 +1,12 @@
 """Real etcd, and two programs that were written for it, each in a folder of its own below `.cache/clients`.
 
-    python -m tests.plugins.raft.clients.installed
+    python -m tests.plugins.raft.clients.installed [--only-etcd]
 
-installs them (`make test-clients-raft`). Until then, the tests that need one of them are skipped.
+installs them (`make test-clients-raft`), or only etcd (`make bench`).
+Until then, the tests that need one of them are skipped.
 """
 
+import argparse
 import os
 import shutil
 import stat
@@ -36,8 +38,13 @@ def installed(program: Path) -> Path:
 
 
 def main() -> None:
-    """Install all of them."""
+    """Install all of them, or only etcd."""
+    parser = argparse.ArgumentParser(prog="python -m tests.plugins.raft.clients.installed")
+    parser.add_argument("--only-etcd", action="store_true")
+    is_only_etcd = parser.parse_args().only_etcd
     _install_etcd()
+    if is_only_etcd:
+        return
     for name, requirements in PYTHON.items():
         subprocess.run([_public_python(), "-m", "venv", FOLDER / name], check=True)
         pip = [FOLDER / name / "bin" / "python", "-m", "pip", "install", "-q", "--disable-pip-version-check"]
