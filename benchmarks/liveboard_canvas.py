@@ -1,12 +1,16 @@
-"""How smooth the board is with ten thousand strokes on screen: the time between frames while one moves about and draws.
+"""How smooth the board is with ten thousand strokes on screen, and what opening a large board costs.
 
-    python -m benchmarks.liveboard_canvas [--strokes N] [--large N] [--seconds S]
+    python -m benchmarks.liveboard_canvas [--strokes N] [--large N] [--seconds S] [--rounds N]
 
 A host of its own, a board of random strokes opened from a file, and the system's Chromium at 1440 by 900, without a
 graphics processor. Each gesture is one event a frame, dispatched to the board, which does the rest as for a hand.
+The gestures take turns, and each gets `--seconds` in all.
 Prints one JSON object: per gesture `frames`, `fps`, and `p50_ms`, `p99_ms`, `max_ms` between frames; `redraw_ms` is how
 long all tiles take to be drawn anew, off the page's thread; `idle` the same clock with nothing to do, the floor.
-`large.open_ms` is how long a new visitor waits until a board of `--large` strokes is fully painted.
+
+A new browser then opens a board of `--large` strokes, in turns with the last release. `large.open_ms` is the wait until
+the board is fully painted. `large.cpu_s` is the processor time of all the browser's processes until they are quiet
+again, so it includes the minimap and the offline copies of the page and the board.
 """
 
 import argparse
@@ -15,20 +19,30 @@ import math
 import os
 import tempfile
 import time
+from contextlib import ExitStack
 from pathlib import Path
 from random import Random
 from typing import Any
 
 from playwright.sync_api import Page, expect, sync_playwright
 
+from benchmarks import chromium, release
+from benchmarks.chromium import HEIGHT, WIDTH, Tab, new_tab
+from benchmarks.rounds import Rounds
 from host.testing import host_process
 
-CHROMIUM = "/usr/bin/chromium"
-ARGUMENTS = ("--no-sandbox", "--disable-gpu", "--no-first-run")
-WIDTH, HEIGHT = 1440, 900
+CHROMIUM, ARGUMENTS = chromium.CHROMIUM, chromium.ARGUMENTS
 UNITS = 8
 POINTS = 30
 TIMEOUT_MS = 120_000
+POLL_MS = 100
+"""Playwright would look in every frame, and the frames would count as the page's work."""
+OFFLINE_COPY_MS = 3500
+"""The page begins its offline copies 3 s after the board has arrived."""
+IS_OPEN = """(rev) => {
+  const { dataset } = document.querySelector(".board");
+  return dataset.rev === rev && dataset.painted === dataset.digest;
+}"""
 
 # Called once a frame with the number of the frame, until the seconds are over.
 GESTURES = {
@@ -110,18 +124,23 @@ def painted(page: Page) -> None:
     )
 
 
-def measure(page: Page, seconds: float, strokes: int) -> dict[str, Any]:
-    result: dict[str, Any] = {}
-    for name, gesture in GESTURES.items():
+def measure(page: Page, seconds: float, strokes: int, rounds: Rounds | None = None, count: int = 1) -> dict[str, Any]:
+    """Make each gesture `count` times. `rounds` gets the frame rate of each turn."""
+    rounds = rounds or Rounds()
+    spans: dict[str, list[float]] = {name: [] for name in GESTURES}
+    for name in rounds.turns(GESTURES, count):
         page.keyboard.press("Escape")
         page.keyboard.press("0")
         page.keyboard.press("p")
         if name == "drag_everything":
             page.keyboard.press("Control+a")
         painted(page)
-        result[name] = figures(page.evaluate(RUN.replace("GESTURE", gesture), seconds))
+        turn = page.evaluate(RUN.replace("GESTURE", GESTURES[name]), seconds / count)
         page.keyboard.press("Escape")
-        print(name, result[name], flush=True)
+        spans[name] += turn
+        rounds.add(f"{name}.fps", figures(turn)["fps"])
+        print(name, figures(turn), flush=True)
+    result: dict[str, Any] = {name: figures(each) for name, each in spans.items()}
     painted(page)
     started = page.evaluate("performance.now()")
     page.evaluate("document.documentElement.dataset.theme = 'dark'")
@@ -146,34 +165,47 @@ def fill(page: Page, url: str, strokes: int, file: Path) -> None:
 def open_ms(page: Page, url: str, strokes: int) -> int:
     started = time.perf_counter()
     page.goto(url)
-    expect(page.locator(".board")).to_have_attribute("data-rev", str(strokes), timeout=TIMEOUT_MS)
-    painted(page)
+    page.wait_for_function(IS_OPEN, arg=str(strokes), polling=POLL_MS, timeout=TIMEOUT_MS)
     return round(1000 * (time.perf_counter() - started))
+
+
+def opening(tab: Tab, url: str, strokes: int) -> dict[str, float]:
+    """A first visit: the wait until the board is painted, and the processor time until the browser is quiet."""
+    before_s = tab.cpu_seconds()
+    waited_ms = open_ms(tab.page, url, strokes)
+    tab.page.wait_for_timeout(OFFLINE_COPY_MS)
+    tab.settle()
+    return {"open_ms": waited_ms, "cpu_s": tab.cpu_seconds() - before_s}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--strokes", type=int, default=10_000)
     parser.add_argument("--large", type=int, default=50_000)
-    parser.add_argument("--seconds", type=float, default=5.0)
+    parser.add_argument("--seconds", type=float, default=6.0)
+    parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory() as folder, sync_playwright() as playwright:
-        file = Path(folder, "board.json")
-        chromium = os.environ.get("QUARTET_CHROMIUM", CHROMIUM)
-        browser = playwright.chromium.launch(executable_path=chromium, args=ARGUMENTS)
-        # The rate limit would only slow down the preparation.
-        with host_process({"liveboard": {"operations_per_s": 100_000}}, data_dir=Path(folder)) as host:
-            page = browser.new_page(viewport={"width": WIDTH, "height": HEIGHT})
-            fill(page, f"{host.url}/liveboard/benchmark", options.strokes, file)
-            result = measure(page, options.seconds, options.strokes)
-            url = f"{host.url}/liveboard/large"
-            fill(page, url, options.large, file)
-            page.close()
-            visitor = browser.new_page(viewport={"width": WIDTH, "height": HEIGHT})
-            result["large"] = {"strokes": options.large, "open_ms": open_ms(visitor, url, options.large)}
-        browser.close()
+    rounds = Rounds()
+    with ExitStack() as stack:
+        playwright = stack.enter_context(sync_playwright())
+        urls = {}
+        for prefix, start in (("", host_process), ("release_", release.host_process)):
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+            # The rate limit would only slow down the preparation.
+            host = stack.enter_context(start({"liveboard": {"operations_per_s": 100_000}}, data_dir=folder))
+            urls[prefix] = f"{host.url}/liveboard"
+        file = folder / "board.json"
+        with new_tab(playwright) as tab:
+            fill(tab.page, f"{urls['']}/benchmark", options.strokes, file)
+            result = measure(tab.page, options.seconds, options.strokes, rounds, options.rounds)
+            for url in urls.values():
+                fill(tab.page, f"{url}/large", options.large, file)
+        for prefix in rounds.turns(urls, options.rounds):
+            with new_tab(playwright) as tab:
+                for name, value in opening(tab, f"{urls[prefix]}/large", options.large).items():
+                    rounds.add(f"large.{prefix}{name}", value)
     about = {"seconds": options.seconds, "cores": os.cpu_count(), "load": os.getloadavg()[0]}
-    print(json.dumps({**result, **about}))
+    print(json.dumps(rounds.output({**result, "large": {"strokes": options.large}, **about})))
 
 
 if __name__ == "__main__":

@@ -47,16 +47,34 @@ LIVEBOARD: Final = (
         "liveboard_canvas",
         "liveboard",
         "Ten thousand strokes on screen",
-        "Chromium without a graphics processor, 1440 by 900, one gesture per frame.",
+        "Chromium without a graphics processor, 1440 by 900, one gesture per frame. A new browser opens the large "
+        "board. All its processes count until they are quiet, so the minimap and the offline copies are included.",
         (
             *(
-                Measure(f"frames while {doing}", f"{name}.fps", "per second", least=59)
+                Measure(
+                    f"frames while {doing}",
+                    f"{name}.fps",
+                    "per second",
+                    beside=(Beside("the idle frame clock", "idle.fps", is_floor=True, times=1 / 0.98),),
+                )
                 for doing, name in (("panning", "pan"), ("zooming", "zoom"), ("drawing", "draw"))
             ),
-            Measure("opening and painting a board of 50,000 strokes", "large.open_ms", "ms", is_less_better=True),
+            Measure(
+                "opening a board of 50,000 strokes",
+                "large.cpu_s",
+                "s of processor time",
+                is_less_better=True,
+                beside=(release("large.release_cpu_s", times=3),),
+            ),
+            Measure(
+                "waiting until that board is painted",
+                "large.open_ms",
+                "ms",
+                is_less_better=True,
+                beside=(release("large.release_open_ms"),),
+            ),
         ),
-        ("--seconds", "4"),
-        quick=("--strokes", "500", "--large", "500", "--seconds", "1"),
-        limit_s=300,
+        quick=("--strokes", "500", "--large", "500", "--seconds", "1", "--rounds", "1"),
+        limit_s=900,
     ),
 )

@@ -2,53 +2,75 @@
 
 from typing import Final
 
-from benchmarks.catalogue.entry import Beside, Entry, Measure, count
+from benchmarks.catalogue.entry import NO_WORSE, Beside, Entry, Measure, count, release
 
 RAFT: Final = (
     Entry(
         "raft",
         "raft",
         "Consensus",
-        "Three processes with an fsync before every answer; three of etcd over the same JSON API; PySyncObj in memory; "
-        "the lab's leader killed 200 times.",
+        "Three processes with an fsync before every answer, in turns with three of etcd over the same JSON API, with "
+        "PySyncObj in memory, and with the release. The lab's leader is killed 200 times.",
         (
             Measure(
                 "durable commits of 64 bytes",
                 "commits_per_s",
                 "per second",
-                beside=(Beside("PySyncObj, in memory", "pysyncobj_commits_per_s"),),
-                least=22_000,
-                times=2,
+                beside=(
+                    Beside("PySyncObj, in memory", "pysyncobj_commits_per_s", times=2),
+                    release("release.commits_per_s"),
+                ),
             ),
-            Measure("one commit at a time", "commit_p50_ms", "ms", is_less_better=True, most=3),
+            Measure(
+                "one commit at a time",
+                "commit_p50_ms",
+                "ms",
+                is_less_better=True,
+                beside=(release("release.commit_p50_ms"),),
+            ),
             Measure(
                 "durable puts over JSON, 64 clients",
                 "puts_per_cpu_s",
                 "per second of processor time",
-                beside=(Beside("etcd", "etcd_puts_per_cpu_s"),),
-                times=1.3,
+                beside=(Beside("etcd", "etcd_puts_per_cpu_s", times=1.3),),
+                is_headline=True,
             ),
             Measure(
                 "one put over JSON at a time",
                 "put_p50_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("etcd", "etcd_put_p50_ms"),),
-                times=1,
+                beside=(Beside("etcd", "etcd_put_p50_ms", times=1),),
             ),
-            Measure("fail-over, median", "failover_p50_ms", "ms", is_less_better=True, most=250),
-            Measure("fail-over, p99", "failover_p99_ms", "ms", is_less_better=True, most=600),
-            Measure("events of the checked simulation", "sim_events_per_s", "per second", least=60_000),
+            *(
+                Measure(
+                    f"fail-over, {words}",
+                    path,
+                    "ms",
+                    is_less_better=True,
+                    beside=(
+                        Beside("the shortest election timeout", "election_timeout_ms", is_floor=True, times=times),
+                    ),
+                )
+                for words, path, times in (("median", "failover_p50_ms", 1.67), ("p99", "failover_p99_ms", 4))
+            ),
+            Measure(
+                "events of the checked simulation",
+                "sim_events_per_s",
+                "per second",
+                beside=(release("release.sim_events_per_s"),),
+            ),
         ),
-        ("--seconds", "4"),
+        ("--seconds", "2", "--rounds", "5"),
         quick=("--seconds", "1", "--rounds", "1", "--kills", "5"),
-        limit_s=400,
+        limit_s=900,
     ),
     Entry(
         "raft_large",
         "raft",
         "Snapshots of a large store",
-        "Three processes with a million keys of 1,000 bytes, under load while each writes snapshots of them all.",
+        "Three processes with a million keys of 1,000 bytes, under load while each writes snapshots of them all. "
+        "Its reads are paired with those of a small store just before it, and with those of one just after it.",
         (
             count("leaders lost", "leader_changes", 0),
             Measure(
@@ -63,11 +85,29 @@ RAFT: Final = (
                 "read_max_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("with a thousand keys", "small.read_max_ms", is_floor=True),),
-                most=50,
+                beside=(Beside("with a thousand keys", "small.read_max_ms", is_floor=True, times=3),),
             ),
         ),
         quick=("--keys", "5000", "--snapshots", "1", "--snapshot-every", "200", "--floor-seconds", "1"),
-        limit_s=480,
+        limit_s=600,
+    ),
+    Entry(
+        "raft_page",
+        "raft",
+        "The lab's page",
+        "All processes of Chromium without a graphics processor, 1440 by 900. A healthy ring shows one round of "
+        "messages every 2 s, and a broken one shows every message. The release always shows every message.",
+        tuple(
+            Measure(
+                f"watching {what}",
+                f"{state}.cores",
+                "cores",
+                is_less_better=True,
+                beside=(release(f"{state}.release_cores", times=times),),
+            )
+            for what, state, times in (("a healthy cluster", "healthy", 5), ("a broken cluster", "broken", NO_WORSE))
+        ),
+        quick=("--rounds", "1", "--seconds", "1"),
+        limit_s=300,
     ),
 )
