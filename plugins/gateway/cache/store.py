@@ -96,10 +96,16 @@ class Store:
 
     async def run(self) -> None:
         """Write cached entries to Redis until cancelled. Entries stay in memory even if the write fails."""
-        async for key, value in self._writes:
+        async for first in self._writes:
+            # One round trip per entry falls behind as soon as several misses end in one scheduler pass.
+            waiting = self._writes.statistics().current_buffer_used
+            entries = [first, *(self._writes.receive_nowait() for _ in range(waiting))]
             assert self._redis is not None
+            pipeline = self._redis.client.pipeline(transaction=False)
+            for key, value in entries:
+                pipeline.set(_PREFIX + key, value, px=self._ttl_ms)
             try:
-                await self._redis.client.set(_PREFIX + key, value, px=self._ttl_ms)
+                await pipeline.execute()
             except FAILURES as error:
                 self._redis.failed(error)
 

@@ -1,8 +1,10 @@
 -- The limits of one key, for all hosts of one Redis. The clock is Redis's own, so the hosts' clocks need not agree.
 -- KEYS: 1 a hash of the two buckets.
--- ARGV: 1 "charge", "return" or "bill", 2 requests a minute, 3 tokens a minute (0: no limit), 4 tokens to bill.
+-- ARGV: 1 "charge", "return" or "bill", 2 requests a minute, 3 tokens a minute (0: no limit), 4 tokens to bill,
+-- 5 requests to charge.
 -- Returning gives back what was charged for a request that was not made.
--- Charging takes one request, or takes nothing and returns what is used up and for how many milliseconds.
+-- Charging takes as many of the requests as fit. It returns what the others lack, for how many milliseconds, and how
+-- many it took. Every verb bills the tokens first.
 local MINUTE_MS = 60000
 local time = redis.call('TIME')
 local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -26,32 +28,38 @@ local function take(bucket, per_minute, amount)
   end
 end
 
+local function wait_ms(per_minute, level)
+  return math.ceil((1 - level) * MINUTE_MS / per_minute)
+end
+
 local requests, tokens = tonumber(ARGV[2]), tonumber(ARGV[3])
+local billed, wanted = tonumber(ARGV[4]), tonumber(ARGV[5] or 1)
 
-if ARGV[1] == 'bill' then
-  if tokens > 0 then
-    take('tokens', tokens, tonumber(ARGV[4]))
-  end
-  return {'', 0}
+if tokens > 0 and billed > 0 then
+  take('tokens', tokens, billed)
 end
 
-if ARGV[1] == 'return' then
-  if requests > 0 then
-    take('requests', requests, -1)
-  end
-  return {'', 0}
+if ARGV[1] == 'return' and requests > 0 then
+  take('requests', requests, -1)
+end
+if ARGV[1] ~= 'charge' then
+  return {'', 0, 0}
 end
 
-for _, limit in ipairs({{'tokens', tokens}, {'requests', requests}}) do
-  local bucket, per_minute = limit[1], limit[2]
-  if per_minute > 0 then
-    local missing = 1 - level_of(bucket, per_minute)
-    if missing > 0 then
-      return {bucket, math.ceil(missing * MINUTE_MS / per_minute)}
-    end
+if tokens > 0 then
+  local level = level_of('tokens', tokens)
+  if level < 1 then
+    return {'tokens', wait_ms(tokens, level), 0}
   end
 end
 if requests > 0 then
-  take('requests', requests, 1)
+  local level = level_of('requests', requests)
+  local taken = math.max(0, math.min(wanted, math.floor(level)))
+  if taken > 0 then
+    take('requests', requests, taken)
+  end
+  if taken < wanted then
+    return {'requests', wait_ms(requests, level - taken), taken}
+  end
 end
-return {'', 0}
+return {'', 0, wanted}

@@ -2,10 +2,12 @@
 
 A request is counted when it starts. Its tokens are counted when it ends, and one task writes them to Redis. Requests in
 progress may therefore exceed a limit on tokens; the debt is waited off. Money is reserved first: see `budgets`.
+
+Redis decides on every request. The requests of one account that arrive together share one call.
 """
 
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -25,6 +27,8 @@ SCRIPT: Final = (Path(__file__).parent / "limits.lua").read_text()
 RETRY_S: Final = 1.0
 """Between two attempts to write bills that Redis did not take."""
 LAST_WRITE_S: Final = 1.0
+WRITE_PAUSE_S: Final = 0.02
+"""Between two writes of bills, so that a busy key's bills add up."""
 
 
 class LocalLimits:
@@ -76,6 +80,17 @@ class _Bill:
     tokens: int = 0
 
 
+@dataclass(slots=True)
+class _Group:
+    """Requests that one call charges to `account`. The first `taken` pass. `lack` is None without Redis's answer."""
+
+    account: Key
+    count: int = 1
+    taken: int = 0
+    lack: tuple[str, int] | None = None
+    answered: trio.Event = field(default_factory=trio.Event)
+
+
 class SharedLimits(LocalLimits):
     """Limits counted in Redis across all hosts that share it. `run` writes the tokens and must be running.
 
@@ -91,6 +106,7 @@ class SharedLimits(LocalLimits):
         # One for each key at the most, so there is a bound.
         self._bills: dict[str, _Bill] = {}
         self._has_bills = trio.Event()
+        self._gathering: dict[str, _Group] = {}
 
     def configure(self, settings: LimitsSettings) -> None:
         """See `LocalLimits`."""
@@ -107,18 +123,20 @@ class SharedLimits(LocalLimits):
         Raises:
             ApiError: also 503, Redis is away and `without_redis` is "closed".
         """
+        limited = []
         for account in key.accounts:
             _check_budget(account)
-        limited = [account for account in key.accounts if _has_rates(account)]
+            if _has_rates(account):
+                limited.append(account)
         for index, account in enumerate(limited):
-            verdict = await self._ask("charge", account)
+            verdict = await self._charge_in_group(account)
             if verdict is None:
                 await self._charge_here(key, now_ms)
                 return
             if verdict[0]:
                 # The request is not made, so it is taken from nobody.
                 for charged in limited[:index]:
-                    await self._ask("return", charged)
+                    await self._ask("return", _Group(charged))
                 raise refusal(account, *verdict)
         for account in limited:
             if account.requests is not None:
@@ -131,17 +149,41 @@ class SharedLimits(LocalLimits):
             raise limits_unavailable()
         await super().charge(key, now_ms)
 
-    async def _ask(self, verb: str, account: Key) -> tuple[str, int] | None:
-        """Charge or refund a request in Redis. Returns the exhausted limit and the wait, or None on timeout."""
+    async def _charge_in_group(self, account: Key) -> tuple[str, int] | None:
+        """Charge a request in Redis. Returns the exhausted limit, or "", and the wait. None: Redis did not answer."""
         if self._redis.is_unavailable:
             return None
+        group = self._gathering.get(account.tenant)
+        if group is not None:
+            # A reload may have replaced the account, and the newest limits count.
+            place, group.count, group.account = group.count, group.count + 1, account
+            await group.answered.wait()
+        else:
+            place, group = 0, _Group(account)
+            self._gathering[account.tenant] = group
+            try:
+                # The other requests of this scheduler pass join meanwhile.
+                await trio.lowlevel.cancel_shielded_checkpoint()
+                del self._gathering[account.tenant]
+                await self._ask("charge", group)
+            finally:
+                group.answered.set()
+        return ("", 0) if place < group.taken else group.lack
+
+    async def _ask(self, verb: str, group: _Group) -> None:
+        """Charge or refund requests in Redis, and record the answer in the group."""
+        if self._redis.is_unavailable:
+            return
+        # This host's own bills count before its next request.
+        bill = self._bills.pop(group.account.tenant, None)
+        tokens = 0 if bill is None else bill.tokens
         try:
-            with trio.move_on_after(self._settings.redis_timeout):
-                what, wait_ms = await self._call(verb, account)
-                return what.decode() if isinstance(what, bytes) else what, wait_ms
+            # The other requests and the bill need the call even if this request is cancelled.
+            with trio.move_on_after(self._settings.redis_timeout, shield=group.count > 1 or tokens > 0):
+                what, wait_ms, group.taken = await self._call(verb, group.account, tokens, group.count)
+                group.lack = what.decode() if isinstance(what, bytes) else what, wait_ms
         except FAILURES as error:
             self._redis.failed(error)
-        return None
 
     def bill(self, key: Key, usage: Usage, cost_nano_usd: int, now_ms: int) -> None:
         """See `LocalLimits`; also has it written to Redis soon."""
@@ -159,8 +201,8 @@ class SharedLimits(LocalLimits):
                 self._has_bills = trio.Event()
                 while self._bills:
                     # One account's failure must not delay the accounts on other shards.
-                    if not all([await self._write_one() for _ in range(len(self._bills))]):
-                        await trio.sleep(RETRY_S)
+                    is_written = all([await self._write_one() for _ in range(len(self._bills)) if self._bills])
+                    await trio.sleep(WRITE_PAUSE_S if is_written else RETRY_S)
         finally:
             with trio.move_on_after(LAST_WRITE_S, shield=True):
                 while self._bills and await self._write_one():
@@ -176,9 +218,9 @@ class SharedLimits(LocalLimits):
             return False
         return True
 
-    async def _call(self, verb: str, key: Key, tokens: int = 0) -> Any:
+    async def _call(self, verb: str, key: Key, tokens: int = 0, count: int = 0) -> Any:
         limits = [key.requests.per_minute if key.requests else 0, key.tokens.per_minute if key.tokens else 0]
-        return await self._script((f"{PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens))
+        return await self._script((f"{PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count))
 
 
 def _check_budget(account: Key) -> None:
