@@ -1,7 +1,7 @@
 """The ASGI app behind `/v1`: authenticates, parses and routes each request.
 
 A request whose bytes were seen before is served from the cache without parsing its JSON. Any other request is parsed
-once. It then runs in a flight if it is cacheable, or else in its own handler.
+once and written in normal form. It then runs in a flight if it is cacheable, or else in its own handler.
 """
 
 from collections import OrderedDict
@@ -26,7 +26,7 @@ from plugins.gateway.api.parsed_request import (
     controls_of,
     expects_events,
     forwarded_of,
-    parse_body,
+    parse_json,
     parse_request,
     requested_model,
     variant_of,
@@ -40,9 +40,11 @@ from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.cache_key import cache_key, digest_of_body
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
+from plugins.gateway.core.dialects.relayed import LEAD
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import estimate_prompt
-from plugins.gateway.core.provider_state import touches_state
+from plugins.gateway.core.estimate import estimate_json, estimate_prompt
+from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.provider_state import may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, Key
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.upstream.attempt import RELAYED
@@ -87,6 +89,8 @@ class Api:
         self._read_file = shared.read_file
         self._check_body = shared.check_body
         self._memo: OrderedDict[bytes, ParsedRequest] = OrderedDict()
+        self._memo_sizes: set[int] = set()
+        """The sizes of the remembered requests. A request of any other size is not hashed to look it up."""
         self._shadows = 0
 
     @property
@@ -184,11 +188,7 @@ class Api:
             # A client that leaves meanwhile is noticed by the engine, or when the answer's turn comes.
             await self._limits.charge(key, now)
         controls = controls_of(headers)
-        digest = (
-            b""
-            if controls.no_store
-            else digest_of_body(key.tenant, exchange.endpoint, variant_of(headers, controls), raw)
-        )
+        digest = _digest(exchange, controls) if len(raw) in self._memo_sizes and not controls.no_store else b""
         parsed = self._memo.get(digest)
         if parsed is not None and parsed.key is not None and not controls.no_cache:
             exchange.set_request(parsed)
@@ -200,7 +200,7 @@ class Api:
         if is_form:
             body, raw = read_form(raw, headers[b"content-type"], headers.get(b"x-quartet-route", b"").decode("latin-1"))
         else:
-            body = parse_body(raw)
+            body, raw = parse_json(raw)
         await self._serve_parsed(exchange, key, body, raw, controls, digest)
 
     async def _serve_parsed(
@@ -213,12 +213,13 @@ class Api:
         route = self._targets.resolve(exchange.model)
         self._admission.check(key, exchange.model, route, exchange.scope, headers)
         self._admission.check_fallbacks(key, body)
+        names_file = not _is_form(body) and may_name_file(raw)
         if (
-            b'"file_id"' in raw
+            names_file
             and not self._is_visitor(key, exchange)
             and await inline_files(body, key.tenant, self._read_file, self._settings.body_bytes_max)
         ):
-            raw = to_json(body)
+            raw = normal_form(body)
         cache = None if controls.no_store else self._settings.cache
         parsed = parse_request(
             exchange.endpoint,
@@ -230,14 +231,14 @@ class Api:
             cache,
             wants_repeats=controls.wants_repeats,
         )
-        if exchange.endpoint != "responses":
+        if parsed.key is not None and exchange.endpoint != "responses":
             # A cached response may have to be stored again, which needs the request's body.
-            self._remember(digest, parsed)
+            self._remember(digest or _digest(exchange, controls), len(exchange.raw), parsed)
         exchange.set_request(parsed)
         call = self._call(exchange, key, body, raw, parsed)
-        if touches_state(exchange.endpoint, body, raw):
+        if names_file or touches_state(exchange.endpoint, body):
             self._check_storage(key, exchange, body)
-            await self._responses.prepare(call, is_visitor=self._is_visitor(key, exchange))
+            await self._responses.prepare(call, is_visitor=self._is_visitor(key, exchange), names_file=names_file)
         if route.shadow is not None:
             self._start_shadow(call)
         if exchange.endpoint in COUNTED:
@@ -328,11 +329,13 @@ class Api:
         await self.delivery.hit(exchange, parsed, *hit, cosine=probe.cosine)
         return True
 
-    def _remember(self, digest: bytes, parsed: ParsedRequest) -> None:
-        if parsed.key is not None:
-            self._memo[digest] = parsed
-            if len(self._memo) > MEMO_MAX:
-                self._memo.popitem(last=False)
+    def _remember(self, digest: bytes, size_bytes: int, parsed: ParsedRequest) -> None:
+        self._memo[digest] = parsed
+        if len(self._memo) > MEMO_MAX:
+            self._memo.popitem(last=False)
+        if len(self._memo_sizes) >= MEMO_MAX:
+            self._memo_sizes.clear()
+        self._memo_sizes.add(size_bytes)
 
     def _call(self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, parsed: ParsedRequest) -> Call:
         headers, route = exchange.headers, parsed.route
@@ -347,7 +350,7 @@ class Api:
             team=key.team_name,
             deadline_s=trio.current_time() + self._settings.clocks.total,
             forwarded=forwarded_of(headers),
-            prompt_tokens=estimate_prompt(body, raw),
+            prompt_tokens=estimate_prompt(body, raw) if _is_form(body) else estimate_json(body, len(raw)),
             reserve=self._limits.reserver(key),
             is_repeat=headers.get(b"x-stainless-retry-count", b"0") != b"0",
             expects_events=expects_events(exchange.endpoint, body, route),
@@ -372,3 +375,11 @@ class Api:
             await send_shadow(self._pipeline, call, route)
         finally:
             self._shadows -= 1
+
+
+def _digest(exchange: Exchange, controls: Controls) -> bytes:
+    return digest_of_body(exchange.key, exchange.endpoint, variant_of(exchange.headers, controls), exchange.raw)
+
+
+def _is_form(body: Mapping[str, Any]) -> bool:
+    return isinstance(body.get(LEAD), bytes)

@@ -1,12 +1,14 @@
 """Parses a request: its endpoint, body, model, cache key and Cache-Control header."""
 
 import math
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
 import orjson
+from pydantic_core import from_json
 
 from plugins.gateway.api.http_input import items_of
 from plugins.gateway.config.settings import CacheSettings
@@ -14,6 +16,7 @@ from plugins.gateway.core.cache_key import cache_key
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.providers.targets import Route
 from plugins.gateway.upstream.attempt import RELAYED
 
@@ -61,6 +64,8 @@ _NEVER_STREAMING: Final = ("whisper", "dall-e")
 """Their providers may ignore `stream` and answer with JSON or text."""
 _TIMEOUTS: Final = (b"x-stainless-read-timeout", b"x-stainless-timeout")
 """Where the Python and the Node SDKs of OpenAI, Anthropic and Groq declare their timeout, in seconds."""
+_LARGE_FLOAT: Final = re.compile(re.escape(orjson.dumps(1e20)[1:-2]) + rb"\d\d")
+"""An exponent as this version of orjson writes it. orjson rounds integers beyond 64 bits, and `from_json` does not."""
 
 
 @dataclass(slots=True)
@@ -107,6 +112,22 @@ def parse_body(raw: bytes) -> dict[str, Any]:
         if name in body and not isinstance(body[name], kind) and body[name] is not None:
             raise ApiError(400, "invalid_type", f"Invalid type for '{name}': expected {expected}.", param=name)
     return body
+
+
+def parse_json(raw: bytes) -> tuple[dict[str, Any], bytes]:
+    """A request's JSON object and its normal form. Raises like `parse_body`, and for nesting that is too deep."""
+    body = parse_body(raw)
+    try:
+        normal = normal_form(body)
+        if normal == raw:
+            # Most SDKs write this form themselves. No second copy stays in memory while the provider works.
+            return body, raw
+        if _LARGE_FLOAT.search(normal):
+            body = from_json(raw)
+            normal = normal_form(body)
+    except ValueError:
+        raise ApiError(400, None, "The JSON body of your request is nested too deeply.") from None
+    return body, normal
 
 
 def requested_model(endpoint: str, body: Mapping[str, Any], headers: Mapping[bytes, bytes]) -> str:

@@ -12,7 +12,7 @@ from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.sending import send_whole
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt
-from plugins.gateway.core.provider_state import api_of
+from plugins.gateway.core.provider_state import MADE, api_of
 from plugins.gateway.responses.guard import admit
 from plugins.gateway.responses.state import recall
 from plugins.gateway.responses.store import ResponseStore
@@ -35,8 +35,8 @@ class Responses:
         self._workers = workers
         workers.register("stop_response", self.background.stop)
 
-    async def prepare(self, call: Call, *, is_visitor: bool = False) -> None:
-        """Give a call its history and its owner.
+    async def prepare(self, call: Call, *, is_visitor: bool = False, names_file: bool = True) -> None:
+        """Give a call its history and its owner. `names_file` is false if it surely has no file id.
 
         Raises:
             ApiError: 400, it names state that is not its key's; 503, the store is unavailable.
@@ -50,7 +50,7 @@ class Responses:
         if call.route.is_simulated:
             # The simulated providers store nothing.
             return
-        call.owner, is_foreign = await admit(
+        owner, is_foreign = await admit(
             self.store.owners,
             tenant,
             call.endpoint,
@@ -58,11 +58,12 @@ class Responses:
             stored=() if call.state is None else call.state.stored_ids,
             # The provider's account is the administrator's own.
             passes_unknown=not tenant or self.store.settings.unknown_ids == "pass",
+            names_file=names_file,
         )
+        # The answers of other APIs create no state, and need not be JSON.
+        call.owner = owner if api_of(call.endpoint) in MADE else None
         if call.state is not None:
             call.state = replace(call.state, is_foreign=is_foreign)
-        # The provider must get what was checked. Of two members with one name, it might read the other.
-        call.raw = b""
 
     async def serve(self, exchange: Exchange, tenant: str, *, is_visitor: bool = False) -> None:
         """Serve a request below `PATH`. Raises `ApiError`."""

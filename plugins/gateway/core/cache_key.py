@@ -6,6 +6,7 @@ not count, since either form is served from one entry; nor does what only labels
 """
 
 import hashlib
+import json
 from collections.abc import Mapping
 from typing import Any, Final
 
@@ -23,7 +24,12 @@ def cache_key(
     meant = {name: value for name, value in body.items() if name not in _FORM_ONLY}
     meant["model"] = route
     parts = [tenant, endpoint, headers or {}, meant]
-    return hashlib.sha256(VERSION + orjson.dumps(parts, option=orjson.OPT_SORT_KEYS)).digest()
+    try:
+        written = orjson.dumps(parts, option=orjson.OPT_SORT_KEYS)
+    except TypeError:
+        # orjson refuses integers beyond 64 bits.
+        written = json.dumps(parts, sort_keys=True).encode()
+    return hashlib.sha256(VERSION + written).digest()
 
 
 def digest_of_body(tenant: str, endpoint: str, variant: bytes, body: bytes) -> bytes:

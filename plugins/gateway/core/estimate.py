@@ -34,7 +34,12 @@ def estimate_prompt(body: Mapping[str, Any], raw: bytes) -> int:
         return _form_tokens(body["lead"], raw)
     if is_plain_text(raw):
         return estimate_tokens(len(raw))
-    text_bytes, tokens = _text_bytes(body, raw), 0
+    return estimate_json(body, _text_bytes(body, raw))
+
+
+def estimate_json(body: Mapping[str, Any], size_bytes: int) -> int:
+    """About how many tokens a JSON request has, if its normal form has `size_bytes`."""
+    text_bytes, tokens = size_bytes, 0
     if parts := media_parts(body):
         counter = media_tokens.MediaCounter()
         for part in parts:
@@ -85,9 +90,13 @@ def answer_count(body: Mapping[str, Any], raw: bytes = b"") -> int:
 def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """The pictures, files and recordings in a request of any of the three APIs."""
     found: list[Mapping[str, Any]] = []
-    level = body.get("messages") or body.get("input")
+    # A provider may ignore a member of another API, so no member may hide another.
+    level: list[Any] = []
+    for name in ("messages", "input"):
+        if isinstance(items := body.get(name), list):
+            level += items
     for _ in range(NESTING_MAX):
-        if not isinstance(level, list) or not level:
+        if not level:
             break
         below: list[Any] = []
         for item in level:
@@ -96,11 +105,11 @@ def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
             kind = item.get("type")
             if isinstance(kind, str) and kind in _MEDIA:
                 found.append(item)
-            inner = item.get("content") or item.get("output")
-            if isinstance(inner, list):
-                below += inner
-            elif isinstance(inner, dict):
-                below.append(inner)
+            for inner in (item.get("content"), item.get("output")):
+                if type(inner) is list:
+                    below += inner
+                elif type(inner) is dict:
+                    below.append(inner)
         level = below
     return found
 

@@ -69,7 +69,7 @@ def _may_need_change(content: bytes, accepted: Accepted) -> bool:
     most = accepted.output_max
     if most is not None and any(int(tokens) > most for tokens in _OUTPUT_LIMIT.findall(content)):
         return True
-    return any(name in content for name in accepted.names)
+    return bool(accepted.names) and accepted.any_name.search(content) is not None
 
 
 def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> None:

@@ -1,5 +1,6 @@
 """The rules that say what one model accepts. `accepted` has the table of them, and `fitting` applies them."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -82,3 +83,8 @@ class Accepted:
         )
         quoted = tuple(b'"%b"' % name.encode() for name in dict.fromkeys(given))
         return (*_MARKS_OF_STRUCTURE, *quoted) if self.variant else quoted
+
+    @cached_property
+    def any_name(self) -> re.Pattern[bytes]:
+        """Finds any of the `names` in one pass over a request."""
+        return re.compile(b"|".join(map(re.escape, self.names)))

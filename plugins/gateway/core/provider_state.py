@@ -6,6 +6,8 @@ A place is a path of member names, in which `*` stands for every element of a li
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from plugins.gateway.core.normal_form import normal_form
+
 Places = Mapping[str, tuple[str, ...]]
 """Places by API."""
 
@@ -29,7 +31,10 @@ MENTIONED: Final[Places] = {
     ),
     "chat": ("messages.*.audio.id", "messages.*.content.*.file.file_id"),
 }
-"""Things that all keys may use, such as the operator's files, unless an answer to one key created them."""
+"""Things that all keys may use, such as the operator's files, unless an answer to one key created them.
+
+`files_in` finds files in all other places.
+"""
 CONVERSATIONS: Final[Places] = {"responses": ("conversation", "conversation.id")}
 MADE: Final[Places] = {
     "responses": ("id", "output.*.id", "output.*.container_id", "output.*.environment.container_id"),
@@ -47,16 +52,43 @@ def api_of(endpoint: str) -> str:
     return endpoint.partition("/")[0]
 
 
-def touches_state(endpoint: str, body: Mapping[str, Any], raw: bytes) -> bool:
-    """Whether a request can use or create state at a provider."""
+def touches_state(endpoint: str, body: Mapping[str, Any], raw: bytes = b"") -> bool:
+    """Whether a request can use or create state at a provider. Without `raw`, its files do not count."""
+    if raw and may_name_file(normal_form(body)):
+        return True
     if endpoint == "chat":
-        has_audio = "audio" in body or any(type(each) is dict and "audio" in each for each in body["messages"])
-        return has_audio or _may_name_file(raw)
+        return "audio" in body or any(type(each) is dict and "audio" in each for each in body["messages"])
     api = api_of(endpoint)
     if api != "messages":
         return api == "responses"
     runs_code = "tools" in body and any("code_execution" in kind for kind in _texts_at(body, ["tools", "*", "type"]))
-    return runs_code or "thread" in body or "container" in body or _may_name_file(raw)
+    return runs_code or "thread" in body or "container" in body
+
+
+def may_name_file(written: bytes) -> bool:
+    """Whether a request in normal form may have a `file_id` or `file_ids`."""
+    return b'"file_id' in written
+
+
+def files_in(body: Mapping[str, Any]) -> dict[str, str]:
+    """Every file id in a request, each with the name of the top-level member that holds it.
+
+    Providers add places for files, so the whole body is searched, except for the arguments of tool calls.
+    """
+    found: dict[str, str] = {}
+    for member, value in body.items():
+        left: list[Any] = [{member: value}]
+        while left:
+            holder = left.pop()
+            if type(holder) is list:
+                left += holder
+            elif type(holder) is dict:
+                is_call = holder.get("type") == "tool_use"
+                left += (holder | {"input": None} if is_call else holder).values()
+                if "file_id" in holder or "file_ids" in holder:
+                    ids = (*_texts_at(holder, ["file_id"]), *_texts_at(holder, ["file_ids", "*"]))
+                    found |= dict.fromkeys(ids, member)
+    return found
 
 
 def ids_at(places: Places, endpoint: str, document: Any) -> dict[str, str]:
@@ -71,11 +103,6 @@ def made_in(endpoint: str, document: Any) -> list[str]:
     # Other citations name the operator's files.
     written = [each for each in cited if isinstance(each, dict) and each.get("type") == "container_file_citation"]
     return [*ids_at(MADE, endpoint, document), *_texts_at(written, ["*", "file_id"])]
-
-
-def _may_name_file(raw: bytes) -> bool:
-    # A client may spell the member's name with escapes.
-    return b'"file_id"' in raw or (b"\\u00" in raw and (b"\\u005" in raw or b"\\u006" in raw))
 
 
 def _texts_at(document: Any, path: list[str]) -> Iterator[str]:

@@ -111,7 +111,7 @@ class Codec(Protocol):
     streams: bool
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """Build the upstream request. `raw` is the original body, sent as is if nothing changes.
+        """Build the upstream request. `raw` is the rest of a form; a JSON request is written from `body`.
 
         Raises:
             ApiError: the request asks for what the upstream cannot do.

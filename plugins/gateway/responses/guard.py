@@ -4,7 +4,7 @@ from collections.abc import Collection
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.provider_state import CLAIMED, CONTINUED, CONVERSATIONS, MENTIONED, api_of, ids_at
+from plugins.gateway.core.provider_state import CLAIMED, CONTINUED, CONVERSATIONS, MENTIONED, api_of, files_in, ids_at
 from plugins.gateway.core.response_items import input_items, references_in
 from plugins.gateway.responses.owners import NOBODY, Owner, Owners
 from plugins.gateway.responses.store import is_id
@@ -14,9 +14,18 @@ CLAIMS_MAX: Final = 16
 
 
 async def admit(
-    owners: Owners, tenant: str, endpoint: str, body: dict[str, Any], *, stored: Collection[str], passes_unknown: bool
+    owners: Owners,
+    tenant: str,
+    endpoint: str,
+    body: dict[str, Any],
+    *,
+    stored: Collection[str],
+    passes_unknown: bool,
+    names_file: bool = True,
 ) -> tuple[Owner, bool]:
     """Check the ids in a request. `stored` are those that the gateway stores for the tenant.
+
+    `names_file` is false if the request surely has no file id, which saves the search for one.
 
     An input item loses its id, in place, if another key owns that id: a provider would fill the item in from its copy.
     Returns the request's owner, and whether the request continues an answer that the gateway has never seen.
@@ -35,7 +44,7 @@ async def admit(
             raise not_found(each, member)
     await owners.claim(tenant, claimed)
     needed = {each: member for each, member in continued.items() if each not in stored}
-    named = ids_at(MENTIONED, endpoint, body) | claimed | needed
+    named = (files_in(body) if names_file else {}) | ids_at(MENTIONED, endpoint, body) | claimed | needed
     with_id = [item for item in items if is_id(item.get("id")) and item["id"] not in stored]
     try:
         found = await owners.of({*filter(is_id, named), *(item["id"] for item in with_id)})

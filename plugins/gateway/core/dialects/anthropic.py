@@ -37,7 +37,7 @@ class MessagesCodec:
         left_out = left_out_of(body, own)
         if bool(body.get("stream")) != stream:
             own = own | {"stream": stream}
-        return Outgoing("/messages", with_model(own, raw if own is body else b"", model), (VERSION,), left_out)
+        return Outgoing("/messages", with_model(own, raw, model), (VERSION,), left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         """See `Codec`."""

@@ -4,7 +4,6 @@ Requests and whole answers pass as they are, unknown members included; streams a
 looks whole.
 """
 
-import re
 from typing import Any, Final
 
 from pydantic_core import to_json
@@ -14,8 +13,8 @@ from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.dialects.foreign_history import for_responses
 from plugins.gateway.core.embeddings import encode_embeddings
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, MODEL_ERROR, broken_off, finish_reason_of
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import (
-    WITH_USAGE,
     Malformed,
     Outgoing,
     Reader,
@@ -28,20 +27,10 @@ from plugins.gateway.core.reading import (
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import Usage, usage_of_openai
 
-_MODEL: Final = re.compile(rb'"model"\s*:\s*"(?:[^"\\]|\\.)*"')
-_ESCAPED_LETTER_OF_MODEL: Final = b"\\u006"
-
 
 def with_model(body: dict[str, Any], raw: bytes, model: str) -> bytes:
-    """The body for this model: the very bytes that came, but for the name. `raw` b"" is of no more use.
-
-    They are written anew where it cannot be told without parsing which member names the model: there may be two, and an
-    upstream might take the other one.
-    """
-    name = body.get("model")
-    if raw and isinstance(name, str) and raw.count(b'"model"') == 1 and _ESCAPED_LETTER_OF_MODEL not in raw:
-        return raw if name == model else _MODEL.sub(lambda found: b'"model":' + to_json(model), raw, count=1)
-    return to_json(body | {"model": model})
+    """The body for this model, in normal form. `raw`, the client's own bytes, is never sent."""
+    return normal_form(body | {"model": model})
 
 
 class ChatCodec:
@@ -54,13 +43,10 @@ class ChatCodec:
         if not stream:
             if body.get("stream"):
                 body = {name: value for name, value in body.items() if name not in ("stream", "stream_options")}
-                raw = b""
             return Outgoing("/chat/completions", with_model(body, raw, model))
         options = body.get("stream_options")
         options = options if isinstance(options, dict) else {}
         if body.get("stream") is not True or options.get("include_usage") is not True:
-            is_appended = body.get("stream") is True and "stream_options" not in body
-            raw = raw.rstrip()[:-1] + WITH_USAGE if raw and is_appended else b""
             body = body | {"stream": True, "stream_options": options | {"include_usage": True}}
         return Outgoing("/chat/completions", with_model(body, raw, model))
 
@@ -202,7 +188,7 @@ class ResponsesCodec:
         left_out = () if own is body else ("input.reasoning",)
         if bool(body.get("stream")) != stream:
             own = own | {"stream": stream}
-        return Outgoing("/responses", with_model(own, raw if own is body else b"", model), left_out=left_out)
+        return Outgoing("/responses", with_model(own, raw, model), left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         """See `Codec`."""

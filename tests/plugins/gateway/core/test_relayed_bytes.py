@@ -1,4 +1,4 @@
-"""A client's request goes on as its own bytes but for the name of the model, and means what it meant."""
+"""A client's request goes on in normal form with the target's model, and means what it meant."""
 
 import json
 from typing import Any
@@ -23,12 +23,17 @@ JSON = st.recursive(
 )
 
 
-def test_nothing_but_the_name_changes() -> None:
-    assert with_model(json.loads(NUMBERS_AND_SPACE), NUMBERS_AND_SPACE, "b") == (
-        b'{ "seed": 1e2, "model":"b" ,"x":1.50}'
-    )
-    raw = b'{"model":"b","n":1.0}'
-    assert with_model(json.loads(raw), raw, "b") is raw
+def test_the_order_of_members_and_the_values_of_numbers_stay() -> None:
+    assert with_model(json.loads(NUMBERS_AND_SPACE), NUMBERS_AND_SPACE, "b") == b'{"seed":100.0,"model":"b","x":1.5}'
+
+
+def test_a_repeated_member_is_sent_once_at_any_depth() -> None:
+    raw = b'{"model":"m","max_tokens":9999,"max_tokens":1,"x":[{"file_id":"a","file\\u005fid":"b"}]}'
+    assert with_model(json.loads(raw), raw, "m") == b'{"model":"m","max_tokens":1,"x":[{"file_id":"b"}]}'
+
+
+def test_an_integer_beyond_64_bits_is_written() -> None:
+    assert with_model({"seed": 2**70}, b"", "m") == b'{"seed":%d,"model":"m"}' % 2**70
 
 
 @given(st.dictionaries(st.text(max_size=8), JSON, max_size=4), st.sampled_from(["a", '"', "é\\"]), st.booleans())
@@ -47,7 +52,7 @@ def test_the_body_means_the_same_wherever_else_a_model_is_named(more: dict[str, 
         b'{"model":7}',
     ],
 )
-def test_a_name_that_cannot_be_told_by_its_bytes_is_put_in_by_writing_anew(raw: bytes) -> None:
+def test_only_the_top_level_name_is_replaced(raw: bytes) -> None:
     body = json.loads(raw)
     assert json.loads(with_model(body, raw, "new")) == body | {"model": "new"}
 
