@@ -7,19 +7,22 @@
   its answer, given after it was applied, is back at the client.
 - `commit_p50_ms`: the same group, one client, one command at a time.
 - `pysyncobj_commits_per_s`: three processes of PySyncObj with its defaults (in memory, nothing fsynced), called within
-  the leader's process, the best of its windows. Rounds of both are interleaved; medians are reported.
+  the leader's process, with the window that was the best in a trial.
 - `puts_per_cpu_s`, `etcd_puts_per_cpu_s`: durable puts of 64 bytes to new keys, per second of processor time of all
   three nodes. 64 clients send `/v3/kv/put` to the leader, each after its last answer. `puts_per_s` is by the clock.
 - `put_p50_ms`, `etcd_put_p50_ms`: the same request, one at a time. Both groups run and take short turns; the median.
 - `failover_p50_ms`, `failover_p99_ms`: the lab's five nodes in this process, time-outs of 150–300 ms; from the end of
-  the leader to the moment when another leads a majority.
-- `sim_events_per_s`: events of the simulation, invariants and the specification checked after each.
+  the leader to the moment when another leads a majority. Their floor is `election_timeout_ms`.
+- `sim_events_per_s`: simulated events per second of processor time, with invariants and the specification checked.
+- `release`: the commits and the simulation with the release's code.
 
+The contestants take turns, and each figure is the median of its rounds.
 Prints what it does to stderr, and one JSON object as the last line of stdout.
 """
 
 import argparse
 import json
+import os
 import platform
 import random
 import statistics
@@ -27,12 +30,17 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
+from contextlib import ExitStack, chdir, contextmanager
 from pathlib import Path
 from typing import Any, Final
+from unittest import mock
 
 import trio
 
+from benchmarks import release
 from benchmarks.raft_etcd import beside_etcd
+from benchmarks.rounds import Rounds
 from plugins.raft.kv_client import command_of
 from plugins.raft.lab.cluster import Cluster
 from plugins.raft.process.local import LocalGroup, local_group
@@ -48,6 +56,16 @@ WINDOW: Final = 4096
 FRAME: Final = 512
 WARM_UP_S: Final = 1.0
 TURNS: Final = 500
+SHORT_ROUNDS: Final = 5
+"""Single commits take so many short turns for each round."""
+PREFIXES: Final = {"ours": "", "release": "release."}
+"""Where the figures of each version are in the output."""
+# The release's `simulation` reads the wall clock. This makes both versions count processor time.
+_SIMULATE: Final = """
+import json, time, benchmarks.raft
+time.perf_counter = time.process_time
+print(json.dumps(benchmarks.raft.simulation({})))
+"""
 # Of 500, 2,000 and 10,000 unanswered calls.
 PEER_WINDOWS: Final = (500, 2000, 10_000)
 
@@ -98,12 +116,12 @@ async def pipelined(group: LocalGroup, seconds: float) -> float:
     return rate
 
 
-async def in_turn(group: LocalGroup) -> list[float]:
+async def in_turn(group: LocalGroup, count: int = TURNS) -> list[float]:
     """The latency of single commands, in milliseconds."""
     number = group.leader()
     lane = await Lane.open(group.peers[number], number)
     found = []
-    for turn in range(TURNS):
+    for turn in range(count):
         started = time.perf_counter()
         await lane.send([(turn, COMMAND)])
         (told,) = await lane.receive()
@@ -135,29 +153,51 @@ def pysyncobj(seconds: float, window: int) -> float:
             process.communicate()
 
 
-def commits(seconds: float, rounds: int) -> dict[str, Any]:
-    """Ours and the peer's, in turns."""
-    ours: list[float] = []
-    theirs: list[float] = []
-    latencies: list[float] = []
-    for number in range(rounds):
-        with tempfile.TemporaryDirectory(prefix="quartet-raft-") as folder, local_group(Path(folder)) as group:
-            latencies += trio.run(in_turn, group)
-            ours.append(trio.run(pipelined, group, seconds))
-            status = group.status(group.leader())
-            say(f"round {number + 1}: {ours[-1]:,.0f} commits/s, {status}")
-        window = PEER_WINDOWS[number % len(PEER_WINDOWS)]
-        theirs.append(pysyncobj(seconds, window))
-        say(f"round {number + 1}: PySyncObj with {window:,} unanswered: {theirs[-1]:,.0f} commits/s")
-    latencies.sort()
-    return {
-        "commits_per_s": round(statistics.median(ours)),
-        "commits_per_s_best": round(max(ours)),
-        "commit_p50_ms": round(statistics.median(latencies), 2),
+@contextmanager
+def group_of(name: str) -> Iterator[LocalGroup]:
+    """Three processes on fresh folders, with the code of this checkout ("ours") or of the "release"."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quartet-raft-")))
+        # A node reads the working directory's config.toml, and the release does not know all keys of ours.
+        with chdir(folder), mock.patch.dict(os.environ, release.environment() if name == "release" else {}):
+            group = stack.enter_context(local_group(folder))
+        yield group
+
+
+def commits(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[str, Any]:
+    """Measure ours, the release's and the peer's in turns. The rounds are added to `figures`."""
+    figures = figures or Rounds()
+    window = max(PEER_WINDOWS, key=lambda window: pysyncobj(seconds / 2, window))
+    best = 0.0
+    for name in figures.turns([*PREFIXES, "pysyncobj"], rounds):
+        if name == "pysyncobj":
+            rate = pysyncobj(seconds, window)
+        else:
+            with group_of(name) as group:
+                rate = trio.run(pipelined, group, seconds)
+        figures.add(PREFIXES.get(name, "pysyncobj_") + "commits_per_s", round(rate))
+        best = max(best, rate if name == "ours" else 0)
+        say(f"{name}: {rate:,.0f} commits/s")
+    latencies = single_commits(figures, rounds * SHORT_ROUNDS)
+    others = {
+        "commits_per_s_best": round(best),
         "commit_p99_ms": round(latencies[int(len(latencies) * 0.99)], 2),
-        "pysyncobj_commits_per_s": round(max(theirs)),
-        "ratio": round(statistics.median(ours) / max(theirs), 2) if max(theirs) else None,
+        "pysyncobj_window": window,
+        "ratio": figures.ratio("commits_per_s", "pysyncobj_commits_per_s"),
     }
+    return figures.output(others)
+
+
+def single_commits(figures: Rounds, rounds: int) -> list[float]:
+    """Both groups run and take short turns. Returns all of our latencies in milliseconds, sorted."""
+    ours: list[float] = []
+    with ExitStack() as stack:
+        groups = {name: stack.enter_context(group_of(name)) for name in PREFIXES}
+        for name in figures.turns(groups, rounds):
+            latencies = trio.run(in_turn, groups[name], TURNS // SHORT_ROUNDS)
+            figures.add(f"{PREFIXES[name]}commit_p50_ms", statistics.median(latencies))
+            ours += latencies if name == "ours" else ()
+    return sorted(ours)
 
 
 async def failovers(kills: int) -> dict[str, Any]:
@@ -206,6 +246,18 @@ def simulation(seconds: float) -> dict[str, Any]:
     return {"sim_events_per_s": round(events / (time.perf_counter() - started)), "sim_seeds": seeds}
 
 
+def simulations(figures: Rounds, seconds: float, rounds: int) -> dict[str, Any]:
+    """Run our simulation and the release's in turns, each time in a new process and from seed 0."""
+    folders = {"ours": Path(__file__).parents[1], "release": release.checkout()}
+    seeds = {}
+    for name in figures.turns(folders, rounds):
+        command = [sys.executable, "-c", _SIMULATE.format(seconds)]
+        found = json.loads(subprocess.run(command, cwd=folders[name], stdout=subprocess.PIPE, check=True).stdout)
+        figures.add(f"{PREFIXES[name]}sim_events_per_s", found["sim_events_per_s"])
+        seeds[name] = found["sim_seeds"]
+    return {"sim_seeds": seeds["ours"]}
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else "")
     parser.add_argument("--seconds", type=float, default=5.0)
@@ -215,15 +267,20 @@ def main() -> None:
     arguments = parser.parse_args()
     chosen = arguments.only.split(",")
     result: dict[str, Any] = {}
+    figures = Rounds()
     if "commits" in chosen:
-        result |= commits(arguments.seconds, arguments.rounds)
+        result |= commits(arguments.seconds, arguments.rounds, figures)
     if "etcd" in chosen:
-        result |= beside_etcd(arguments.seconds, arguments.rounds)
+        result |= beside_etcd(arguments.seconds, arguments.rounds, figures)
     if "failover" in chosen:
         result |= trio.run(failovers, arguments.kills)
+        # The percentiles need all kills, which therefore are one round.
+        figures.add("election_timeout_ms", Settings().election_timeout * 1000)
+        for path in ("failover_p50_ms", "failover_p99_ms"):
+            figures.add(path, result[path])
     if "sim" in chosen:
-        result |= simulation(arguments.seconds)
-    print(json.dumps(result | {"python": platform.python_version(), "machine": platform.machine()}))
+        result |= simulations(figures, arguments.seconds / 2, arguments.rounds)
+    print(json.dumps(figures.output(result | {"python": platform.python_version(), "machine": platform.machine()})))
 
 
 if __name__ == "__main__":

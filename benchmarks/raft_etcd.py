@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from benchmarks.http_load import ask, connect, many_at_once, one_at_a_time, post
+from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds
 from plugins.raft.process.local import START_TIMEOUT_S, LocalGroup
 from tests.plugins.raft.clients.installed import ETCD
@@ -77,26 +78,28 @@ class Round(NamedTuple):
     put_p50_ms: float
 
 
-def beside_etcd(seconds: float, rounds: int) -> dict[str, Any]:
-    """Measure both stores in turns, each on fresh folders, and return the medians of the rounds."""
+def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[str, Any]:
+    """Measure both stores in turns, each round on fresh folders. The rounds are added to `figures`."""
     stores = ["ours", "etcd"]
     if not ETCD.exists():
-        print("etcd is not measured. Install it: python -m tests.plugins.raft.clients.installed", file=sys.stderr)
+        print(
+            "etcd is not measured. Install it: python -m tests.plugins.raft.clients.installed --only-etcd",
+            file=sys.stderr,
+        )
         stores.remove("etcd")
-    measured: dict[str, list[Round]] = {name: [] for name in stores}
+    figures = figures or Rounds()
     for number in range(rounds):
         with ExitStack() as stack:
             groups = {name: _start(name, stack) for name in stores}
             ports = {name: _ready_port(group) for name, group in groups.items()}
             latencies_ms = _single_puts(ports, seconds)
-            for name, group in groups.items():
-                measured[name].append(Round(*_many_puts(group, ports[name], seconds), latencies_ms[name]))
-                print(f"round {number + 1}, {name}: {measured[name][-1]}", file=sys.stderr, flush=True)
-    return {
-        f"{'etcd_' if name == 'etcd' else ''}{field}": round(statistics.median(values), 2)
-        for name, found in measured.items()
-        for field, values in zip(Round._fields, zip(*found, strict=True), strict=True)
-    }
+            for name in stores:
+                found = Round(*_many_puts(groups[name], ports[name], seconds), latencies_ms[name])
+                for field, value in found._asdict().items():
+                    figures.add(f"{'etcd_' if name == 'etcd' else ''}{field}", value)
+                print(f"round {number + 1}, {name}: {found}", file=sys.stderr, flush=True)
+        stores.reverse()
+    return figures.output()
 
 
 def _start(name: str, stack: ExitStack) -> LocalGroup:

@@ -4,7 +4,8 @@
 
 Three processes of `quartet raft node` begin with a backup that holds so many keys. One client overwrites keys at a
 steady rate, another reads one every few milliseconds at the leader, until each node has written so many snapshots of
-all keys. Beforehand the same is done with a thousand keys for `--floor-seconds`, which shows the machine's own noise.
+all keys. Before and after, the same is done with a thousand keys for `--floor-seconds`, to show the machine's noise.
+The large store cannot take turns, because it loads for minutes. Its one run is paired with each of the small ones.
 
 - `leader_changes`: elections won after the first.
 - `read_p50_ms`, `read_p99_ms`, `read_max_ms`: linearizable reads while snapshots are written.
@@ -28,6 +29,7 @@ from typing import Any, Final
 
 import trio
 
+from benchmarks.rounds import Rounds
 from host.api import HostError
 from plugins.raft.kv_client import command_of
 from plugins.raft.process.backup import restore
@@ -245,7 +247,12 @@ def main() -> None:
     given = parser.parse_args()
     small = measure(given, SMALL, 1 << 30, given.floor_seconds)
     large = measure(given, given.keys, given.snapshots, given.seconds_max)
-    print(json.dumps({"keys": given.keys, "value_bytes": given.value_bytes} | large | {"small": small}))
+    rounds = Rounds()
+    for floor in (small, measure(given, SMALL, 1 << 30, given.floor_seconds)):
+        for path in ("read_p50_ms", "read_p99_ms", "read_max_ms"):
+            rounds.add(path, large[path])
+            rounds.add(f"small.{path}", floor[path])
+    print(json.dumps(rounds.output({"keys": given.keys, "value_bytes": given.value_bytes} | large | {"small": small})))
 
 
 if __name__ == "__main__":

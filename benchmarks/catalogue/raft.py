@@ -57,7 +57,7 @@ RAFT: Final = (
             Measure(
                 "events of the checked simulation",
                 "sim_events_per_s",
-                "per second",
+                "per second of processor time",
                 beside=(release("release.sim_events_per_s"),),
             ),
         ),
