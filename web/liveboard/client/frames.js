@@ -40,17 +40,20 @@ const many = ([write, read], most = MANY) => [
   (reader) => Array.from({ length: reader.varint(0, most, "a count") }, () => read(reader)),
 ];
 /** @param {Record<string, Part<any>>} parts @returns {Part<any>} */
-const record = (parts) => [
-  (writer, value) => {
-    for (const [name, [write]] of Object.entries(parts)) write(writer, value[name]);
-  },
-  (reader) => {
-    /** @type {Record<string, any>} */
-    const value = {};
-    for (const [name, [, read]] of Object.entries(parts)) value[name] = read(reader);
-    return value;
-  },
-];
+function record(parts) {
+  const fields = Object.entries(parts).map(([name, [write, read]]) => ({ name, write, read }));
+  return [
+    (writer, value) => {
+      for (const { name, write } of fields) write(writer, value[name]);
+    },
+    (reader) => {
+      /** @type {Record<string, any>} */
+      const value = {};
+      for (const { name, read } of fields) value[name] = read(reader);
+      return value;
+    },
+  ];
+}
 
 const int = integer();
 const site = hex(SITE_BYTES);

@@ -192,8 +192,8 @@ export class Replica {
     /** @type {Set<string>} */
     const keys = new Set();
     for (const [at, { receipt, bytes }] of frame.operations.entries()) {
-      // The bytes lie in the whole message, which need not stay.
-      const entry = entryOf(bytes.slice());
+      // The entries keep the whole message in memory. A copy for each would take more.
+      const entry = entryOf(bytes);
       const key = keyOf(entry.operation);
       const added = this.saved.add(entry);
       if (added === "equivocation") effects.problem = `the server has another ${key}`;

@@ -18,9 +18,10 @@ const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(
 
 /** @param {Uint8Array} bytes */
 export function toHex(bytes) {
-  let text = "";
-  for (const byte of bytes) text += HEX[byte];
-  return text;
+  // A sum of strings would keep all its parts in memory.
+  const pairs = [];
+  for (const byte of bytes) pairs.push(HEX[byte]);
+  return pairs.join("");
 }
 
 /** @param {string} text @param {number} [length] in bytes */
@@ -28,7 +29,9 @@ export function fromHex(text, length = text.length / 2) {
   if (typeof text !== "string" || text.length !== 2 * length || !/^([0-9a-f]{2})*$/.test(text)) {
     throw new CodecError(`${text} is not ${length} bytes in lower-case hex`);
   }
-  return Uint8Array.from({ length }, (_, at) => parseInt(text.slice(2 * at, 2 * at + 2), 16));
+  const bytes = new Uint8Array(length);
+  for (let at = 0; at < length; at += 1) bytes[at] = parseInt(text.slice(2 * at, 2 * at + 2), 16);
+  return bytes;
 }
 
 /** @param {number} value @param {number} low @param {number} high @param {string} name */

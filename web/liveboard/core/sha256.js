@@ -6,7 +6,9 @@ const K = new Int32Array(64);
 const START = new Int32Array(8);
 /** @type {any} */
 const W = new Int32Array(64);
+const state = new Int32Array(8);
 let scratch = new Uint8Array(1024);
+let view = new DataView(scratch.buffer);
 
 // The constants are the first 32 bits of the fractions of the cube and square roots of the first primes.
 for (let candidate = 2, count = 0; count < 64; candidate += 1) {
@@ -27,7 +29,7 @@ export function sha256(...parts) {
   let length = 0;
   for (const part of parts) length += part.length;
   const padded = ((length + 72) >>> 6) << 6;
-  if (padded > scratch.length) scratch = new Uint8Array(2 * padded);
+  if (padded > scratch.length) view = new DataView((scratch = new Uint8Array(2 * padded)).buffer);
   let at = 0;
   for (const part of parts) {
     scratch.set(part, at);
@@ -35,19 +37,17 @@ export function sha256(...parts) {
   }
   scratch.fill(0, length, padded);
   scratch[length] = 0x80;
-  const view = new DataView(scratch.buffer);
   view.setUint32(padded - 8, Math.floor(length / 2 ** 29));
   view.setUint32(padded - 4, length * 8);
-  const state = START.slice();
-  for (let block = 0; block < padded; block += 64) compress(state, view, block);
+  state.set(START);
+  for (let block = 0; block < padded; block += 64) compress(state, block);
   const hash = new Uint8Array(32);
-  const out = new DataView(hash.buffer);
-  for (let word = 0; word < 8; word += 1) out.setInt32(4 * word, state[word]);
+  for (let i = 0; i < 32; i += 1) hash[i] = Number(state[i >> 2]) >> (24 - 8 * (i & 3));
   return hash;
 }
 
-/** @param {any} state @param {DataView} view @param {number} block */
-function compress(state, view, block) {
+/** @param {any} state @param {number} block */
+function compress(state, block) {
   for (let i = 0; i < 16; i += 1) W[i] = view.getInt32(block + 4 * i);
   for (let i = 16; i < 64; i += 1) {
     const x = W[i - 15];
@@ -56,7 +56,7 @@ function compress(state, view, block) {
     const s1 = ((y >>> 17) | (y << 15)) ^ ((y >>> 19) | (y << 13)) ^ (y >>> 10);
     W[i] = W[i - 16] + s0 + W[i - 7] + s1;
   }
-  let [a, b, c, d, e, f, g, h] = state;
+  let { 0: a, 1: b, 2: c, 3: d, 4: e, 5: f, 6: g, 7: h } = state;
   for (let i = 0; i < 64; i += 1) {
     const s1 = ((e >>> 6) | (e << 26)) ^ ((e >>> 11) | (e << 21)) ^ ((e >>> 25) | (e << 7));
     const t1 = (h + s1 + ((e & f) ^ (~e & g)) + K[i] + W[i]) | 0;

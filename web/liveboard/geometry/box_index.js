@@ -55,22 +55,22 @@ export class BoxIndex {
 
   /** The keys of the boxes that meet it, in no order. @param {Box} box @returns {Set<string>} */
   meeting(box) {
-    /** @type {Set<string>} */
-    const found = new Set();
-    /** @param {Set<string>} keys */
-    const take = (keys) => {
-      for (const key of keys) {
-        const other = /** @type {Box} */ (this.#boxes.get(key));
-        if (other.x0 <= box.x1 && other.x1 >= box.x0 && other.y0 <= box.y1 && other.y1 >= box.y0) found.add(key);
-      }
-    };
+    /** @type {Set<string>[]} */
+    const near = [];
     for (const [level, cells] of this.#levels) {
       const side = 2 ** level;
       const many = (Math.floor(box.x1 / side) - Math.floor(box.x0 / side) + 1) * (Math.floor(box.y1 / side) - Math.floor(box.y0 / side) + 1);
       // Of a wide look it is shorter to go through the cells that are there.
-      if (many > cells.size) for (const keys of cells.values()) take(keys);
-      else for (const cell of cellsOf(box, level)) take(cells.get(cell) ?? new Set());
+      if (many > cells.size) for (const keys of cells.values()) near.push(keys);
+      else for (const cell of cellsOf(box, level)) near.push(cells.get(cell) ?? new Set());
     }
+    /** @type {Set<string>} */
+    const found = new Set();
+    /** @param {Box} other @param {string} key */
+    const take = (other, key) => other.x0 <= box.x1 && other.x1 >= box.x0 && other.y0 <= box.y1 && other.y1 >= box.y0 && found.add(key);
+    // Going through all boxes needs no look-ups, and finds them in the order of their arrival, which is quick to sort.
+    if (near.reduce((sum, keys) => sum + keys.size, 0) > this.size / 4) this.#boxes.forEach(take);
+    else for (const keys of near) for (const key of keys) take(/** @type {Box} */ (this.#boxes.get(key)), key);
     return found;
   }
 }

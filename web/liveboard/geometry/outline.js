@@ -11,6 +11,8 @@
 /** @typedef {[x: number, y: number]} Point */
 
 const CAP_STEPS = 6;
+/** The x and y of each corner of the outline that is being traced. All outlines share it. @type {any} */
+let corners = new Float64Array(1024);
 
 /** Half the width where the pen pressed so hard; a mouse presses 128. @param {number} size @param {number} pressure 0 to 255 */
 export const radiusOf = (size, pressure) => (size / 2) * (0.45 + (1.1 * pressure) / 255);
@@ -42,8 +44,9 @@ export function traceLine(sink, points) {
   if (!first) return;
   sink.moveTo(...first);
   for (let at = 1; at + 1 < points.length; at += 1) {
-    const [[x, y], [nextX, nextY]] = [pointOf(points, at), pointOf(points, at + 1)];
-    sink.quadraticCurveTo(x, y, (x + nextX) / 2, (y + nextY) / 2);
+    const point = pointOf(points, at);
+    const next = pointOf(points, at + 1);
+    sink.quadraticCurveTo(point[0], point[1], (point[0] + next[0]) / 2, (point[1] + next[1]) / 2);
   }
   // A dot is a line of no length, which round ends make visible.
   sink.lineTo(...pointOf(points, points.length - 1));
@@ -86,49 +89,47 @@ function isSharp(one, two, three) {
 
 /** @param {Sink} sink @param {Point[]} points @param {number[]} radii */
 function closed(sink, points, radii) {
-  /** @type {Point[]} */
-  const left = [];
-  /** @type {Point[]} */
-  const right = [];
-  points.forEach(([x, y], at) => {
-    const [ax, ay] = pointOf(points, Math.max(at - 1, 0));
-    const [bx, by] = pointOf(points, Math.min(at + 1, points.length - 1));
-    const length = Math.hypot(bx - ax, by - ay) || 1;
-    const radius = Number(radii[at]);
-    const [nx, ny] = points.length === 1 ? [0, radius] : [((ay - by) / length) * radius, ((bx - ax) / length) * radius];
-    left.push([x + nx, y + ny]);
-    right.push([x - nx, y - ny]);
-  });
   const last = points.length - 1;
-  const around = [
-    ...left,
-    ...cap(pointOf(points, last), pointOf(left, last)),
-    ...right.reverse(),
-    ...cap(pointOf(points, 0), pointOf(right, last)),
-  ];
-  const [startX, startY] = middle(pointOf(around, around.length - 1), pointOf(around, 0));
-  sink.moveTo(startX, startY);
-  around.forEach((point, at) => {
-    const [x, y] = middle(point, pointOf(around, (at + 1) % around.length));
-    sink.quadraticCurveTo(...point, x, y);
-  });
+  // The corners go along the left side, around the end, back along the right side, and around the start.
+  const half = last + CAP_STEPS;
+  if (corners.length < 4 * half) corners = new Float64Array(8 * half);
+  for (let at = 0; at <= last; at += 1) {
+    const point = pointOf(points, at);
+    const before = pointOf(points, Math.max(at - 1, 0));
+    const after = pointOf(points, Math.min(at + 1, last));
+    const dx = last ? after[0] - before[0] : 1;
+    const dy = after[1] - before[1];
+    const reach = Number(radii[at]) / (Math.sqrt(dx * dx + dy * dy) || 1);
+    setCorner(at, point, -dy * reach, dx * reach);
+    setCorner(half + last - at, point, dy * reach, -dx * reach);
+    if (at === last) cap(last, point, -dy * reach, dx * reach);
+    if (at === 0) cap(half + last, point, dy * reach, -dx * reach);
+  }
+  const end = 4 * half;
+  sink.moveTo((corners[end - 2] + corners[0]) / 2, (corners[end - 1] + corners[1]) / 2);
+  for (let at = 0; at < end; at += 2) {
+    const x = corners[at];
+    const y = corners[at + 1];
+    const next = (at + 2) % end;
+    sink.quadraticCurveTo(x, y, (x + corners[next]) / 2, (y + corners[next + 1]) / 2);
+  }
   sink.closePath();
 }
 
-/** Half a circle, from a point of it clockwise to the opposite one, both left out. @param {Point} centre @param {Point} from */
-function cap([cx, cy], [fromX, fromY]) {
-  /** @type {Point[]} */
-  const arc = [];
-  for (let step = 1; step < CAP_STEPS; step += 1) {
-    const turn = (-Math.PI * step) / CAP_STEPS;
-    const [cos, sin] = [Math.cos(turn), Math.sin(turn)];
-    arc.push([cx + (fromX - cx) * cos - (fromY - cy) * sin, cy + (fromX - cx) * sin + (fromY - cy) * cos]);
-  }
-  return arc;
+/** @param {number} at @param {Point} centre @param {number} dx @param {number} dy */
+function setCorner(at, centre, dx, dy) {
+  corners[2 * at] = centre[0] + dx;
+  corners[2 * at + 1] = centre[1] + dy;
 }
 
-/** @param {Point} one @param {Point} other @returns {Point} */
-const middle = (one, other) => [(one[0] + other[0]) / 2, (one[1] + other[1]) / 2];
+/** Sets the corners after `at` to half a circle, clockwise from (dx, dy). @param {number} at @param {Point} centre @param {number} dx @param {number} dy */
+function cap(at, centre, dx, dy) {
+  for (let step = 1; step < CAP_STEPS; step += 1) {
+    const cos = Math.cos((-Math.PI * step) / CAP_STEPS);
+    const sin = Math.sin((-Math.PI * step) / CAP_STEPS);
+    setCorner(at + step, centre, dx * cos - dy * sin, dx * sin + dy * cos);
+  }
+}
 
 /** @param {Point[]} points @param {number} at */
 const pointOf = (points, at) => /** @type {Point} */ (points[at]);

@@ -3,7 +3,7 @@
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
 import { BoxIndex } from "./box_index.js";
-import { boxOf, holds, united } from "./boxes.js";
+import { boxOf, holds, meets, united } from "./boxes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("./boxes.js").Box} Box */
@@ -96,9 +96,10 @@ export class Scene {
     return changed;
   }
 
-  /** The marks that meet a box, the lowest first. @param {Box} box @returns {Shown[]} */
-  in(box) {
-    const found = [...this.#index.meeting(box)].map((key) => /** @type {Shown} */ (this.#marks.get(key)));
+  /** The marks that meet a box, the lowest first. @param {Box} box @param {string[] | null} [only] the keys to choose from @returns {Shown[]} */
+  in(box, only) {
+    const keys = only ? [...new Set(only)].filter((key) => this.#marks.has(key) && meets(box, /** @type {Box} */ (this.#index.get(key)))) : [...this.#index.meeting(box)];
+    const found = keys.map((key) => /** @type {Shown} */ (this.#marks.get(key)));
     return found.sort(compareRanks);
   }
 

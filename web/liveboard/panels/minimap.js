@@ -24,7 +24,7 @@ export class Minimap {
     this.#viewChanged = viewChanged;
     editor.addEventListener("looked", () => this.draw());
     editor.addEventListener("theme", () => this.changed());
-    editor.board.addEventListener("picture", () => this.changed());
+    for (const name of ["picture", "state"]) editor.board.addEventListener(name, () => this.changed());
     for (const name of ["moves", "people"]) editor.board.addEventListener(name, () => this.draw());
     canvas.hidden = false;
     new ResizeObserver(() => this.#size()).observe(canvas);
@@ -73,7 +73,9 @@ export class Minimap {
   }
 
   async #render() {
-    const { stage } = this.#editor;
+    const { stage, board } = this.#editor;
+    // The board is still arriving. The connection's state changes when it is complete or the connection is lost.
+    if (board.link.isOpen && !board.replica.isSynced) return;
     const bounds = stage.scene.bounds;
     if (!this.#isShown || !bounds) {
       this.#picture = null;

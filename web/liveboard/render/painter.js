@@ -6,7 +6,7 @@ import { fillOf, inkOf } from "./colours.js";
 import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
-import { radiusOf, runsOf, traceLine, traceOutline } from "../geometry/outline.js";
+import { drawStroke, traceStroke } from "./strokes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../core/types.d.ts").Shape} Shape */
@@ -55,7 +55,7 @@ export class Painter {
    */
   draw(context, shown, { scale, left, top }, strength = 1) {
     const { operation, color, size, opacity, fill } = shown;
-    const { path, heads, origin, isArea } = this.#traced(shown);
+    const origin = originOf(operation);
     // Relative to its own origin: far from the board's, a canvas would run out of digits.
     const x = left + (origin[0] + shown.dx) * scale;
     const y = top + (origin[1] + shown.dy) * scale;
@@ -64,8 +64,10 @@ export class Painter {
     context.globalAlpha = (opacity / 100) * strength;
     if (operation.kind === "image") return this.#image(context, operation);
     const ink = inkOf(color, this.#theme.isDark);
+    if (operation.kind === "stroke" && !shown.features && !fill) return drawStroke(context, operation, shown, ink, scale);
     const { align, noOutline, evenOdd } = extraStyle(shown);
     if (operation.kind === "text") return this.#text(context, { align, ...operation }, shown, ink);
+    const { path, heads, isArea } = this.#traced(shown);
     if (fill) {
       context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
       context.fill(path, evenOdd ? "evenodd" : "nonzero");
@@ -166,19 +168,12 @@ export class Painter {
  * @returns {{origin: [number, number], isArea: boolean}} `isArea`: to be filled with its colour, not lined
  */
 export function trace(sink, shown, solid = sink) {
-  const { operation, size, removed } = shown;
+  const { operation } = shown;
   const origin = originOf(operation);
   if (operation.kind === "shape") traceShape(sink, operation, shown, shown.features?.values.dash ? solid : sink);
   if (operation.kind !== "stroke") return { origin, isArea: false };
-  const { points, pressures } = operation;
-  for (const [first, end] of runsOf(points.length / 2, removed)) {
-    /** @type {import("../geometry/outline.js").Point[]} */
-    const run = [];
-    for (let at = first; at < end; at += 1) run.push([Number(points[2 * at]) - origin[0], Number(points[2 * at + 1]) - origin[1]]);
-    if (pressures) traceOutline(sink, run, run.map((_, at) => radiusOf(size, Number(pressures[first + at]))));
-    else traceLine(sink, run);
-  }
-  return { origin, isArea: pressures !== null };
+  traceStroke(sink, operation, shown);
+  return { origin, isArea: operation.pressures !== null };
 }
 
 /** What the shape of a mark is relative to. @param {Shown["operation"]} operation @returns {[number, number]} */

@@ -1,11 +1,14 @@
 // Sends marks to the tile worker and requests pictures from it.
 
+import { keyOf } from "../core/operations.js";
+import { isPlainStroke, pack } from "./parcel.js";
+
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("./tile_worker.js").Ask} Ask */
 /**
  * What of the board a picture shows: pixels at a scale, right and below of (x, y), counted from the board's origin; with
- * `only`, these marks alone; on `paper`, or on nothing.
- * @typedef {{scale: number, x: number, y: number, width: number, height: number, only?: string[] | null, paper?: string}} Part
+ * `only`, these marks alone; on `paper`, on a copy of `beneath`, or on nothing.
+ * @typedef {{scale: number, x: number, y: number, width: number, height: number, only?: string[] | null, paper?: string, beneath?: ImageBitmap}} Part
  */
 
 export class Renderer {
@@ -42,14 +45,20 @@ export class Renderer {
 
   /** How marks look now: what is asked for later shows it. @param {Map<string, Shown | undefined>} marks */
   put(marks) {
-    const told = [...marks].map(([key, shown]) => {
-      if (!shown) return { key, look: null };
-      const { operation, ...look } = shown;
-      if (this.#told.get(key) === operation) return { key, look };
-      this.#told.set(key, operation);
-      return { key, operation, look };
-    });
-    this.#ask({ type: "marks", marks: told });
+    /** @type {(Ask & {type: "marks"})["marks"]} */
+    const told = [];
+    const strokes = [];
+    for (const [key, shown] of marks) {
+      const isTold = this.#told.get(key) === shown?.operation;
+      if (shown) this.#told.set(key, shown.operation);
+      if (!shown) told.push({ key, look: null });
+      else if (!isTold && isPlainStroke(shown) && key === keyOf(shown.operation)) strokes.push(shown);
+      else {
+        const { operation, ...look } = shown;
+        told.push(isTold ? { key, look } : { key, operation, look });
+      }
+    }
+    this.#ask({ type: "marks", marks: told, strokes: pack(strokes) });
   }
 
   /**

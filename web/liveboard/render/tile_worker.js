@@ -5,6 +5,7 @@ import { boxBetween } from "../geometry/boxes.js";
 import { measureIn } from "../geometry/text_layout.js";
 import { loadFonts } from "./fonts.js";
 import { Painter } from "./painter.js";
+import { unpack } from "./parcel.js";
 import { Scene } from "../geometry/scene.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -13,11 +14,11 @@ import { Scene } from "../geometry/scene.js";
  * What the page asks. `marks` brings operations that the worker does not have, and how marks look now; null: not.
  * `tile` is answered with `{id, result}`, a bitmap: the pixels right and below (x, y), counted from the board's origin at that
  * scale; with `only`, of those marks alone. `letters` is answered once they are here.
- * @typedef {{type: "marks", marks: {key: string, operation?: Shown["operation"], look: Look | null}[]}
+ * @typedef {{type: "marks", marks: {key: string, operation?: Shown["operation"], look: Look | null}[], strokes: import("./parcel.js").Parcel}
  *   | {type: "theme", theme: import("./painter.js").Theme}
  *   | {type: "letters", id: number, text: string}
  *   | {type: "image", sha256: string, bitmap: ImageBitmap}
- *   | {type: "tile", id: number, scale: number, x: number, y: number, width: number, height: number, only: string[] | null, paper: string}} Ask
+ *   | {type: "tile", id: number, scale: number, x: number, y: number, width: number, height: number, only: string[] | null, paper: string, beneath?: ImageBitmap}} Ask
  */
 
 let theme = { isDark: false, font: "sans-serif" };
@@ -30,7 +31,11 @@ let scene = new Scene(measure);
 const painter = new Painter(theme, (text, size) => measure(text, size), (sha256) => images.get(sha256));
 
 /** @param {Ask & {type: "marks"}} ask */
-function take({ marks }) {
+function take({ marks, strokes }) {
+  for (const [key, shown] of unpack(strokes)) {
+    operations.set(key, shown.operation);
+    scene.put(key, shown);
+  }
   for (const { key, operation, look } of marks) {
     if (operation) operations.set(key, operation);
     const known = operations.get(key);
@@ -50,17 +55,17 @@ function setTheme(ask) {
 }
 
 /** @param {Ask & {type: "tile"}} ask */
-function draw({ id, scale, x, y, width, height, only, paper }) {
+function draw({ id, scale, x, y, width, height, only, paper, beneath }) {
   const canvas = new OffscreenCanvas(width, height);
   const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
   if (paper) {
     context.fillStyle = paper;
     context.fillRect(0, 0, width, height);
   }
-  const wanted = only && new Set(only);
-  for (const shown of scene.in(boxBetween(x / scale, y / scale, (x + width) / scale, (y + height) / scale))) {
-    if (!wanted || wanted.has(keyOf(shown.operation))) painter.draw(context, shown, { scale, left: -x, top: -y });
-  }
+  if (beneath) context.drawImage(beneath, 0, 0);
+  beneath?.close();
+  const box = boxBetween(x / scale, y / scale, (x + width) / scale, (y + height) / scale);
+  for (const shown of scene.in(box, only)) painter.draw(context, shown, { scale, left: -x, top: -y });
   const bitmap = canvas.transferToImageBitmap();
   postMessage({ id, result: bitmap }, { transfer: [bitmap] });
 }

@@ -7,7 +7,8 @@ import { meets } from "../geometry/boxes.js";
 /** @typedef {import("../geometry/view.js").View} View */
 /**
  * `since`: marks on top of all that came while the worker draws it; `isDue`: what it shows is not the board any more.
- * @typedef {{image: ImageBitmap | OffscreenCanvas | null, isDue: boolean, job: number, since: Shown[], usedAt: number}} Tile
+ * `lacks`: keys of marks on top of all that the worker still has to add.
+ * @typedef {{image: ImageBitmap | OffscreenCanvas | null, isDue: boolean, job: number, since: Shown[], lacks: string[], usedAt: number}} Tile
  */
 /** Where a tile goes on the canvas. @typedef {{name: string, left: number, top: number}} Place */
 /** Tiles of one scale, by "column,row". @typedef {{scale: number, tiles: Map<string, Tile>}} Layer */
@@ -16,6 +17,8 @@ const SIDE = 512;
 const LAYERS_MAX = 3;
 const TILES_MAX = 160;
 const JOBS_MAX = 2;
+/** The page paints so many new marks itself. The worker paints larger batches. */
+const APPENDED_MAX = 100;
 /** So long the zoom rests before tiles are drawn for it. */
 const SETTLE_MS = 90;
 /** The scale of the layer beneath, which is there when one zooms out fast. */
@@ -55,7 +58,18 @@ export class Tiles {
 
   /** @param {Change[]} changes */
   change(changes) {
-    for (const change of changes) this.#change(change);
+    const isBatch = changes.length > APPENDED_MAX;
+    for (const layer of this.#layers) {
+      for (const [name, tile] of layer.tiles) {
+        const area = areaOf(layer, name);
+        for (const { key, box, isOnTop } of changes) {
+          if (!meets(box, area)) continue;
+          if (!isOnTop) this.#due(tile);
+          else if (isBatch) tile.lacks.push(key);
+          else this.#add(layer, name, tile, key);
+        }
+      }
+    }
   }
 
   /** What was drawn of these boxes is not right any more. @param {import("../geometry/boxes.js").Box[]} boxes */
@@ -82,7 +96,7 @@ export class Tiles {
     context.globalAlpha = 1;
     context.clearRect(0, 0, width, height);
     const places = placesIn(originLeft, originTop, width, height);
-    const wanted = places.filter(({ name }) => layer.tiles.get(name)?.isDue ?? true);
+    const wanted = places.filter(({ name }) => isWanted(layer.tiles.get(name)));
     const missing = places.filter(({ name }) => !layer.tiles.get(name)?.image);
     if (missing.length) this.#under(context, layer, view, missing);
     for (const { name, left, top } of places) {
@@ -155,7 +169,7 @@ export class Tiles {
     const { tiles } = layer;
     const left = (view.originLeft - width / 2) * BELOW + width / 2;
     const top = (view.originTop - height / 2) * BELOW + height / 2;
-    const wanted = placesIn(left, top, width, height).filter(({ name }) => tiles.get(name)?.isDue ?? true);
+    const wanted = placesIn(left, top, width, height).filter(({ name }) => isWanted(tiles.get(name)));
     this.#request(layer, wanted, width, height);
   }
 
@@ -164,7 +178,7 @@ export class Tiles {
     const far = (/** @type {{left: number, top: number}} */ place) => Math.hypot(place.left + (SIDE - width) / 2, place.top + (SIDE - height) / 2);
     for (const { name } of places.sort((one, other) => far(one) - far(other))) {
       if (this.#jobs >= JOBS_MAX) return;
-      const tile = layer.tiles.get(name) ?? { image: null, isDue: true, job: 0, since: [], usedAt: this.#frame };
+      const tile = layer.tiles.get(name) ?? { image: null, isDue: true, job: 0, since: [], lacks: [], usedAt: this.#frame };
       layer.tiles.set(name, tile);
       if (!tile.job) this.#render(layer, name, tile);
     }
@@ -173,12 +187,13 @@ export class Tiles {
 
   /** @param {Layer} layer @param {string} name @param {Tile} tile */
   #render(layer, name, tile) {
-    const [column, row] = name.split(",").map(Number);
-    const [x, y] = [Number(column) * SIDE, Number(row) * SIDE];
-    tile.isDue = true;
-    tile.since = [];
+    const [x = 0, y = 0] = cornerOf(name);
+    if (tile.image instanceof OffscreenCanvas && !tile.isDue) tile.image = tile.image.transferToImageBitmap();
+    // New marks on top of all are drawn onto the tile's image, so a board that arrives in batches is drawn once.
+    const rest = tile.image instanceof ImageBitmap && !tile.isDue ? { only: tile.lacks, beneath: tile.image } : {};
+    Object.assign(tile, { isDue: true, since: [], lacks: [] });
     this.#jobs += 1;
-    const id = this.#renderer.draw({ scale: layer.scale, x, y, width: SIDE, height: SIDE }, (bitmap) => {
+    const id = this.#renderer.draw({ scale: layer.scale, x, y, width: SIDE, height: SIDE, ...rest }, (bitmap) => {
       this.#jobs -= 1;
       // Changed beneath meanwhile, it is shown all the same, and drawn again.
       tile.isDue = tile.job !== id;
@@ -192,19 +207,13 @@ export class Tiles {
     tile.job = id;
   }
 
-  /** @param {Change} change */
-  #change({ key, box, isOnTop }) {
-    const shown = isOnTop ? this.#lookUp(key) : undefined;
-    for (const layer of this.#layers) {
-      for (const [name, tile] of layer.tiles) {
-        if (!meets(box, areaOf(layer, name))) continue;
-        if (!shown) this.#due(tile);
-        else {
-          if (tile.job) tile.since.push(shown);
-          if (tile.image) this.#append(layer, name, tile, shown);
-        }
-      }
-    }
+  /** Paints a new mark above all others at once. @param {Layer} layer @param {string} name @param {Tile} tile @param {string} key */
+  #add(layer, name, tile, key) {
+    const shown = this.#lookUp(key);
+    // The marks that the tile lacks belong beneath this one.
+    if (!shown || tile.lacks.length) this.#due(tile);
+    if (shown && tile.job) tile.since.push(shown);
+    if (shown) this.#append(layer, name, tile, shown);
   }
 
   /** @param {Tile} tile */
@@ -216,7 +225,7 @@ export class Tiles {
 
   /** @param {Layer} layer @param {string} name @param {Tile} tile @param {Shown} shown a mark above all others */
   #append(layer, name, tile, shown) {
-    const [column, row] = name.split(",").map(Number);
+    const [x = 0, y = 0] = cornerOf(name);
     if (tile.image instanceof ImageBitmap) {
       const canvas = new OffscreenCanvas(SIDE, SIDE);
       canvas.getContext("2d")?.drawImage(tile.image, 0, 0);
@@ -224,7 +233,7 @@ export class Tiles {
       tile.image = canvas;
     }
     const context = tile.image?.getContext("2d");
-    if (context) this.#painter.draw(context, shown, { scale: layer.scale, left: -Number(column) * SIDE, top: -Number(row) * SIDE });
+    if (context) this.#painter.draw(context, shown, { scale: layer.scale, left: -x, top: -y });
   }
 
   /** Lets go of the tiles that were not seen for longest. */
@@ -240,9 +249,15 @@ export class Tiles {
   }
 }
 
+/** @param {Tile} [tile] */
+const isWanted = (tile) => !tile || tile.isDue || tile.lacks.length > 0;
+
+/** A tile's upper left corner, in pixels from the board's origin. @param {string} name */
+const cornerOf = (name) => name.split(",").map((number) => Number(number) * SIDE);
+
 /** The part of the board that a tile shows, in units. @param {Layer} layer @param {string} name */
 function areaOf({ scale }, name) {
-  const [x0 = 0, y0 = 0] = name.split(",").map((number) => (Number(number) * SIDE) / scale);
+  const [x0 = 0, y0 = 0] = cornerOf(name).map((pixels) => pixels / scale);
   return { x0, y0, x1: x0 + SIDE / scale, y1: y0 + SIDE / scale };
 }
 
