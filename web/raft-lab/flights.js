@@ -50,6 +50,10 @@ export class Flights {
     this.#place = placeOf;
   }
 
+  get count() {
+    return this.#flying.length;
+  }
+
   /**
    * @param {readonly Message[]} messages
    * @param {number} now_ms

@@ -2,13 +2,12 @@
 
 import { html, one } from "/assets/dom.js";
 import { isApart, reference } from "./divergence.js";
+import { OWN_WRITE } from "./routine.js";
 
 /** @typedef {import("./model.js").Model} Model */
 /** @typedef {import("./divergence.js").Column & {id: number, commit: number, snapshot: number, state: string}} Column */
 
 const HUES = 6;
-/** The lab's own client and its proof write these keys. */
-const OWN_WRITE = /^put (heartbeat|failover)=/;
 
 export class Logs {
   #table = one("#logs", HTMLTableElement);

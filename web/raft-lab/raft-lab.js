@@ -8,6 +8,7 @@ import { Problem } from "/assets/fetch.js";
 import { follow } from "/assets/overview.js";
 import { Checks } from "./checks.js";
 import { followFragment } from "./expert.js";
+import { Frames } from "./frames.js";
 import { Logs } from "./logs.js";
 import { situation } from "./situation.js";
 import { TimelineData } from "./timeline-data.js";
@@ -15,14 +16,16 @@ import { Lab } from "./live.js";
 import { Model } from "./model.js";
 import { Rewind } from "./rewind.js";
 import { RaftRing } from "./ring.js";
+import { Routine } from "./routine.js";
 import { RaftTimeline } from "./timeline.js";
 import { sentence } from "./words.js";
 
 const RUNNING = new Set(["ready", "degraded"]);
 const KEPT_MS = 90_000;
-/** After a frame that took longer than this, the page rests, so that a slow device still handles input. */
-const SLOW_FRAME_MS = 50;
-const REST_MAX_MS = 1000;
+/** The messages of a calm cluster move in every second frame of a 60 Hz screen. */
+const CALM_FRAME_MS = 20;
+/** The logs and figures of a calm cluster are at most this old. */
+const CALM_SHOW_MS = 500;
 /** The live timeline moves about a pixel in this time. */
 const TIMELINE_EVERY_MS = 120;
 
@@ -34,8 +37,11 @@ const problems = one("main problem-note", ProblemNote);
 const log = one("event-log", EventLog);
 const logs = new Logs();
 const checks = new Checks();
+const routine = new Routine();
+const frames = new Frames(frame);
 let timelineData = new TimelineData(KEPT_MS);
 let isDirty = false;
+let isNewRound = false;
 let timelineDrawn_ms = 0;
 let pluginState = "ready";
 /** @type {unknown} */
@@ -44,16 +50,15 @@ let shownProblem = null;
 const rewind = new Rewind((messages, isJump) => {
   if (isJump) ring.clear();
   ring.fly(messages, performance.now());
-  isDirty = true;
+  changed();
 });
 const recording = new URLSearchParams(location.search).get("recording");
 const lab = recording === null ? new Lab(model, rewind, { onDelta: heard, onState: began, onLink: linked, showProblem }) : null;
 if (recording !== null) void replay(recording);
-requestAnimationFrame(frame);
 followFragment();
-addEventListener("resize", () => {
-  isDirty = true;
-});
+addEventListener("resize", changed);
+// The timeline gets its size when the expert panels open.
+new ResizeObserver(changed).observe(timeline);
 
 follow({
   onOverview: ({ host }) => {
@@ -75,8 +80,9 @@ function began(state) {
   tell(events);
   if (isAnother) one("#restarted", HTMLElement).hidden = false;
   // A slow device rests between frames, and would show its buttons beside an empty ring meanwhile.
-  ring.show(model);
   logs.show(model);
+  ring.show(model);
+  changed();
 }
 
 /** @param {any} delta */
@@ -84,7 +90,10 @@ function heard(delta) {
   const now_ms = performance.now();
   rewind.hear(delta);
   tell(model.change(delta, now_ms));
-  if (rewind.model === null) ring.fly(delta.m ?? [], now_ms);
+  const messages = routine.choose(delta, model);
+  if (rewind.model === null) ring.fly(messages, now_ms);
+  isNewRound ||= messages.length > 0;
+  frames.request(!routine.isCalm || isNewRound ? 0 : CALM_SHOW_MS);
 }
 
 /** @param {import("./model.js").RaftEvent[]} events oldest first */
@@ -118,7 +127,7 @@ async function replay(id) {
       onFrame: (messages) => {
         ring.fly(messages, performance.now());
         narrate(player.latest?.text ?? "", player.latest?.action ?? null);
-        isDirty = true;
+        changed();
       },
       onJump: () => ring.clear(),
       showProblem,
@@ -127,7 +136,7 @@ async function replay(id) {
       timelineData = player.timelineData;
       timeline.fixed = player.span;
       phase.textContent = "A recording.";
-      isDirty = true;
+      changed();
     };
     await player.load(id);
     offerBranch(player, begin);
@@ -142,28 +151,37 @@ async function replay(id) {
   }
 }
 
+/** Shows the model anew in the next frame. */
+function changed() {
+  isDirty = true;
+  frames.request();
+}
+
 /** @param {number} now_ms */
 function frame(now_ms) {
-  if (model.document !== null) {
-    if (now_ms - timelineDrawn_ms > TIMELINE_EVERY_MS) {
-      timelineDrawn_ms = now_ms;
-      timeline.show(timelineData, lab === null ? model.document.t : model.labTime_ms(now_ms), model.ids);
-    }
-    if (isDirty) show();
-    ring.step(rewind.model ?? model, now_ms);
+  if (model.document === null) return;
+  if (isDirty) show();
+  if (lab === null || now_ms - timelineDrawn_ms > TIMELINE_EVERY_MS) {
+    timelineDrawn_ms = now_ms;
+    timeline.show(timelineData, lab === null ? model.document.t : model.labTime_ms(now_ms), model.ids);
   }
-  requestAnimationFrame((next_ms) => {
-    const took_ms = next_ms - now_ms;
-    if (took_ms <= SLOW_FRAME_MS) frame(next_ms);
-    else setTimeout(() => requestAnimationFrame(frame), Math.min(2 * took_ms, REST_MAX_MS));
-  });
+  // Heartbeats keep the election timers of a calm cluster nearly full, so they are drawn once per round.
+  if (isCalm() && !isNewRound) ring.moveMessages(now_ms);
+  else ring.step(rewind.model ?? model, now_ms);
+  isNewRound = false;
+  if (ring.hasMessages) frames.request(isCalm() ? CALM_FRAME_MS : 0);
+}
+
+function isCalm() {
+  return routine.isCalm && rewind.model === null;
 }
 
 function show() {
   isDirty = false;
   const { cluster, t } = model.document;
-  ring.show(rewind.model ?? model);
+  // The logs read a style, which is free before anything is written.
   logs.show(rewind.model ?? model);
+  ring.show(rewind.model ?? model);
   checks.show(model.document.checks);
   const isCurrent = lab === null || rewind.model !== null || stage.dataset.link === "live";
   write(one("#caption", HTMLElement), `${isCurrent ? "" : "Last seen: "}${situation(rewind.model ?? model)}`);
@@ -186,7 +204,7 @@ function show() {
 /** @param {string} name of the connection's state */
 function linked(name) {
   if (stage.dataset.link !== name && name !== "live" && name !== "stale") ring.clear();
-  if (stage.dataset.link !== name) isDirty = true;
+  if (stage.dataset.link !== name) changed();
   stage.dataset.link = name;
   enable();
 }

@@ -33,6 +33,10 @@ export class RaftRing extends HTMLElement {
   #flights = new Flights(svg("g", { class: "ring-flights" }), (id) => this.#places.get(id) ?? null);
   #linesShown = "";
   #still = matchMedia("(prefers-reduced-motion: reduce)");
+  #isInView = true;
+  #watcher = new IntersectionObserver((entries) => {
+    this.#isInView = entries.at(-1)?.isIntersecting ?? true;
+  });
 
   connectedCallback() {
     this.setAttribute("role", "img");
@@ -40,6 +44,12 @@ export class RaftRing extends HTMLElement {
     this.#svg.replaceChildren(this.#lines, this.#flights.group, this.#nodes);
     this.replaceChildren(this.#svg);
     this.#svg.addEventListener("click", (event) => this.#pressed(event));
+    this.#watcher.observe(this);
+  }
+
+  /** Whether messages are on their way, and need more frames. */
+  get hasMessages() {
+    return this.#flights.count > 0;
   }
 
   /** @param {Model} model */
@@ -49,15 +59,14 @@ export class RaftRing extends HTMLElement {
       const drawn = this.#drawn.get(id);
       if (drawn === undefined) continue;
       const isUp = node.state === "up";
-      drawn.group.dataset.state = node.state;
-      drawn.group.dataset.role = isUp ? node.role : "";
+      change(drawn.group, "data-state", node.state);
+      change(drawn.group, "data-role", isUp ? node.role : "");
       const words = [isUp ? node.role : node.state, `term ${node.term}`, node.vote ? `voted n${node.vote}` : "no vote", `${node.commit}/${node.last}`];
       for (const [place, text] of words.entries()) write(/** @type {SVGElement} */ (drawn.lines[place]), text);
       write(drawn.ails, ailments(node).join(", "));
     }
     this.#showLines(model);
-    const label = ringWords(model.nodes, model.links);
-    if (this.getAttribute("aria-label") !== label) this.setAttribute("aria-label", label);
+    change(this, "aria-label", ringWords(model.nodes, model.links));
   }
 
   /** @param {number | null} id of the node to mark */
@@ -70,22 +79,27 @@ export class RaftRing extends HTMLElement {
    * @param {number} now_ms
    */
   fly(messages, now_ms) {
-    if (!this.#still.matches) this.#flights.add(messages, now_ms);
+    if (this.#isInView && !document.hidden && !this.#still.matches) this.#flights.add(messages, now_ms);
+  }
+
+  /** @param {number} now_ms */
+  moveMessages(now_ms) {
+    this.#flights.step(now_ms);
   }
 
   /**
-   * Moves what moves.
+   * Moves the messages and the election timers.
    * @param {Model} model
    * @param {number} now_ms
    */
   step(model, now_ms) {
-    this.#flights.step(now_ms);
+    this.moveMessages(now_ms);
     const lab_ms = model.labTime_ms(now_ms);
     for (const [id, { timer }] of this.#drawn) {
       const node = model.nodes.get(id);
       const isTimed = node?.state === "up" && node.deadline !== null && node.timeout !== null && node.timeout > 0;
       const left = isTimed ? Math.max(0, Math.min(1, (Number(node.deadline) - lab_ms) / Number(node.timeout))) : 0;
-      timer.setAttribute("stroke-dasharray", `${(this.#still.matches ? 0 : left * 100).toFixed(1)} 100`);
+      change(timer, "stroke-dasharray", `${(this.#still.matches ? 0 : left * 100).toFixed(1)} 100`);
     }
   }
 
@@ -165,6 +179,16 @@ export class RaftRing extends HTMLElement {
     const [[x1, y1], [x2, y2]] = [this.#places.get(a) ?? [0, 0], this.#places.get(b) ?? [0, 0]];
     return svg("text", { x: (x1 + x2) / 2, y: (y1 + y2) / 2 + 4, class: "link-words" }, words);
   }
+}
+
+/**
+ * Sets an attribute only if its value differs, because every write makes the browser draw again.
+ * @param {Element} element
+ * @param {string} name
+ * @param {string} value
+ */
+function change(element, name, value) {
+  if (element.getAttribute(name) !== value) element.setAttribute(name, value);
 }
 
 /**
