@@ -41,10 +41,22 @@ export class Logs {
       apart += cells.filter((each) => each.classList.contains("is-apart")).length;
       rows.push(html("tr", {}, html("th", { scope: "row", class: "number" }, String(index)), ...cells));
     }
-    this.#table.replaceChildren(html("thead", {}, head), html("tbody", {}, ...rows));
+    const body = this.#table.tBodies[0];
+    if (body !== undefined && this.#table.tHead?.rows[0]?.isEqualNode(head)) replaceRows(body, rows);
+    else this.#table.replaceChildren(html("thead", {}, head), html("tbody", {}, ...rows));
     const words = apart === 0 ? "The entries shown agree." : `${apart} entr${apart === 1 ? "y differs" : "ies differ"} from the ${truth?.isLeader ? "leader’s" : "newest"} log.`;
     if (this.#said.textContent !== words) this.#said.textContent = words;
   }
+}
+
+/**
+ * Keeps the rows that are unchanged, so that the browser styles and measures only the new ones.
+ * @param {HTMLTableSectionElement} body
+ * @param {HTMLTableRowElement[]} rows
+ */
+function replaceRows(body, rows) {
+  for (const old of [...body.rows]) if (!rows.some((row) => row.isEqualNode(old))) old.remove();
+  for (const [at, row] of rows.entries()) if (!row.isEqualNode(body.rows[at] ?? null)) body.insertBefore(row, body.rows[at] ?? null);
 }
 
 /**

@@ -22,8 +22,8 @@ import { sentence } from "./words.js";
 
 const RUNNING = new Set(["ready", "degraded"]);
 const KEPT_MS = 90_000;
-/** The messages of a calm cluster move in every second frame of a 60 Hz screen. */
-const CALM_FRAME_MS = 20;
+/** The live ring moves in every second frame of a 60 Hz screen. Replays use every frame. */
+const LIVE_FRAME_MS = 20;
 /** The logs and figures of a calm cluster are at most this old. */
 const CALM_SHOW_MS = 500;
 /** The live timeline moves about a pixel in this time. */
@@ -41,6 +41,7 @@ const routine = new Routine();
 const frames = new Frames(frame);
 let timelineData = new TimelineData(KEPT_MS);
 let isDirty = false;
+let shown_ms = 0;
 let isNewRound = false;
 let timelineDrawn_ms = 0;
 let pluginState = "ready";
@@ -93,7 +94,8 @@ function heard(delta) {
   const messages = routine.choose(delta, model);
   if (rewind.model === null) ring.fly(messages, now_ms);
   isNewRound ||= messages.length > 0;
-  frames.request(!routine.isCalm || isNewRound ? 0 : CALM_SHOW_MS);
+  isDirty ||= !routine.isCalm || now_ms - shown_ms >= CALM_SHOW_MS;
+  if (isDirty || isNewRound) frames.request(LIVE_FRAME_MS);
 }
 
 /** @param {import("./model.js").RaftEvent[]} events oldest first */
@@ -102,7 +104,6 @@ function tell(events) {
   lab?.hear(events);
   timelineData.hear(events);
   timelineData.note(model);
-  isDirty = true;
 }
 
 /**
@@ -169,7 +170,7 @@ function frame(now_ms) {
   if (isCalm() && !isNewRound) ring.moveMessages(now_ms);
   else ring.step(rewind.model ?? model, now_ms);
   isNewRound = false;
-  if (ring.hasMessages) frames.request(isCalm() ? CALM_FRAME_MS : 0);
+  if (ring.hasMessages) frames.request(LIVE_FRAME_MS);
 }
 
 function isCalm() {
@@ -178,6 +179,7 @@ function isCalm() {
 
 function show() {
   isDirty = false;
+  shown_ms = performance.now();
   const { cluster, t } = model.document;
   // The logs read a style, which is free before anything is written.
   logs.show(rewind.model ?? model);
