@@ -81,6 +81,51 @@ GATEWAY: Final = (
         limit_s=900,
     ),
     Entry(
+        "gateway_streams",
+        "gateway",
+        "Token streams",
+        "Streams of 50 chunks in one second, each on a new connection. Processor time of the whole process tree, with "
+        "each stream's start and end. Ours has a key with limits and a budget, Postgres and Redis. A relay that falls "
+        "behind reads several chunks at once and looks cheaper, so a load that all keep up with is measured too.",
+        (
+            _cost(
+                "a relayed chunk, 500 streams",
+                "full.chunk_cpu_us",
+                Beside("a request to the smallest answering app", "floor.request_cpu_us", is_floor=True, times=1),
+                Beside("nginx", "nginx.full.chunk_cpu_us", is_floor=True),
+            ),
+            _cost(
+                "a relayed chunk, 100 streams",
+                "light.chunk_cpu_us",
+                Beside("nginx", "nginx.light.chunk_cpu_us", is_floor=True),
+            ),
+            *(
+                Measure(
+                    f"streams on time, of {streams}",
+                    f"ours.{load}.on_time",
+                    beside=(
+                        Beside("nginx", f"nginx.{load}.on_time", is_floor=True),
+                        release(f"release.{load}.on_time", times=None),
+                    ),
+                )
+                for load, streams in (("full", 500), ("light", 100))
+            ),
+            Measure(
+                "a chunk's delay with 500 streams, median",
+                "ours.full.delay_p50_ms",
+                "ms",
+                is_less_better=True,
+                beside=(
+                    Beside("nginx", "nginx.full.delay_p50_ms", is_floor=True),
+                    release("release.full.delay_p50_ms", times=None),
+                ),
+            ),
+            count("streams that lacked a chunk or their end", "broken", 0),
+        ),
+        quick=("--rounds", "1"),
+        limit_s=400,
+    ),
+    Entry(
         "gateway",
         "gateway",
         "Translations and rates",
@@ -120,7 +165,15 @@ GATEWAY: Final = (
         "gateway",
         "Clients that disconnect",
         "Every phase of a request, endpoint and kind of stream; until the upstream sees the connection closed.",
-        (Measure("p99", "upstream_p99_ms", "ms", is_less_better=True, most=50),),
+        (
+            Measure(
+                "p99",
+                "ours.upstream_p99_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("smallest forwarding app", "floor.upstream_p99_ms", is_floor=True, times=1),),
+            ),
+        ),
         ("--rounds", "5"),
         quick=("--rounds", "1"),
     ),
