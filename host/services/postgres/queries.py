@@ -16,7 +16,7 @@ from psycopg.adapt import PyFormat
 
 from host.services.postgres.adaptation import Adaptation
 
-CACHED_QUERY_CHARACTERS_MAX: Final = 4096
+CACHED_QUERY_CHARACTERS_MAX: Final = 8192
 """Longer statements are mostly made by programs and never seen again."""
 
 _PLACEHOLDER: Final = re.compile(rb"%(?:\((?P<name>[^)]+)\))?(?P<format>.?)", re.DOTALL)

@@ -36,9 +36,9 @@ RETURNING {_COLUMNS}
 OF_HOLDS: Final = f"SELECT {_COLUMNS} FROM frontrow.orders AS known WHERE known.hold_nonce = ANY(%s)"
 FIND_MANY: Final = f"SELECT {_COLUMNS} FROM frontrow.orders AS known WHERE known.id = ANY(%s::uuid[])"
 
-# LATERAL, and BETWEEN for =: by these an order can only be looked up by its id. The planner takes any JSON for a
-# hundred rows and a young table for a small one: left to itself it reads all orders at each step, and goes on to when
-# they are many.
+# LATERAL, and BETWEEN for =: by these an order or a booking can only be looked up by its id. The planner takes any JSON
+# for a hundred rows and a young table for a small one. Left to itself it reads all rows at each step, and keeps that
+# plan when they are many.
 STEP_MANY: Final = f"""
 WITH given AS MATERIALIZED (
     SELECT * FROM json_to_recordset(%s::json)
@@ -86,7 +86,7 @@ WITH given AS MATERIALIZED (
     RETURNING known.*, moves
 ), booked AS (
     UPDATE frontrow.bookings AS booking SET state = 'confirmed'
-      FROM stepped WHERE moves AND stepped.state = 'confirmed' AND booking.id = stepped.id
+      FROM stepped WHERE moves AND stepped.state = 'confirmed' AND booking.id BETWEEN stepped.id AND stepped.id
 ), invoiced AS (
     INSERT INTO frontrow.invoices_due (order_id)
     SELECT id FROM stepped WHERE moves AND state = 'confirmed' AND captured > 0 ORDER BY id

@@ -135,7 +135,8 @@ def _by_order(rows: Iterable[Any]) -> dict[str, list[Line]]:
     totals: dict[str, int] = {}
     found: dict[str, list[Line]] = defaultdict(list)
     for order_id, total, nth, *values in rows:
-        found[order_id].append(replace(Line(*values), nths=(nth,) if nth else ()))
+        line = Line(*values)
+        found[order_id].append(replace(line, nths=(nth,)) if nth else line)
         totals[order_id] = total
     return {order_id: _adding_up(lines, totals[order_id]) for order_id, lines in found.items()}
 
@@ -144,4 +145,6 @@ def _adding_up(lines: list[Line], total: int) -> list[Line]:
     """An order's own price counts: it may be free, or from the second in which a price was corrected."""
     lines.sort(key=lambda line: (line.seat_id, line.nth))
     prices = shares(total, [line.price for line in lines])
-    return [replace(line, price=price) for line, price in zip(lines, prices, strict=True)]
+    return [
+        line if line.price == price else replace(line, price=price) for line, price in zip(lines, prices, strict=True)
+    ]

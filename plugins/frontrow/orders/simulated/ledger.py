@@ -38,11 +38,13 @@ _LOAD: Final = f"""
 SELECT {_COLUMNS} FROM unnest(%s::text[]) AS given (id), LATERAL (
        SELECT * FROM frontrow.simulated_payments WHERE id = given.id OFFSET 0) AS known
 """
+# The CASE keeps the planner from searching the whole table for authorised payments before it looks at the ids.
 _CAPTURE: Final = f"""
 UPDATE frontrow.simulated_payments AS known
    SET captured = least(given.amount, known.authorised), state = 'captured'
   FROM (SELECT * FROM json_to_recordset(%s::json) AS given (id text, amount bigint) ORDER BY id) AS given
- WHERE known.id BETWEEN given.id AND given.id AND known.state = 'authorised' AND known.card <> 'capture-refused'
+ WHERE known.id BETWEEN given.id AND given.id
+   AND CASE WHEN known.id = given.id THEN known.state = 'authorised' AND known.card <> 'capture-refused' END
 RETURNING {_COLUMNS}
 """
 

@@ -4,11 +4,13 @@ import uuid
 from dataclasses import replace
 
 import httpx
+import pytest
 import trio
 
 from host.api import OutcomeUnknown
+from host.services.postgres.queries import CACHED_QUERY_CHARACTERS_MAX
 from plugins.frontrow.core.payment import Payment
-from plugins.frontrow.orders.simulated.ledger import Entry, Ledger
+from plugins.frontrow.orders.simulated.ledger import _CAPTURE, Entry, Ledger
 from plugins.frontrow.orders.statements import STEP_MANY
 from plugins.frontrow.orders.store import OrderStore, Transition
 from plugins.frontrow.sale.batched_claims import CLAIM_MANY
@@ -71,6 +73,20 @@ async def test_orders_are_looked_up_by_their_ids_in_a_table_that_the_planner_kno
         lines = [row[0] for row in plan if " on orders" in row[0]]
         assert lines
         assert not [line for line in lines if "Seq Scan" in line]
+
+
+@pytest.mark.parametrize(
+    ("sql", "table"), [(STEP_MANY, "bookings"), (_CAPTURE, "simulated_payments")], ids=["step", "capture"]
+)
+async def test_bookings_and_payments_are_looked_up_by_their_ids_too(shop, sql, table):
+    plan = await shop.front_row.ctx.postgres.fetch_all(f"EXPLAIN {sql}", ["[]"])
+    scans = [row[0] for row in plan if "Scan" in row[0] and f" on {table}" in row[0]]
+    assert scans
+    assert not [line for line in scans if "Seq Scan" in line]
+
+
+def test_statements_of_a_purchase_are_short_enough_to_be_parsed_only_once():
+    assert max(len(STEP_MANY), len(CLAIM_MANY)) <= CACHED_QUERY_CHARACTERS_MAX
 
 
 async def test_step_is_taken_once_whoever_takes_it(shop):
