@@ -23,7 +23,9 @@ from host.http.client.response import ResponseParser
 from host.http.client.wire import LOST, RaggedEof, Wire, reason_of
 
 # A body up to this size goes out in one piece with the headers; copying it costs less than a second system call.
-_JOINED_BYTES_MAX = 65536
+_JOINED_BYTES_MAX = 256 * 1024
+# So much of a request fits into the socket's buffer, whether the server reads or not.
+_BUFFERED_BYTES_MAX = 65536
 # Reads in a row that found data waiting before other tasks get their turn.
 _READS_PER_TURN = 16
 # A server's idle limit counts from its last byte, ours from its arrival: be gone this much earlier.
@@ -135,11 +137,10 @@ class Connection:
                 self._is_sent = True
             else:
                 left = memoryview(first)[self._sent_bytes :]
-                await (
-                    self._upload(left, rest, request, timer)
-                    if more or not wire.is_tls
-                    else self._send_head(left, timer)
-                )
+                if more or not wire.is_tls or len(left) > _BUFFERED_BYTES_MAX:
+                    await self._upload(left, rest, request, timer)
+                else:
+                    await self._send_head(left, timer)
         await self._receive_head(timer)
 
     def died_idle(self, request: EncodedRequest) -> bool:

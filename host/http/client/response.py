@@ -77,7 +77,13 @@ class ResponseParser:
         self.received_bytes += len(data)
         try:
             if self.head_complete:
-                self._feed_body(data)
+                assert self._llhttp is not None
+                before = self.body_bytes
+                self._llhttp.feed_data(data)
+                if self.body_bytes > before:
+                    self._overhead_bytes = 0
+                else:
+                    self._count_overhead(len(data))
             else:
                 self._feed_head(data)
         except httptools.HttpParserUpgrade:
@@ -140,14 +146,8 @@ class ResponseParser:
         else:
             self._has_surplus = True
 
-    def _feed_body(self, data: bytes) -> None:
-        assert self._llhttp is not None
-        before = self.body_bytes
-        self._llhttp.feed_data(data)
-        if self.body_bytes > before:
-            self._overhead_bytes = 0
-            return
-        self._overhead_bytes += len(data)
+    def _count_overhead(self, size: int) -> None:
+        self._overhead_bytes += size
         if self._overhead_bytes > _OVERHEAD_BYTES_MAX and not self.complete:
             raise httptools.HttpParserError(f"More than {_OVERHEAD_BYTES_MAX} bytes of chunk framing without a body.")
 

@@ -41,6 +41,14 @@ class Http1Cycle(RequestResponseCycle):
         if self._framing == _BY_END:
             self._wire.abort()
 
+    def send_now(self, body: bytes) -> bool:
+        """See `RequestResponseCycle.send_now`. A relayed stream calls it for each chunk, so it takes the short way."""
+        if self._framing != _CHUNKED or self.is_complete or not body:
+            return super().send_now(body)
+        wire = self._wire
+        wire.send_now(b"%x\r\n%b\r\n" % (len(body), body))
+        return not wire.unsent
+
     async def _read(self) -> bool:
         if self.request.expects_continue and not self._has_continued and not self.has_begun:
             self._has_continued = True
