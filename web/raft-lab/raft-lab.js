@@ -24,6 +24,8 @@ const RUNNING = new Set(["ready", "degraded"]);
 const KEPT_MS = 90_000;
 /** The live ring moves in every second frame of a 60 Hz screen. Replays use every frame. */
 const LIVE_FRAME_MS = 20;
+/** The few messages of a calm cluster move in every third frame. */
+const CALM_FRAME_MS = 36;
 /** The logs and figures of a calm cluster are at most this old. */
 const CALM_SHOW_MS = 500;
 /** The live timeline moves about a pixel in this time. */
@@ -170,7 +172,7 @@ function frame(now_ms) {
   if (isCalm() && !isNewRound) ring.moveMessages(now_ms);
   else ring.step(rewind.model ?? model, now_ms);
   isNewRound = false;
-  if (ring.hasMessages) frames.request(LIVE_FRAME_MS);
+  if (ring.hasMessages) frames.request(isCalm() ? CALM_FRAME_MS : LIVE_FRAME_MS);
 }
 
 function isCalm() {

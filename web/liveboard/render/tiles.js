@@ -176,7 +176,9 @@ export class Tiles {
   /** @param {Layer} layer @param {Place[]} places @param {number} width @param {number} height */
   #request(layer, places, width, height) {
     const far = (/** @type {{left: number, top: number}} */ place) => Math.hypot(place.left + (SIDE - width) / 2, place.top + (SIDE - height) / 2);
-    for (const { name } of places.sort((one, other) => far(one) - far(other))) {
+    // The tiles that lack most come first, so that an arriving board grows in all of the view.
+    const need = (/** @type {Place} */ { name }) => (layer.tiles.get(name)?.image ? Number(layer.tiles.get(name)?.lacks.length) : Number.MAX_SAFE_INTEGER);
+    for (const { name } of places.sort((one, other) => need(other) - need(one) || far(one) - far(other))) {
       if (this.#jobs >= JOBS_MAX) return;
       const tile = layer.tiles.get(name) ?? { image: null, isDue: true, job: 0, since: [], lacks: [], usedAt: this.#frame };
       layer.tiles.set(name, tile);
