@@ -104,7 +104,7 @@ GATEWAY: Final = (
                     f"streams on time, of {streams}",
                     f"ours.{load}.on_time",
                     beside=(
-                        Beside("nginx", f"nginx.{load}.on_time", is_floor=True),
+                        Beside("nginx", f"nginx.{load}.on_time", is_floor=True, times=1),
                         release(f"release.{load}.on_time", times=None),
                     ),
                 )
