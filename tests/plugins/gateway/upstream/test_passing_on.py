@@ -212,3 +212,13 @@ async def test_the_request_log_has_the_chunks_of_a_body(tmp_path: Path) -> None:
             await client.read_rest()
         await until(lambda: captures)
         assert captures[0].body == client.body
+
+
+async def test_a_passed_chunk_postpones_the_next_comment_and_waits_for_one_under_way() -> None:
+    sent: list[bytes] = []
+    exchange = Exchange({"headers": []}, None, None, "chat", "r")
+    exchange.send_now, exchange.quiet_s = lambda data: not sent.append(data), 9.0
+    assert (exchange.frames_now([b"one"]), exchange.quiet_s) == ([], 0)
+    exchange.comment = trio.CancelScope(), trio.Event()
+    assert exchange.frames_now([b"two"]) == [b"two"]
+    assert sent == [b"one"]
