@@ -191,7 +191,8 @@ class Base(ABC):
             or last[3] != self.configuration_index
         ):
             status = self._status = Status(self.term, self.role, self.leader, self.configuration_index)
-        return Effects(persist, tuple(sends), restore, applied, answers, status)
+        # Every input ends here. `tuple.__new__` skips the Python function that `Effects(…)` calls.
+        return tuple.__new__(Effects, (persist, tuple(sends), restore, applied, answers, status))
 
     def _gather_held(self) -> None:
         """Let messages that promise something wait for the last unit under way; with none, all is durable already."""

@@ -39,15 +39,17 @@ def decode_entries(data: bytes, at: int) -> tuple[tuple[Entry, ...], int]:
     """The entries at `at`, and where they end. Raises Malformed."""
     count, at = _count(data, at)
     entries = []
+    # A follower decodes every entry of the log here. `tuple.__new__` skips the Python function that `Entry(…)` calls.
+    unpack, head_size, length, new = _ENTRY.unpack_from, _ENTRY.size, len(data), tuple.__new__
     for _ in range(count):
-        if at + _ENTRY.size > len(data):
+        start = at + head_size
+        if start > length:
             raise Malformed("entries are cut short")
-        index, term, kind, size = _ENTRY.unpack_from(data, at)
-        at += _ENTRY.size
-        if at + size > len(data):
+        index, term, kind, size = unpack(data, at)
+        at = start + size
+        if at > length:
             raise Malformed("an entry is cut short")
-        entries.append(Entry(index, term, kind, bytes(data[at : at + size])))
-        at += size
+        entries.append(new(Entry, (index, term, kind, bytes(data[start:at]))))
     return tuple(entries), at
 
 
@@ -71,15 +73,16 @@ def _encode_items(items: tuple[tuple[int, bytes], ...]) -> bytes:
 def _decode_items(data: bytes, at: int) -> tuple[tuple[tuple[int, bytes], ...], int]:
     count, at = _count(data, at)
     items = []
+    unpack, head_size, length = _ITEM.unpack_from, _ITEM.size, len(data)
     for _ in range(count):
-        if at + _ITEM.size > len(data):
+        start = at + head_size
+        if start > length:
             raise Malformed("items are cut short")
-        request, size = _ITEM.unpack_from(data, at)
-        at += _ITEM.size
-        if at + size > len(data):
+        request, size = unpack(data, at)
+        at = start + size
+        if at > length:
             raise Malformed("an item is cut short")
-        items.append((request, bytes(data[at : at + size])))
-        at += size
+        items.append((request, bytes(data[start:at])))
     return tuple(items), at
 
 
@@ -167,8 +170,9 @@ def encode(record: Input) -> bytes:
     if not tails:
         return head.pack(tag, *record)
     data = head.pack(tag, *record[:integers])
-    for place, (encoder, _) in enumerate(tails):
-        data += encoder(record[integers + place])
+    for encoder, _ in tails:
+        data += encoder(record[integers])
+        integers += 1
     return data
 
 

@@ -9,7 +9,8 @@ from typing import Final, Literal, NamedTuple
 Kind = Literal["put", "append", "delete", "swap", "get"]
 KINDS: Final[tuple[Kind, ...]] = ("put", "append", "delete", "swap", "get")
 
-_HEAD: Final = struct.Struct("<BHI")
+HEAD: Final = struct.Struct("<BHI")
+"""A command begins with its kind, and with the sizes of its key and its value."""
 
 OK: Final = b"+"
 MISSING: Final = b"-"
@@ -31,19 +32,19 @@ class Operation(NamedTuple):
 def encode_operation(operation: Operation) -> bytes:
     """The bytes for a command."""
     kind, key, value, expected = operation
-    return _HEAD.pack(KINDS.index(kind), len(key), len(value)) + key + value + expected
+    return HEAD.pack(KINDS.index(kind), len(key), len(value)) + key + value + expected
 
 
 def decode_operation(data: bytes) -> Operation | None:
     """The operation in a command; None for bytes that hold none, which every node then answers with `BAD` alike."""
-    if len(data) < _HEAD.size:
+    if len(data) < HEAD.size:
         return None
-    kind, key_size, value_size = _HEAD.unpack_from(data)
-    end = _HEAD.size + key_size + value_size
+    kind, key_size, value_size = HEAD.unpack_from(data)
+    end = HEAD.size + key_size + value_size
     if kind >= len(KINDS) or end > len(data):
         return None
-    middle = _HEAD.size + key_size
-    return Operation(KINDS[kind], data[_HEAD.size : middle], data[middle:end], data[end:])
+    middle = HEAD.size + key_size
+    return Operation(KINDS[kind], data[HEAD.size : middle], data[middle:end], data[end:])
 
 
 class KeyValue:
@@ -90,7 +91,7 @@ class KeyValue:
         parts = []
         for key in sorted(self.values):
             value = self.values[key]
-            parts += [_HEAD.pack(0, len(key), len(value)), key, value]
+            parts += [HEAD.pack(0, len(key), len(value)), key, value]
         return b"".join(parts)
 
     def restore(self, data: bytes) -> None:
@@ -98,10 +99,10 @@ class KeyValue:
         values = {}
         at = 0
         while at < len(data):
-            if at + _HEAD.size > len(data):
+            if at + HEAD.size > len(data):
                 raise ValueError("a snapshot of the store is cut short")
-            _, key_size, value_size = _HEAD.unpack_from(data, at)
-            at += _HEAD.size
+            _, key_size, value_size = HEAD.unpack_from(data, at)
+            at += HEAD.size
             end = at + key_size + value_size
             if end > len(data):
                 raise ValueError("a snapshot of the store is cut short")

@@ -253,12 +253,8 @@ class Leader(Reads, Membership):
             self._refuse("overloaded", ids)
             return
         self._uncommitted_bytes += size
-        log = self.log
-        first = index = log.last_index + 1
-        term = self.term
-        for _, data in event.items:
-            log.append(Entry(index, term, COMMAND, data))
-            index += 1
+        first, term = self.log.last_index + 1, self.term
+        self.log.extend([Entry(index, term, COMMAND, item[1]) for index, item in enumerate(event.items, first)])
         self._answers.append(Accepted(first, term, ids))
         self._broadcast()
 

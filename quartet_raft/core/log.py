@@ -5,6 +5,7 @@ a snapshot or 0; `durable` never counts an entry that was replaced after it was 
 """
 
 from collections import deque
+from collections.abc import Sequence
 
 from quartet_raft.core.messages import Entry
 
@@ -76,6 +77,13 @@ class Log:
         self.last_index = entry.index
         self.last_term = entry.term
 
+    def extend(self, entries: Sequence[Entry]) -> None:
+        """Append several entries at once."""
+        if entries:
+            self._entries += entries
+            self.unwritten_from = self.unwritten_from or entries[0].index
+            self.last_index, self.last_term = entries[-1][:2]
+
     def merge(self, entries: tuple[Entry, ...]) -> int:
         """Take a leader's entries, which follow one that matched; only a real conflict removes anything.
 
@@ -85,13 +93,11 @@ class Log:
         for place, entry in enumerate(entries):
             index = entry.index
             if index > self.last_index:
-                for later in entries[place:] if place else entries:
-                    self.append(later)
+                self.extend(entries[place:])
                 return index
             if self.term_at(index) != entry.term:
                 self.truncate(index)
-                for later in entries[place:]:
-                    self.append(later)
+                self.extend(entries[place:])
                 return index
         return 0
 

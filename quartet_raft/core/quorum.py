@@ -14,7 +14,7 @@ def majority_index(voters: tuple[int, ...], value: Callable[[int], int]) -> int:
     """
     if not voters:
         return 1 << 62
-    return sorted([value(voter) for voter in voters])[(len(voters) - 1) >> 1]
+    return sorted(map(value, voters))[(len(voters) - 1) >> 1]
 
 
 def joint_index(incoming: tuple[int, ...], outgoing: tuple[int, ...], value: Callable[[int], int]) -> int:

@@ -1,6 +1,7 @@
 """A log that knows the size of any range of its entries without adding them up."""
 
 from bisect import bisect_left
+from collections.abc import Sequence
 from itertools import accumulate
 
 from quartet_raft.core.log import Log
@@ -32,6 +33,11 @@ class SizedLog(Log):
         """Append one entry."""
         Log.append(self, entry)
         self._totals.append(self._totals[-1] + len(entry.data))
+
+    def extend(self, entries: Sequence[Entry]) -> None:
+        """Append several entries at once."""
+        Log.extend(self, entries)
+        self._totals += accumulate([len(entry.data) for entry in entries], initial=self._totals.pop())
 
     def truncate(self, first: int) -> None:
         """Remove the entries from `first` on."""

@@ -235,8 +235,9 @@ class _ClientConnection:
         if self._is_over:
             return
         data = value.encode() if isinstance(value, str) else value
+        if not self._answers:
+            self._wake.set()
         self._answers.append(Told(tag, outcome, index, number_of(leader), data))
-        self._wake.set()
 
     async def _write(self) -> None:
         while True:

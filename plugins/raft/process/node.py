@@ -42,7 +42,7 @@ class NodeProcess(Replica):
         self._store = Store()
         self._feed = Feed(self._store)
         super().__init__(options, self._store, log)
-        self._feed.index = lambda: self.machine.applied_index
+        self._store.index = self._feed.index = lambda: self.machine.applied_index
         self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for)
         self._gateway: ASGIApp = serve_starting
 

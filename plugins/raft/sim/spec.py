@@ -63,7 +63,7 @@ class Spec:
         self.servers: dict[int, Server] = {}
         self.committed = Terms()
         """Terms of the entries that somebody committed, by index from 1."""
-        self.actions: list[Action] = []
+        self._actions: list[tuple[str, int, int]] = []
 
     @classmethod
     def joined(cls, nodes: Iterable[Node], committed: Terms | None = None) -> "Spec":
@@ -86,7 +86,7 @@ class Spec:
     def started(self, number: int, node: Node, entries: Sequence[Entry]) -> None:
         """A node starts from its disk, which holds these entries: Init, or Restart(i)."""
         known = self.servers.get(number)
-        self.actions = [Action("Restart" if known else "Init", number)]
+        self._actions = [("Restart" if known else "Init", number, 0)]
         server = self.servers[number] = Server()
         index = node.snapshot.index
         if index > len(self.committed):
@@ -118,12 +118,13 @@ class Spec:
     def step(self, number: int, event: Input, node: Node) -> None:
         """A node took `event` and is now as `node` says. Raises Violation when no actions explain that."""
         server = self.servers[number]
-        self.actions = []
+        self._actions = []
         kind = type(event)
-        if kind in _MESSAGES and isinstance(node, ResponsiveNode) and node.contradiction is not None:
-            self._did("DropMessage", number)
-        elif kind in _MESSAGES:
-            self._receive(number, server, event, node)  # type: ignore[arg-type]
+        if kind in _MESSAGES:
+            if isinstance(node, ResponsiveNode) and node.contradiction is not None:
+                self._did("DropMessage", number)
+            else:
+                self._receive(number, server, event, node)  # type: ignore[arg-type]
         elif kind is Persisted and server.state == CANDIDATE and server.term == node.term:
             server.granted[number] = True
         if node.term == server.term + 1 and node.vote == number and node.role >= Role.CANDIDATE:
@@ -200,16 +201,19 @@ class Spec:
         if prev < server.commit:
             self._did("DropMessage", number, message.sender)
             return
-        if prev > len(log) or log.at(prev) != message.prev_term:
+        last = len(log)
+        if prev > last or log.at(prev) != message.prev_term:
             self._did("RejectAppendEntriesRequest", number, message.sender)
             return
         for entry in message.entries:
-            if entry.index <= len(log) and log.at(entry.index) != entry.term:
+            if entry.index <= last and log.at(entry.index) != entry.term:
                 self._did("ConflictAppendEntriesRequest", number, message.sender)
                 if entry.index <= server.commit:
                     self._deny(number, f"it removes entry {entry.index}, which is committed")
                 server.truncate(entry.index - 1)
-            if entry.index == len(log) + 1:
+                last = len(log)
+            if entry.index == last + 1:
+                last += 1
                 self._did("NoConflictAppendEntriesRequest", number, message.sender)
                 log.append(entry.term)
                 if entry.kind == CONFIGURATION:
@@ -305,21 +309,26 @@ class Spec:
 
     def _compare(self, number: int, server: Server, node: Node) -> None:
         """The specification's state must be the node's."""
-        log = node.log
+        log, terms = node.log, server.log
         if (
             server.term != node.term
             or server.vote != node.vote
             or server.state != STATES[node.role]
             or server.commit != node.commit_index
-            or len(server.log) != log.last_index
-            or server.log.last != log.last_term
+            or terms.start + len(terms.items) != log.last_index
+            or terms.last != log.last_term
         ):
             spec = (server.term, server.vote, server.state, server.commit, len(server.log), server.log.last)
             mine = (node.term, node.vote, node.role.name, node.commit_index, log.last_index, log.last_term)
             self._deny(number, f"(term, vote, state, commit, last index, last term) is {mine}, allowed is {spec}")
 
+    @property
+    def actions(self) -> list[Action]:
+        """The actions of the last step."""
+        return [Action(*action) for action in self._actions]
+
     def _did(self, name: str, node: int, other: int = 0) -> None:
-        self.actions.append(Action(name, node, other))
+        self._actions.append((name, node, other))
 
     def _deny(self, number: int, why: str) -> None:
         done = ", ".join(action.name for action in self.actions) or "nothing"

@@ -65,34 +65,41 @@ class History:
     def add(self, change: Change) -> None:
         """Keep a change."""
         self._changes.append(change)
-        self.size_bytes += _size_of(change)
+        self.size_bytes += CHANGE_OVERHEAD_BYTES + len(change[2]) + len(change[3]) + len(change[4])
 
     def trim(self, bytes_max: int) -> None:
         """Forget the oldest changes beyond a size. The latest revision stays whole, for the watchers that wait."""
-        while self.size_bytes > bytes_max:
-            revision = self._changes[self._first][0]
-            if not revision:
-                self._forget_oldest()  # Changes from before the upgrade have no revision.
-            elif revision < self._changes[-1][0]:
-                self.compact(revision + 1)
-            else:
-                return
+        changes, first, size_bytes = self._changes, self._first, self.size_bytes
+        while size_bytes > bytes_max:
+            # Changes from before the upgrade have no revision, and go one by one.
+            revision = changes[first][0]
+            if revision:
+                if revision >= changes[-1][0]:
+                    break
+                self.compacted = revision + 1
+            while True:
+                size_bytes -= _size_of(changes[first])
+                first += 1
+                if not revision or changes[first][0] != revision:
+                    break
+        self._forget_before(first, size_bytes)
 
     def compact(self, revision: int) -> None:
         """Forget the changes before a revision."""
-        while self.size_bytes and self._changes[self._first][0] < revision:
-            self._forget_oldest()
+        first = self._place_of(revision)
+        self._forget_before(first, self.size_bytes - sum(map(_size_of, self._changes[self._first : first])))
         self.compacted = revision
 
-    def _forget_oldest(self) -> None:
+    def _forget_before(self, first: int, size_bytes: int) -> None:
+        """Forget the changes before a place in the list. The others have `size_bytes`."""
         changes = self._changes
-        oldest, changes[self._first] = changes[self._first], _FORGOTTEN
-        self._first += 1
-        self.forgotten_index = oldest[1]
-        self.size_bytes -= _size_of(oldest)
-        if 2 * self._first > len(changes):
-            del changes[: self._first]
-            self._first = 0
+        if first > self._first:
+            self.forgotten_index = changes[first - 1][1]
+            changes[self._first : first] = [_FORGOTTEN] * (first - self._first)
+            self._first, self.size_bytes = first, size_bytes
+            if 2 * first > len(changes):
+                del changes[:first]
+                self._first = 0
 
     def _place_of(self, revision: int) -> int:
         return bisect_left(self._changes, revision, self._first, key=lambda change: change[0])

@@ -156,6 +156,10 @@ class Keyspace:
         names = takewhile(lambda name: name.startswith(owner), (name for name, _ in self._attached.items_from(owner)))
         return [name[len(owner) :] for name in names]
 
+    def has_room_for(self, size_bytes: int) -> bool:
+        """Whether one more key surely fits, whose name and value have this size together."""
+        return self._key_bytes + self.timers.size_bytes + KEY_OVERHEAD_BYTES + size_bytes <= self.limits.quota_bytes
+
     def must_fit(self, writes: Mapping[bytes, bytes | None], more_bytes: int = 0) -> None:
         """Raise StoreError if these writes (None deletes) make the store grow, and it then exceeds its quota."""
         growth = more_bytes
@@ -173,25 +177,37 @@ class Keyspace:
     def put(self, key: bytes, value: bytes, lease: int = 0) -> None:
         """Set a key. It loses the lease or lifetime that it had."""
         before = self.values.get(key) or b""
-        if not self.revision:
-            stamp = OLD_STAMP
+        revision = self.revision and self.revision + 1
+        if not revision:
+            after = OLD_STAMP + value
         elif before:
             created, _, version, _ = STAMP.unpack_from(before)
-            stamp = STAMP.pack(created, self.revision + 1, version + 1, lease)
+            after = STAMP.pack(created, revision, version + 1, lease) + value
         else:
-            stamp = STAMP.pack(self.revision + 1, self.revision + 1, 1, lease)
-        after = stamp + value
-        self._release(key, before)
-        self.load(key, after, lease)
-        self._note(key, after, before, value)
+            after = STAMP.pack(revision, revision, 1, lease) + value
+        if before and self.timers.size_bytes:
+            self._detach(key, before)
+        if lease:
+            self._attached.put(lease_owner(lease) + key, b"")
+        self.values.put(key, after)
+        self._key_bytes += len(after) - len(before) if before else _key_bytes(key, after)
+        self._is_dirty = revision > 0
+        self.history.add((revision, self.index(), key, after, before))
+        if self.listener is not None:
+            self.listener.changed(key, value)
 
     def delete(self, key: bytes) -> bool:
         """Delete a key. Says whether it was there."""
         before = self.values.pop(key)
         if before is None:
             return False
-        self._release(key, before)
-        self._note(key, b"", before, None)
+        if self.timers.size_bytes:
+            self._detach(key, before)
+        self._key_bytes -= _key_bytes(key, before)
+        self._is_dirty = self.revision > 0
+        self.history.add((self.written_revision, self.index(), key, b"", before))
+        if self.listener is not None:
+            self.listener.changed(key, None)
         return True
 
     def load(self, key: bytes, stamped: bytes, lease: int) -> None:
@@ -201,19 +217,12 @@ class Keyspace:
         if lease:
             self._attached.put(lease_owner(lease) + key, b"")
 
-    def _release(self, key: bytes, before: bytes) -> None:
-        self._key_bytes -= _key_bytes(key, before)
-        if before and self.timers.size_bytes:
-            if lease := STAMP.unpack_from(before)[3]:
-                self._attached.pop(lease_owner(lease) + key)
-            else:
-                self.timers.cancel(KEY_OWNER + key)
-
-    def _note(self, key: bytes, after: bytes, before: bytes, value: bytes | None) -> None:
-        self._is_dirty = self.revision > 0
-        self.history.add((self.written_revision, self.index(), key, after, before))
-        if self.listener is not None:
-            self.listener.changed(key, value)
+    def _detach(self, key: bytes, before: bytes) -> None:
+        """Take a key's lease or lifetime away."""
+        if lease := STAMP.unpack_from(before)[3]:
+            self._attached.pop(lease_owner(lease) + key)
+        else:
+            self.timers.cancel(KEY_OWNER + key)
 
     def end(self, owner: bytes) -> int:
         """End a lease with its keys, or a key with a lifetime, in a revision of its own. Returns the number of keys."""

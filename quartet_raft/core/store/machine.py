@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from quartet_raft.core.kv import BAD, MISMATCH, MISSING, OK, Operation, decode_operation
+from quartet_raft.core.kv import BAD, HEAD, KINDS, MISMATCH, MISSING, OK, Operation, decode_operation
 from quartet_raft.core.store import leases, snapshots, transactions
 from quartet_raft.core.store.changes import CHANGES, TIMED_CHANGES, Changes, decode_changes
 from quartet_raft.core.store.checks import TTL_MS_MAX, check, is_read
@@ -17,6 +17,7 @@ from quartet_raft.core.store.timers import timer_bytes
 FULL: Final = b"#"
 REFUSED: Final = b"~"
 """Results beside those of `kv`: the store is at its quota, or it refused a request for another reason."""
+_PUT: Final = KINDS.index("put")
 
 
 class Store(Keyspace):
@@ -69,6 +70,14 @@ class Store(Keyspace):
     def apply(self, command: bytes) -> bytes:
         """Execute the command and return its result, as in `kv`."""
         kind = command[0] if command else -1
+        if kind == _PUT and len(command) >= HEAD.size:
+            # Most commands are puts that fit. They skip the records of the general way below.
+            _, key_size, value_size = HEAD.unpack_from(command)
+            middle = HEAD.size + key_size
+            if middle + value_size <= len(command) and self.has_room_for(key_size + value_size):
+                self.put(command[HEAD.size : middle], command[middle : middle + value_size])
+                self.commit()
+                return OK
         if kind == REQUEST:
             return self._request(command)
         try:

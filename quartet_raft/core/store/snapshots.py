@@ -10,6 +10,7 @@ lengths of its name and its body (4 bytes each), its name and its body.
 import struct
 from collections import deque
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import Final
 
 from quartet_raft.core.blocks import Block
@@ -45,7 +46,7 @@ def freeze(keys: Keyspace) -> Iterator[bytes]:
     forgotten_index = max(history.forgotten_index, keys.upgrade_index)
     clock = (keys.timers.clock_ms, keys.timers.advances, keys.timers.renewals)
     head = _HEAD.pack(keys.revision, keys.upgrade_index, history.compacted, forgotten_index, *keys.limits, *clock)
-    return _chunks(MAGIC + head, _ITEM, _items(timers, values, history.all_from(0)))
+    return chain(_chunks(MAGIC + head, _ITEM, _items(timers, values)), _history_chunks(history.all_from(0)))
 
 
 def _items_in(frozen: tuple[Block, ...]) -> Iterator[tuple[bytes, bytes]]:
@@ -63,17 +64,30 @@ def _old_items(timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[byt
         yield 0, key, stamped[STAMP.size :]
 
 
-def _items(
-    timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]], changes: list[Change]
-) -> Iterator[Item]:
+def _items(timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]]) -> Iterator[Item]:
     for owner, timer in timers:
         yield _TIMER, owner, timer
     for key, stamped in values:
         yield _KEY, key, stamped
+
+
+def _history_chunks(changes: list[Change]) -> Iterator[bytes]:
+    """The history in parts. Each snapshot repeats all of it, so its items are written in one loop."""
+    pack_item, pack_change, head_bytes = _ITEM.pack, _CHANGE.pack, _CHANGE.size
     changes.reverse()
     while changes:
-        revision, index, key, after, before = changes.pop()
-        yield _HISTORY, key, _CHANGE.pack(revision, index, len(after)) + after + before
+        parts: list[bytes] = []
+        size = 0
+        for _ in range(min(len(changes), CHUNK_KEYS)):
+            revision, index, key, after, before = changes.pop()
+            key_size, after_size = len(key), len(after)
+            body_size = head_bytes + after_size + len(before)
+            parts += (pack_item(_HISTORY, key_size, body_size), key, pack_change(revision, index, after_size))
+            parts += (after, before)
+            size += key_size + body_size
+            if size >= CHUNK_BYTES:
+                break
+        yield b"".join(parts)
 
 
 def _chunks(first: bytes, head: struct.Struct, items: Iterator[Item]) -> Iterator[bytes]:

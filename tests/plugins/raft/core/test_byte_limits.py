@@ -37,6 +37,9 @@ def test_sizes_equal_the_sums_after_any_changes() -> None:
             log.truncate(index + 1)
         elif choice < 0.11:
             log.reset(index + 5, 1)
+        elif choice < 0.3:
+            indexes = range(log.last_index + 1, log.last_index + rng.randint(1, 4))
+            log.extend([Entry(at, 1, COMMAND, bytes(rng.randrange(9))) for at in indexes])
         else:
             log.append(Entry(log.last_index + 1, 1, COMMAND, bytes(rng.randrange(9))))
         sizes = {entry.index: len(entry.data) for entry in log.between(log.start_index + 1, log.last_index)}
