@@ -82,7 +82,7 @@ soak-cluster: setup
 autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
-## bench: run every benchmark (about half an hour on an idle machine), report in docs/benchmarks.md and on /benchmarks
+## bench: run every benchmark (about 40 minutes on an idle machine), report in docs/benchmarks.md and on /benchmarks
 bench: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd

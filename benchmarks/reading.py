@@ -94,7 +94,11 @@ def _targets(measure: Measure, result: Result) -> Iterator[Target]:
 
 
 def _ratio_target(words: str, bound: float, ratio: float | None, baseline: str) -> Target:
-    return _target(words, bound, ratio, f"{ratio_text(bound)} {baseline}", ratio_text(ratio))
+    reached = ratio_text(ratio)
+    if reached == ratio_text(bound) and ratio != bound:
+        # Rounding would hide on which side of the bound the ratio is.
+        return _target(words, bound, ratio, f"{bound:.3f}× {baseline}", f"{ratio:.3f}×")
+    return _target(words, bound, ratio, f"{ratio_text(bound)} {baseline}", reached)
 
 
 def _target(words: str, bound: float, value: float | None, bound_text: str, reached: str) -> Target:

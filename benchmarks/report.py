@@ -18,6 +18,8 @@ beside them. `python -m benchmarks --only NAME` measures one again, and leaves t
 - Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the ratios
   of the rounds. A ratio can therefore differ a little from the quotient of the two figures. A ratio without a number of
   rounds compares two single figures of the same run.
+- A shared machine changes its speed within seconds. Here, the same code on both sides has given ratios as far from 1 as
+  0.87, so measure a narrow miss again before you look for its cause.
 - Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
 - The first lines of each module in `benchmarks/` say what it does.
 """

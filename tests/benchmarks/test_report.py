@@ -67,6 +67,13 @@ def test_the_report_in_the_repository_is_made_of_the_measurements_beside_it() ->
     assert page.read_text(encoding="utf-8") == markdown(parse_measurements(data.read_text(encoding="utf-8"), data))
 
 
+def test_the_run_in_the_repository_is_whole_and_has_judged_every_target() -> None:
+    data = ROOT / REPORTS[1]
+    found = parse_measurements(data.read_text(encoding="utf-8"), data)
+    assert [(each.name, each.error) for each in found.benchmarks] == [(entry.name, "") for entry in CATALOGUE]
+    assert [result.label for _, result, target in found.targets if target.is_met is None] == []
+
+
 def test_a_run_whose_load_was_not_kept_says_so() -> None:
     found = measured({"requests_per_s": 1.0})
     kept = found.model_copy(

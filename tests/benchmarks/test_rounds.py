@@ -72,6 +72,12 @@ def test_a_target_beside_one_contestant_is_judged_in_the_right_direction(is_less
     assert [each.is_met for each in result_of(measure, {"ours": ours}).targets] == [None]
 
 
+def test_a_narrow_miss_shows_enough_digits_to_be_seen():
+    measure = Measure("rate", "ours", beside=(Beside("other", "other", times=1 / 1.1),))
+    (target,) = result_of(measure, {"ours": 906, "other": 1000}).targets
+    assert (target.text, target.reached, target.is_met) == ("at least 0.909× as good as other", "0.906×", False)
+
+
 def test_a_round_that_measured_zero_counts_as_a_large_ratio():
     assert paired_ratio([1, 2, 3], [0, 1, 1]) == 3
     assert paired_ratio([1, 2, 3], [0, 0, 1]) is None
