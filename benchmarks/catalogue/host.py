@@ -86,8 +86,8 @@ HOST: Final = (
                     f"native{case}_rps",
                     "per second",
                     beside=(
-                        Beside("granian", f"granian{case}_rps", times=1.2),
                         Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps", times=1.2),
+                        Beside("granian", f"granian{case}_rps", times=1.2),
                         Beside("hypercorn", f"hypercorn{case}_rps"),
                         release(f"release{case}_rps"),
                     ),
