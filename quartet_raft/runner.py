@@ -5,7 +5,7 @@ in which they were fed (hashicorp/raft #695 is what comes of two). The runner's 
 queued. The disk and the network call it directly, which saves each step of a commit a turn of the loop.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final, Protocol
 
 import trio
@@ -245,6 +245,12 @@ class NodeRunner:
     def submit(self, command: bytes, sink: Sink, tag: int) -> None:
         """Submit a command; `sink` is notified once. Commands pending at the same time are batched."""
         self._queue(command, sink, tag)
+        self._wake()
+
+    def submit_all(self, commands: Iterable[tuple[int, bytes]], sink: Sink) -> None:
+        """`submit` for each pair of a tag and a command."""
+        for tag, command in commands:
+            self._queue(command, sink, tag)
         self._wake()
 
     def _queue(self, command: bytes, sink: Sink, tag: int) -> None:

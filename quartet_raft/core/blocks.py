@@ -40,7 +40,7 @@ class Blocks:
     def put(self, key: bytes, value: bytes) -> None:
         """Set a key."""
         place = bisect_right(self._firsts, key) - 1
-        block = self._own(place)
+        block = self._blocks[place] if self._epochs[place] == self._epoch else self._own(place)
         size = len(block)
         block[key] = value
         if len(block) != size:

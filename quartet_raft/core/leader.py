@@ -254,7 +254,8 @@ class Leader(Reads, Membership):
             return
         self._uncommitted_bytes += size
         first, term = self.log.last_index + 1, self.term
-        self.log.extend([Entry(index, term, COMMAND, item[1]) for index, item in enumerate(event.items, first)])
+        new = tuple.__new__  # It skips the Python function that `Entry(…)` calls.
+        self.log.extend([new(Entry, (at, term, COMMAND, item[1])) for at, item in enumerate(event.items, first)])
         self._answers.append(Accepted(first, term, ids))
         self._broadcast()
 

@@ -80,11 +80,11 @@ class Sessions:
         data = entry.data
         if entry.kind != COMMAND:
             return b""
-        if len(data) < _COMMAND.size:
+        if len(data) < COMMAND_HEAD_BYTES:
             return EXPIRED
         client, sequence = _COMMAND.unpack_from(data)
         if client == -1:
-            return self._apply_command(data[_COMMAND.size :])
+            return self._apply_command(data[COMMAND_HEAD_BYTES:])
         clients = self.clients
         if client == 0:
             clients[entry.index] = (0, b"")
@@ -95,7 +95,7 @@ class Sessions:
         if last is None:
             return EXPIRED
         if sequence > last[0]:
-            last = (sequence, self._apply_command(data[_COMMAND.size :]))
+            last = (sequence, self._apply_command(data[COMMAND_HEAD_BYTES:]))
             result = last[1]
         else:
             result = last[1] if sequence == last[0] else STALE

@@ -227,8 +227,7 @@ class _ClientConnection:
                 self.finish(tag, Outcome.REFUSED, 0, "no-leader", 0)
             return
         self._unanswered += len(request)
-        for tag, command in request:
-            runner.submit(command, self.finish, tag)
+        runner.submit_all(request, self.finish)
 
     def finish(self, tag: int, outcome: Outcome, index: int, value: bytes | Reason, leader: int) -> None:
         """A request has its answer (`requests.Sink`)."""
@@ -237,7 +236,8 @@ class _ClientConnection:
         data = value.encode() if isinstance(value, str) else value
         if not self._answers:
             self._wake.set()
-        self._answers.append(Told(tag, outcome, index, number_of(leader), data))
+        # `tuple.__new__` skips the Python function that `Told(…)` calls.
+        self._answers.append(tuple.__new__(Told, (tag, outcome, index, leader and number_of(leader), data)))
 
     async def _write(self) -> None:
         while True:

@@ -49,7 +49,8 @@ class Feed:
         if self._store is None:
             self._history.add((0, self.index(), key, b"" if value is None else OLD_STAMP + value, b""))
             self._history.trim(KEPT_BYTES_MAX)
-        self._wake()
+        if self._woken is not None:
+            self._wake()
 
     def replaced(self) -> None:
         """A snapshot took the place of the store."""

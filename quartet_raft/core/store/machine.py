@@ -18,6 +18,7 @@ FULL: Final = b"#"
 REFUSED: Final = b"~"
 """Results beside those of `kv`: the store is at its quota, or it refused a request for another reason."""
 _PUT: Final = KINDS.index("put")
+_HEAD_BYTES: Final = HEAD.size
 
 
 class Store(Keyspace):
@@ -70,12 +71,13 @@ class Store(Keyspace):
     def apply(self, command: bytes) -> bytes:
         """Execute the command and return its result, as in `kv`."""
         kind = command[0] if command else -1
-        if kind == _PUT and len(command) >= HEAD.size:
+        if kind == _PUT and len(command) >= _HEAD_BYTES:
             # Most commands are puts that fit. They skip the records of the general way below.
             _, key_size, value_size = HEAD.unpack_from(command)
-            middle = HEAD.size + key_size
-            if middle + value_size <= len(command) and self.has_room_for(key_size + value_size):
-                self.put(command[HEAD.size : middle], command[middle : middle + value_size])
+            middle = _HEAD_BYTES + key_size
+            end = middle + value_size
+            if end <= len(command) and self.has_room_for(end - _HEAD_BYTES):
+                self.put(command[_HEAD_BYTES:middle], command[middle:end])
                 self.commit()
                 return OK
         if kind == REQUEST:
