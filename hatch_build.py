@@ -75,7 +75,7 @@ def short_names(root: Path) -> list[str]:
     """The modules and packages directly in `host` and `plugins`, today and in earlier releases."""
     today = [module.name for top in MOVED for module in pkgutil.iter_modules([str(root / top)], f"{top}.")]
     earlier = [name for name in runpy.run_path(str(root / "quartet" / "moved.py"))["MOVED"] if name.count(".") == 1]
-    return sorted([*today, *earlier])
+    return sorted({*today, *earlier})
 
 
 def with_long_names(source: str) -> str:

@@ -8,14 +8,14 @@ of its own. So a finder takes over every import below a package that was importe
 """
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib import import_module
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
 from importlib.util import find_spec, module_from_spec
 from pathlib import Path
 from types import CodeType, ModuleType
-from typing import Final
+from typing import Any, Final
 
 from quartet.moved import MOVED
 
@@ -59,11 +59,26 @@ def find_second_name(fullname: str) -> ModuleSpec | None:
     if not fullname.startswith(_WATCHED) or parent not in sys.modules:
         return None
     name = f"{sys.modules[parent].__name__}.{child}"
-    name = _MOVED.get(name, name)
+    if name != fullname:
+        # The module may have left its package before or while the package moved.
+        name = _MOVED.get(_PREFIX + fullname.removeprefix(_PREFIX), name)
+    if not _is_package(name):
+        name = _MOVED.get(name, name)
     if name == fullname or (real := find_spec(name)) is None:
         return None
     is_package = real.submodule_search_locations is not None
     return ModuleSpec(fullname, _Loader(real), origin=real.origin, is_package=is_package)
+
+
+def former_names(package: str) -> Callable[[str], Any]:
+    """Return the `__getattr__` for a package that was one module in a release. It finds the names of that module."""
+
+    def look_up(name: str) -> Any:
+        if name.startswith("__") or PathFinder.find_spec(f"{package}.{name}", sys.modules[package].__path__):
+            raise AttributeError(f"module {package!r} has no attribute {name!r}")
+        return getattr(import_module(_MOVED[package]), name)
+
+    return look_up
 
 
 def for_short_name(name: str) -> ModuleType:
@@ -77,6 +92,12 @@ def for_short_name(name: str) -> ModuleType:
         return module_from_spec(own)
     install()
     return _import_as(_PREFIX + name, name)
+
+
+def _is_package(name: str) -> bool:
+    """Whether a module of an earlier release has become a package of the same name."""
+    root = _HERE if _PREFIX else _HERE.parent
+    return name in _MOVED and root.joinpath(*name.removeprefix(_PREFIX).split("."), "__init__.py").is_file()
 
 
 def _import_as(real_name: str, second_name: str) -> ModuleType:

@@ -1,7 +1,8 @@
 """The modules of earlier releases that have another name now. `aliases` imports them under the earlier name.
 
 A module of a moved package is listed only if its own name changed too. A module that was split or merged is listed with
-the module that took over its main job.
+the module that took over its main job. If a package has taken a module's name, its `__init__.py` calls
+`aliases.former_names`.
 """
 
 from typing import Final
