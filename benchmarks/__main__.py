@@ -17,8 +17,8 @@ from benchmarks.machine import REPORTS, ROOT, machine, versions
 from benchmarks.reading import results_of
 from benchmarks.report import markdown
 from benchmarks.running import LOGS, run
-from host.errors import HostError
-from host.measurements import Benchmark, Measurements, figure_text, parse_measurements
+from host.base.errors import HostError
+from host.site.measurements import Benchmark, Measurements, figure_text, parse_measurements
 
 
 def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool, folder: Path) -> bool:

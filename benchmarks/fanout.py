@@ -47,8 +47,8 @@ def serve_native() -> None:
     import trio
 
     from host.api import WebSocket, WebSocketFrame
-    from host.http.engine import bind, engine_named
-    from host.http.limits import Limits
+    from host.http.server.engine import bind, engine_named
+    from host.http.server.limits import Limits
 
     sockets: set[WebSocket] = set()
 

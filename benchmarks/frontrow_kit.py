@@ -10,11 +10,11 @@ import trio
 
 from host.api import PluginContext, Router, open_client
 from host.context import Lent
-from host.process import spare_the_collector
 from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
 from host.services.postgres import Postgres
 from host.services.redis import Redis
+from host.system.process import spare_the_collector
 from plugins import frontrow
 from plugins.frontrow.service import FrontRow, open_front_row
 from plugins.frontrow.settings import Settings

@@ -31,8 +31,8 @@ from benchmarks.gateway_floors import Call
 from benchmarks.gateway_kill import percentile
 from benchmarks.http_load import post
 from benchmarks.rounds import Rounds
-from host.http.engine import bind
-from host.http.serve import serve
+from host.http.server.engine import bind
+from host.http.server.serve import serve
 from host.testing_servers import embedded_servers
 from tests.plugins.gateway.cancel_matrix import Left, cells, open_matrix
 

@@ -16,8 +16,8 @@ import trio
 
 from benchmarks.http_peer import BODY
 from host.api import TrioTransport, read_body
-from host.http.engine import bind, engine_named
-from host.http.limits import Limits
+from host.http.server.engine import bind, engine_named
+from host.http.server.limits import Limits
 
 KINDS = ("answer", "call")
 

@@ -32,10 +32,10 @@ def serve_native(files: Files, workers: int) -> None:
     """Quartet's own engine."""
     import trio
 
-    from host.http.accept_balance import AcceptBalance
-    from host.http.certificates import TLS
-    from host.http.engine import bind, engine_named
-    from host.http.limits import Limits
+    from host.http.server.accept_balance import AcceptBalance
+    from host.http.server.certificates import TLS
+    from host.http.server.engine import bind, engine_named
+    from host.http.server.limits import Limits
 
     sockets = bind("127.0.0.1", 0)
     print(sockets[0].getsockname()[1], flush=True)

@@ -13,10 +13,10 @@ from typing import Final
 
 from benchmarks.fanout import PEERS
 from benchmarks.gateway_rivals import FOLDER
-from host.errors import HostError
-from host.measurements import Machine
+from host.base.errors import HostError
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
+from host.site.measurements import Machine
 from tests.plugins.raft.clients.installed import ETCD
 
 ROOT: Final = Path(__file__).parents[1]

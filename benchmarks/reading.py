@@ -5,7 +5,7 @@ from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
 from benchmarks.rounds import paired_ratio, rounds_at
-from host.measurements import Against, Result, Target, figure_text, ratio_text
+from host.site.measurements import Against, Result, Target, figure_text, ratio_text
 
 
 def results_of(entry: Entry, output: Mapping[str, Any]) -> tuple[list[Result], list[str]]:

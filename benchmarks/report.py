@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from host.measurements import SYSTEMS, Against, Benchmark, Measurements, Result, figure_text, ratio_text
+from host.site.measurements import SYSTEMS, Against, Benchmark, Measurements, Result, figure_text, ratio_text
 
 _HEAD: Final = """# Benchmarks
 

@@ -17,7 +17,7 @@ from typing import Any, Final
 from benchmarks.catalogue import Entry
 from benchmarks.machine import ROOT, busy_share, commit
 from benchmarks.reading import results_of
-from host.measurements import Benchmark
+from host.site.measurements import Benchmark
 
 LOGS: Final = ROOT / ".cache" / "benchmarks"
 """What each has printed."""

@@ -49,8 +49,8 @@ def serve() -> None:
 
     import trio
 
-    from host.http.engine import bind, engine_named
-    from host.http.limits import Limits
+    from host.http.server.engine import bind, engine_named
+    from host.http.server.limits import Limits
 
     engine = engine_named("native")
     ended: dict[str, float] = {}

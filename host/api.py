@@ -40,10 +40,23 @@ from host.asgi import read_json as read_json
 from host.asgi import send_json as send_json
 from host.asgi import send_problem as send_problem
 from host.asgi import text_response as text_response
+from host.asgi.json_file import read_json_file as read_json_file
 from host.asgi.websocket import WebSocket as WebSocket
 from host.asgi.websocket import WebSocketClosed as WebSocketClosed
 from host.asgi.websocket import WebSocketFrame as WebSocketFrame
 from host.asgi.whole_app import mount_app as mount_app
+from host.base.durable import sync_file as sync_file
+from host.base.durable import sync_folder as sync_folder
+from host.base.errors import HostError as HostError
+from host.base.errors import HttpProblem as HttpProblem
+from host.base.errors import OutcomeUnknown as OutcomeUnknown
+from host.base.errors import PluginError as PluginError
+from host.base.errors import ServiceUnavailable as ServiceUnavailable
+from host.base.other_workers import Siblings as Siblings
+from host.base.secret import Secret as Secret
+from host.base.ticks import next_tick as next_tick
+from host.base.units import Duration as Duration
+from host.base.units import Size as Size
 from host.context import PluginContext as PluginContext
 from host.descriptors import ASGIApp as ASGIApp
 from host.descriptors import Card as Card
@@ -63,27 +76,9 @@ from host.descriptors import Send as Send
 from host.descriptors import Service as Service
 from host.descriptors import Task as Task
 from host.descriptors import WebSocketPolicy as WebSocketPolicy
-from host.durable import sync_file as sync_file
-from host.durable import sync_folder as sync_folder
-from host.errors import HostError as HostError
-from host.errors import HttpProblem as HttpProblem
-from host.errors import OutcomeUnknown as OutcomeUnknown
-from host.errors import PluginError as PluginError
-from host.errors import ServiceUnavailable as ServiceUnavailable
 from host.hookspecs import hookimpl as hookimpl
-from host.json_file import read_json_file as read_json_file
-from host.secret import Secret as Secret
-from host.siblings import Siblings as Siblings
-from host.ticks import next_tick as next_tick
-from host.units import Duration as Duration
-from host.units import Size as Size
 
 if TYPE_CHECKING:
-    from host.child_process import ChildProcess as ChildProcess
-    from host.child_process import JobLimits as JobLimits
-    from host.child_process import OverLimit as OverLimit
-    from host.http.cached_document import CachedDocument as CachedDocument
-    from host.http.cached_document import KeptDocument as KeptDocument
     from host.http.client.body import Reply as Reply
     from host.http.client.clocks import Clocks as Clocks
     from host.http.client.clocks import Timer as Timer
@@ -92,12 +87,17 @@ if TYPE_CHECKING:
     from host.http.client.request import RequestTemplate as RequestTemplate
     from host.http.client.transport import TrioTransport as TrioTransport
     from host.http.client.transport import open_client as open_client
-    from host.http.client_limiter import ClientLimiter as ClientLimiter
-    from host.http.client_limiter import client_in as client_in
-    from host.http.guess_limiter import GuessLimiter as GuessLimiter
-    from host.http.serve import serve as serve
-    from host.http.template_cache import TemplateCache as TemplateCache
-    from host.http.turns import Turns as Turns
+    from host.http.guards.client_limiter import ClientLimiter as ClientLimiter
+    from host.http.guards.client_limiter import client_in as client_in
+    from host.http.guards.guess_limiter import GuessLimiter as GuessLimiter
+    from host.http.guards.turns import Turns as Turns
+    from host.http.pages.cached_document import CachedDocument as CachedDocument
+    from host.http.pages.cached_document import KeptDocument as KeptDocument
+    from host.http.pages.template_cache import TemplateCache as TemplateCache
+    from host.http.server.serve import serve as serve
+    from host.services.child_process import ChildProcess as ChildProcess
+    from host.services.child_process import JobLimits as JobLimits
+    from host.services.child_process import OverLimit as OverLimit
     from host.services.embedded.binaries import is_redis_installed as is_redis_installed
     from host.services.embedded.redis import run_embedded_redis as run_embedded_redis
     from host.services.postgres import Postgres as Postgres

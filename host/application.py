@@ -22,26 +22,33 @@ from typing import Any
 import structlog
 import trio
 
+from host.base.crashes import leaves
+from host.base.errors import ConfigError, HostError
+from host.base.other_workers import Siblings
 from host.config.settings import Settings
-from host.crashes import leaves
 from host.descriptors import ASGIApp
-from host.embedded_servers import EmbeddedServers
-from host.errors import ConfigError, HostError
-from host.external_servers import refuse_unusable_servers
-from host.front_door import bind_configured, policy_of, trusts_machine, with_middleware
-from host.host_metrics import HostCollector
-from host.http.administrator import admin_guard
 from host.http.dispatcher import Dispatcher
-from host.http.engine import Engine, SocketFile, engine_named, is_loopback, socket_files, urls
 from host.http.event_sockets import event_sockets
-from host.http.pages import Pages
-from host.http.system import system_routes
-from host.inventory import Inventory, take_inventory
-from host.lending import Lender
-from host.options import Options as Options
-from host.plugin_run import HostServices
-from host.plugins import HOST_DISTRIBUTION
-from host.process import (
+from host.http.guards.administrator import admin_guard
+from host.http.pages.rendering import Pages
+from host.http.server.engine import Engine, SocketFile, engine_named, is_loopback, socket_files, urls
+from host.loader.discovery import HOST_DISTRIBUTION
+from host.loader.inventory import Inventory, take_inventory
+from host.loader.reloading import changed_by, read_again
+from host.runtime.embedded_servers import EmbeddedServers
+from host.runtime.external_servers import refuse_unusable_servers
+from host.runtime.host_metrics import HostCollector
+from host.runtime.plugin_run import HostServices
+from host.runtime.plugin_services import Lender
+from host.runtime.status import Site
+from host.runtime.supervisor import Supervisor
+from host.services.embedded import Endpoint
+from host.services.loop_lag import run_loop_lag
+from host.services.metrics import MetricsPage
+from host.site.routes import system_routes
+from host.site.start_proofs import StartProofs
+from host.system.listeners import bind_configured, policy_of, trusts_machine, with_middleware
+from host.system.process import (
     EXIT_FAILURE,
     EXIT_FORCED,
     EXIT_OK,
@@ -51,20 +58,13 @@ from host.process import (
     handle_signals,
     spare_the_collector,
 )
-from host.reloading import changed_by, read_again
-from host.running_plugins import RunningPlugins
-from host.services.embedded import Endpoint
-from host.services.loop_lag import run_loop_lag
-from host.services.metrics import MetricsPage
-from host.siblings import Siblings
-from host.site import Site
-from host.start_proofs import StartProofs
-from host.start_report import TRUSTED, plugin_lines, ready_line
-from host.supervisor import Supervisor
-from host.systemd import Systemd
-from host.watchdog import LoopWatchdog
+from host.system.start_report import TRUSTED, plugin_lines, ready_line
+from host.system.systemd import Systemd
+from host.system.watchdog import LoopWatchdog
 from host.workers.link import WorkerLink
 from host.workers.membership import Membership
+from host.workers.options import Options as Options
+from host.workers.running_plugins import RunningPlugins
 from host.workers.whole_host import WholeHost
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")

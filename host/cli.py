@@ -16,7 +16,7 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
     """Carry out a command line and return the exit code. A usage error raises SystemExit(2)."""
     words = sys.argv[1:] if argv is None else argv
     try:
-        from host.platforms import WINDOWS_REFUSAL, is_windows, raise_descriptor_limit
+        from host.base.platforms import WINDOWS_REFUSAL, is_windows, raise_descriptor_limit
 
         if is_windows():
             print(WINDOWS_REFUSAL, file=sys.stderr)

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
 
 import trio
 
-from host.asgi_types import Scope
-from host.errors import HostError, HttpProblem, PluginError
-from host.siblings import Siblings
+from host.base.asgi_types import Scope
+from host.base.errors import HostError, HttpProblem, PluginError
+from host.base.other_workers import Siblings
 
 if TYPE_CHECKING:
     import httpx

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import BaseModel
 
-from host.asgi_types import ASGIApp as ASGIApp
-from host.asgi_types import Message as Message
-from host.asgi_types import Receive as Receive
-from host.asgi_types import Scope as Scope
-from host.asgi_types import Send as Send
-from host.asgi_types import WebSocketPolicy as WebSocketPolicy
+from host.base.asgi_types import ASGIApp as ASGIApp
+from host.base.asgi_types import Message as Message
+from host.base.asgi_types import Receive as Receive
+from host.base.asgi_types import Scope as Scope
+from host.base.asgi_types import Send as Send
+from host.base.asgi_types import WebSocketPolicy as WebSocketPolicy
 from host.context import Service as Service
 
 if TYPE_CHECKING:

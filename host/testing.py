@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from host.platforms import WINDOWS_REFUSAL, is_windows
+from host.base.platforms import WINDOWS_REFUSAL, is_windows
 from host.testing_servers import module_postgres_url as module_postgres_url
 from host.testing_servers import postgres_server_url as postgres_server_url
 from host.testing_servers import postgres_url as postgres_url
@@ -94,7 +94,7 @@ async def running_host(
     import httpx
     import trio
 
-    from host.errors import HostError
+    from host.base.errors import HostError
 
     if is_windows():
         raise HostError(WINDOWS_REFUSAL)
@@ -234,7 +234,7 @@ def _write_config(data_dir: Path, plugins: Sections | None, postgres_url: str, r
     from host.config.toml_text import dotted, toml_value
 
     if plugins is not None:
-        from host.plugins import find_candidates
+        from host.loader.discovery import find_candidates
 
         others = [name for name in find_candidates()[0] if name not in plugins]
         sections |= {f"plugins.{name}": {"enabled": False} for name in others}

@@ -18,7 +18,7 @@ from urllib.parse import urlsplit, urlunsplit
 
 import pytest
 
-from host.platforms import WINDOWS_REFUSAL, is_windows
+from host.base.platforms import WINDOWS_REFUSAL, is_windows
 
 _STOP_TIMEOUT_S = 30.0
 _numbers = itertools.count(1)

@@ -13,7 +13,7 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 
-from host.process import spare_the_collector
+from host.system.process import spare_the_collector
 
 # A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
 settings.register_profile("quartet", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow])

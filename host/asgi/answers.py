@@ -6,8 +6,8 @@ from typing import Any
 
 from pydantic_core import to_json
 
-from host.asgi_types import Send
-from host.errors import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.base.asgi_types import Send
+from host.base.errors import HttpProblem, OutcomeUnknown, ServiceUnavailable
 
 RawHeaders = list[tuple[bytes, bytes]]
 Headers = Mapping[str, str] | Iterable[tuple[bytes, bytes]]

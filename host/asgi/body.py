@@ -6,9 +6,9 @@ import trio
 from pydantic import BaseModel, ValidationError
 from pydantic_core import from_json
 
-from host.asgi_types import Receive, Scope
-from host.errors import HostError, HttpProblem
-from host.expected import complaint
+from host.base.asgi_types import Receive, Scope
+from host.base.errors import HostError, HttpProblem
+from host.base.validation_messages import complaint
 
 JSON_BYTES_MAX = 1024 * 1024
 

@@ -8,7 +8,7 @@ import trio
 from pydantic_core import to_json
 
 from host.asgi.request import header
-from host.asgi_types import Receive, Scope, Send
+from host.base.asgi_types import Receive, Scope, Send
 
 # Below the idle time-outs of common proxies (nginx 60 s, AWS 60 s, Heroku 55 s).
 HEARTBEAT_S = 15.0

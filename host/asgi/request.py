@@ -7,8 +7,8 @@ from urllib.parse import parse_qsl
 from pydantic import BaseModel, ValidationError
 
 from host.asgi.body import JSON_BYTES_MAX, invalid, parse_json_aside, read_body
-from host.asgi_types import Receive, Scope, Send
-from host.errors import HttpProblem
+from host.base.asgi_types import Receive, Scope, Send
+from host.base.errors import HttpProblem
 
 Model = TypeVar("Model", bound=BaseModel)
 

@@ -10,8 +10,8 @@ from urllib.parse import unquote
 from host.asgi.answers import Response, empty_response, problem_from, problem_response, send_problem
 from host.asgi.body import ClientDisconnected
 from host.asgi.request import Request
-from host.asgi_types import Message, Receive, Scope, Send
-from host.errors import HttpProblem
+from host.base.asgi_types import Message, Receive, Scope, Send
+from host.base.errors import HttpProblem
 
 Handler = Callable[[Request], Awaitable[Response | None]]
 AnyHandler = TypeVar("AnyHandler", bound=Handler)

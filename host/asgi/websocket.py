@@ -10,9 +10,9 @@ from typing import Any, Self
 
 import trio
 
-from host.asgi_types import Message, Receive, Scope, Send, WebSocketPolicy
-from host.http.lane.frame_line import FrameLine
-from host.http.lane.frames import BINARY, TEXT, encode_frame
+from host.asgi.frame_line import FrameLine
+from host.asgi.frames import BINARY, TEXT, encode_frame
+from host.base.asgi_types import Message, Receive, Scope, Send, WebSocketPolicy
 
 # What waits to be sent to one WebSocket, on an engine that keeps no line of its own, unless its mount says otherwise.
 HIGH_WATER_BYTES = 1024 * 1024

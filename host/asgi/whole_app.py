@@ -12,8 +12,8 @@ import trio
 
 from host.asgi.answers import empty_response
 from host.asgi.body import ClientDisconnected
+from host.base.errors import HostError
 from host.descriptors import ASGIApp, Message, Mount, Receive, Scope, Send
-from host.errors import HostError
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.asgi")
 

@@ -4,6 +4,8 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Mapping
 from typing import Any
 
+from host.base.crashes import crash_in
+from host.base.errors import ConfigError, HostError
 from host.commands import Exit
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Terminal
@@ -11,11 +13,9 @@ from host.config.errors import invisible_in_values
 from host.config.loading import effective
 from host.config.settings import ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
-from host.crashes import crash_in
-from host.errors import ConfigError, HostError
-from host.http.engine import resolve
-from host.inventory import Inventory, take_inventory
-from host.plugins import LoadedPlugin
+from host.http.server.engine import resolve
+from host.loader.discovery import LoadedPlugin
+from host.loader.inventory import Inventory, take_inventory
 
 EXAMPLE = "quartet check-config\nquartet check-config --show-effective --set server.port=80"
 

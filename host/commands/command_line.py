@@ -7,9 +7,9 @@ import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Sequence
 
+from host.base.errors import ConfigError, HostError, PluginError
 from host.commands import HELP, NAMES, Exit, command
 from host.commands.terminal import Terminal
-from host.errors import ConfigError, HostError, PluginError
 
 _DESCRIPTION = "Quartet: a plugin host on Trio, and four systems that prove what they promise."
 _EPILOG = """\
@@ -115,7 +115,7 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
 
 def _plugin_command(words: list[str], terminal: Terminal) -> int:
     from host.commands import of_plugin
-    from host.plugins import find_candidates
+    from host.loader.discovery import find_candidates
 
     candidates, _ = find_candidates()
     if words[0] in candidates:

@@ -10,10 +10,10 @@ from typing import Final
 import trio
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
+from host.base.crashes import leaves
+from host.base.errors import ConfigError, HostError, ServiceUnavailable
 from host.commands.options import settings_from
 from host.config.settings import Settings
-from host.crashes import leaves
-from host.errors import ConfigError, HostError, ServiceUnavailable
 from host.services.embedded import TakenByAnotherHost, run_embedded_postgres
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.directories import has_run

@@ -11,15 +11,15 @@ from typing import Any, Final
 import structlog
 import trio
 
+from host.base.errors import PluginError
 from host.context import Lent, PluginContext
 from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, Task
-from host.errors import PluginError
 from host.http.client.transport import open_client
-from host.http.system import described, system_routes
-from host.plugins import LoadedPlugin, commands_of
+from host.loader.discovery import LoadedPlugin, commands_of
 from host.services.metrics import MetricsPage, plugin_metrics
 from host.services.postgres import Postgres
 from host.services.redis import Redis
+from host.site.routes import described, system_routes
 from host.workers.whole_host import WholeHost
 
 # Only handed on, never looked into.

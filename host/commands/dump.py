@@ -6,12 +6,12 @@ import sys
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
+from host.base.durable import sync_file, sync_folder
+from host.base.errors import HostError
 from host.commands import Exit
 from host.commands.database import Database, use_database
 from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
-from host.durable import sync_file, sync_folder
-from host.errors import HostError
 
 EXAMPLE = "quartet dump quartet.dump\nquartet dump - > quartet.dump"
 

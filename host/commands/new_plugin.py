@@ -15,7 +15,7 @@ from host.api import API_VERSION
 from host.commands import NAMES, Exit
 from host.commands.terminal import Terminal
 from host.config.settings import RESERVED_KEYS
-from host.plugins import HOST_DISTRIBUTION, find_candidates
+from host.loader.discovery import HOST_DISTRIBUTION, find_candidates
 
 EXAMPLE = "quartet new-plugin weather\nquartet new-plugin weather --into ~/src"
 

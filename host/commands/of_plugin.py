@@ -10,20 +10,20 @@ from typing import Any
 import structlog
 import trio
 
+from host.base.crashes import leaves
+from host.base.data_dir import ensure_directory
+from host.base.errors import ConfigError
 from host.commands import Exit
 from host.commands.options import add_config_options, settings_from
+from host.commands.running_host import open_host_client
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
 from host.context import PluginContext
-from host.crashes import leaves
-from host.data_dir import ensure_directory
 from host.descriptors import Command
-from host.errors import ConfigError
-from host.inventory import take_inventory
-from host.lending import Lender
-from host.plugin_run import RunSettings
-from host.plugins import Candidate, LoadedPlugin, commands_of, load
-from host.running_host import open_host_client
+from host.loader.discovery import Candidate, LoadedPlugin, commands_of, load
+from host.loader.inventory import take_inventory
+from host.runtime.plugin_run import RunSettings
+from host.runtime.plugin_services import Lender
 from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_postgres, run_embedded_redis
 from host.services.logs import configure_logging
 from host.services.metrics import plugin_metrics

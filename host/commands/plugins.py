@@ -11,14 +11,14 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from host.base.errors import PluginError
 from host.commands import Exit
 from host.commands.dry_run import Offer, offer_of
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Style, Terminal
 from host.config.settings import Settings
-from host.errors import PluginError
-from host.inventory import Inventory, take_inventory
-from host.plugins import Candidate, find_candidates, suggestion
+from host.loader.discovery import Candidate, find_candidates, suggestion
+from host.loader.inventory import Inventory, take_inventory
 
 EXAMPLE = "quartet plugins list\nquartet plugins check frontrow\nquartet plugins install ./weather"
 

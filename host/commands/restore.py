@@ -10,12 +10,12 @@ from typing import IO, Final
 import psycopg
 from psycopg import sql
 
+from host.base.errors import HostError
 from host.commands import Exit
 from host.commands.database import Database, use_database
 from host.commands.options import add_config_options
 from host.commands.portable_script import portable
 from host.commands.terminal import Terminal
-from host.errors import HostError
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
 

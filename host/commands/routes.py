@@ -3,13 +3,13 @@
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterable, Iterator
 
+from host.base.errors import ConfigError, PluginError
 from host.commands import Exit
 from host.commands.dry_run import host_offer, offer_of
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Terminal
 from host.descriptors import Mount, Page
-from host.errors import ConfigError, PluginError
-from host.inventory import take_inventory
+from host.loader.inventory import take_inventory
 
 EXAMPLE = "quartet routes\nquartet routes --json"
 

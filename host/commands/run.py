@@ -7,13 +7,13 @@ from pathlib import Path
 import structlog
 import trio
 
+from host.base.errors import ConfigError, HostError
 from host.commands import Exit
 from host.commands.options import add_config_options, settings_from
 from host.commands.start_lines import start_lines
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
-from host.errors import ConfigError, HostError
-from host.inventory import take_inventory
+from host.loader.inventory import take_inventory
 from host.services.logs import configure_logging
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")

@@ -7,7 +7,7 @@ from host.commands.options import add_config_options, settings_from
 from host.commands.terminal import Terminal
 from host.config.loading import json_schema
 from host.config.tables import markdown
-from host.inventory import take_inventory
+from host.loader.inventory import take_inventory
 
 EXAMPLE = "quartet schema > config.schema.json\nquartet schema --markdown > keys.md"
 

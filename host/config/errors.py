@@ -14,12 +14,12 @@ from typing import Annotated, Any, Final, Union, get_args, get_origin
 from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic_core import ErrorDetails
 
+from host.base.crashes import crash_in
+from host.base.redaction import redact_document
+from host.base.text_files import invisible_character, made_visible
+from host.base.validation_messages import EXPECTED, complaint, phrase
 from host.config.sources import Keys, RawConfig
 from host.config.toml_text import dotted
-from host.crashes import crash_in
-from host.expected import EXPECTED, complaint, phrase
-from host.redaction import redact_document
-from host.text_files import invisible_character, made_visible
 
 FOUND_CHARS_MAX: Final = 60
 _SOUNDS_SECRET: Final = re.compile(r"token|secret|passw|credential|api_?key|private_?key", re.IGNORECASE)

@@ -15,11 +15,11 @@ from pydantic import (
     WrapSerializer,
 )
 
-from host.http.engine import ENGINES
-from host.http.forwarded import UNIX
+from host.base.units import Duration, Size, unusable
+from host.http.guards.forwarded import UNIX
+from host.http.server.engine import ENGINES
 from host.path_prefix.app import FORWARDED
 from host.path_prefix.links import is_prefix
-from host.units import Duration, Size, unusable
 
 UNIX_PATH_BYTES_MAX: Final = 107
 """The kernel's limit for the path of a unix socket (unix(7))."""
@@ -66,7 +66,7 @@ def _host_name(value: str) -> str:
 
 
 def _listener(value: str) -> str:
-    """Validate the syntax of a listen address for `host.http.engine.bind`."""
+    """Validate the syntax of a listen address for `host.http.server.engine.bind`."""
     expected = 'an address or a name of this machine without the port, "*" for all addresses, or "unix:/path"'
     if value.startswith("unix:"):
         if not 0 < len(_encoded(value.removeprefix("unix:"))) <= UNIX_PATH_BYTES_MAX:

@@ -16,6 +16,10 @@ from typing import Any, Literal, TypeVar
 from pydantic import BaseModel, ValidationError
 from pydantic.json_schema import models_json_schema
 
+from host.base.crashes import crash_in
+from host.base.errors import ConfigError
+from host.base.redaction import redact_document
+from host.base.secret import SECRET_FILE_BYTES_MAX, Secret
 from host.config.errors import hint, place, problems_of, show, types_at
 from host.config.settings import (
     PLUGIN_NAME,
@@ -32,10 +36,6 @@ from host.config.sources import ENV_SOURCE, RawConfig, read_sources
 from host.config.sources import find_config as find_config
 from host.config.sources import shipped_config as shipped_config
 from host.config.toml_text import dotted
-from host.crashes import crash_in
-from host.errors import ConfigError
-from host.redaction import redact_document
-from host.secret import SECRET_FILE_BYTES_MAX, Secret
 
 Models = Mapping[str, type[BaseModel] | None]
 AnyModel = TypeVar("AnyModel", bound=BaseModel)

@@ -20,6 +20,9 @@ from pydantic import (
     model_validator,
 )
 
+from host.base.cores import usable_cores
+from host.base.secret import Secret, ServiceUrl
+from host.base.units import Duration, unusable
 from host.config.fields import (
     Bytes,
     Count,
@@ -41,14 +44,11 @@ from host.config.fields import (
 )
 from host.config.sources import RawConfig
 from host.descriptors import RateLimit
-from host.http.access_log import AccessMode
-from host.http.certificates import TLS
-from host.http.forwarded import ForwardedHeader
-from host.http.limits import Limits
-from host.http.rate_limits import SITE_LIMIT, RateLimits
-from host.secret import Secret, ServiceUrl
-from host.units import Duration, unusable
-from host.workers.cores import usable_cores
+from host.http.guards.access_log import AccessMode
+from host.http.guards.forwarded import ForwardedHeader
+from host.http.guards.rate_limits import SITE_LIMIT, RateLimits
+from host.http.server.certificates import TLS
+from host.http.server.limits import Limits
 
 PLUGIN_NAME: Final = re.compile(r"[a-z][a-z0-9_]*", re.ASCII)
 
@@ -66,7 +66,7 @@ _LIMITS: Final = Limits()
 
 
 class LimitsSettings(Section):
-    """`[server.limits]`: the sizes, counts and waits of `host.http.limits.Limits`, under the same names."""
+    """`[server.limits]`: the sizes, counts and waits of `host.http.server.limits.Limits`, under the same names."""
 
     header_bytes_max: Bytes = _LIMITS.header_bytes_max
     header_count_max: Items = _LIMITS.header_count_max

@@ -11,9 +11,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from host.base.errors import ConfigError, HostError
+from host.base.text_files import Flaw, decode_text, editor_flaw, old_mac_line_end
 from host.config.toml_text import dotted
-from host.errors import ConfigError, HostError
-from host.text_files import Flaw, decode_text, editor_flaw, old_mac_line_end
 
 ENV_PREFIX: Final = "QUARTET__"
 # How the place of a value is told when it came from the environment; the name of the variable follows.

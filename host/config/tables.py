@@ -13,11 +13,11 @@ from pydantic import BaseModel, TypeAdapter
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 
+from host.base.units import format_duration, format_size
 from host.config.loading import Models, shipped_config
 from host.config.settings import SECTIONS, PluginSettings
 from host.config.sources import Keys
 from host.config.toml_text import toml_value
-from host.units import format_duration, format_size
 
 HEAD: Final = """# Every key of the configuration
 

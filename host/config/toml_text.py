@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from host.text_files import made_visible
+from host.base.text_files import made_visible
 
 
 def dotted(keys: Sequence[str | int]) -> str:

@@ -6,8 +6,8 @@ from typing import Any
 import trio
 
 from host.descriptors import Message, Send
-from host.http import security
-from host.http.problem_pages import ProblemPage
+from host.http.guards import security
+from host.http.pages.problem_pages import ProblemPage
 
 
 class Answer:

@@ -15,20 +15,20 @@ import structlog
 import trio
 
 from host.asgi import ClientDisconnected, Request, Response, problem_from, problem_response, send_problem
-from host.crashes import crash_in
+from host.base.crashes import crash_in
+from host.base.errors import HttpProblem
+from host.base.redaction import redact_path
 from host.descriptors import Message, Mount, Page, Receive, Scope, Send
-from host.errors import HttpProblem
-from host.http import security
 from host.http.answer import Answer
-from host.http.engine import AnswerAborted
-from host.http.limits import Limits
+from host.http.guards import security
+from host.http.guards.rate_limits import RateLimiter, RateLimits
+from host.http.guards.request_checks import check_framing, check_size, limit_body, normal_path
+from host.http.guards.security import Policy
 from host.http.mounts import Entry, MountTable, Owner, OwnerStatistics, await_answers
-from host.http.pages import Pages
-from host.http.problem_pages import ProblemPage, prefers_html
-from host.http.rate_limits import RateLimiter, RateLimits
-from host.http.request_checks import check_framing, check_size, limit_body, normal_path
-from host.http.security import Policy
-from host.redaction import redact_path
+from host.http.pages.problem_pages import ProblemPage, prefers_html
+from host.http.pages.rendering import Pages
+from host.http.server.engine import AnswerAborted
+from host.http.server.limits import Limits
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 

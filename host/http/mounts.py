@@ -8,11 +8,11 @@ from typing import Literal
 import structlog
 import trio
 
+from host.base.errors import HostError, HttpProblem
 from host.descriptors import ASGIApp, Mount, Page, RateLimit, WebSocketPolicy
-from host.errors import HostError, HttpProblem
 from host.http.answer import Answer
-from host.http.limits import Limits
-from host.http.pages import Pages
+from host.http.pages.rendering import Pages
+from host.http.server.limits import Limits
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 

@@ -8,7 +8,7 @@ from logging.handlers import RotatingFileHandler
 from pathlib import Path
 from typing import Any, Final
 
-from host.crashes import first_line, leaves
+from host.base.crashes import first_line, leaves
 
 FILE_BYTES_MAX: Final = 2**20
 """The file is then renamed to `….1`, and a new one is begun."""

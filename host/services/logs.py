@@ -13,8 +13,8 @@ from typing import Any, Literal, TextIO
 
 import structlog
 
-from host.colour import wants_colour
-from host.redaction import redact_text
+from host.base.colour import wants_colour
+from host.base.redaction import redact_text
 from host.services import crash_log
 
 LogFormat = Literal["auto", "console", "json"]

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import trio
 from prometheus_client import CollectorRegistry, Histogram
 
-from host.ticks import next_tick
+from host.base.ticks import next_tick
 
 INTERVAL_S = 0.2
 

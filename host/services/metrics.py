@@ -15,7 +15,7 @@ from prometheus_client.core import HistogramMetricFamily
 from prometheus_client.exposition import generate_latest
 from prometheus_client.registry import Collector
 
-from host.crashes import crash_in, first_line
+from host.base.crashes import crash_in, first_line
 from host.descriptors import Metric
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.metrics")

@@ -21,7 +21,7 @@ import psycopg
 import trio
 from psycopg import pq, sql
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.postgres import Postgres, TrioConnection
 from host.services.postgres.queries import Statement
 from host.services.postgres.session_needs import session_need

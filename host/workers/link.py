@@ -16,8 +16,8 @@ from typing import Any, Final, Literal
 import structlog
 import trio
 
-from host.errors import ServiceUnavailable
-from host.http.accept_balance import AcceptBalance
+from host.base.errors import ServiceUnavailable
+from host.http.server.accept_balance import AcceptBalance
 from host.services.embedded import Endpoint
 from host.workers.frames import ChannelClosed, Frames
 from host.workers.relay import ask

@@ -16,20 +16,20 @@ from typing import Any
 
 import trio
 
+from host.base.crashes import leaves
+from host.base.errors import ConfigError, HostError
 from host.config.settings import Settings
-from host.crashes import leaves
-from host.embedded_servers import EmbeddedServers
-from host.errors import ConfigError, HostError
-from host.external_servers import refuse_unusable_servers
-from host.front_door import bind_configured, trusts_machine
-from host.http.engine import SocketFile, socket_files, urls
-from host.inventory import Inventory, take_inventory
-from host.options import Options
-from host.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, handle_signals
-from host.reloading import changed_by, read_again
-from host.start_report import TRUSTED, plugin_lines, ready_line
-from host.systemd import Systemd
+from host.http.server.engine import SocketFile, socket_files, urls
+from host.loader.inventory import Inventory, take_inventory
+from host.loader.reloading import changed_by, read_again
+from host.runtime.embedded_servers import EmbeddedServers
+from host.runtime.external_servers import refuse_unusable_servers
+from host.system.listeners import bind_configured, trusts_machine
+from host.system.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, handle_signals
+from host.system.start_report import TRUSTED, plugin_lines, ready_line
+from host.system.systemd import Systemd
 from host.workers.link import Assignment, Start
+from host.workers.options import Options
 from host.workers.pool import WorkerPool
 
 

@@ -7,9 +7,9 @@ import trio
 
 from host.descriptors import ASGIApp, Receive, Scope, Send
 from host.http.dispatcher import Dispatcher
-from host.plugins import LoadedPlugin
-from host.site import Site
-from host.supervisor import PluginState, Supervised
+from host.loader.discovery import LoadedPlugin
+from host.runtime.status import Site
+from host.runtime.supervisor import PluginState, Supervised
 from host.workers.link import WorkerLink
 from host.workers.relay import serve_relayed
 from host.workers.remote_plugins import RemotePlugins

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from host.plugins import LoadedPlugin
+from host.loader.discovery import LoadedPlugin
 
 
 def runs_in_one(plugins: Sequence[LoadedPlugin]) -> set[str]:

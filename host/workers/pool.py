@@ -16,8 +16,8 @@ from typing import Any, Final
 import structlog
 import trio
 
-from host.process import EXIT_FAILURE, EXIT_OK
-from host.restart import backoff_s
+from host.base.restart_policy import backoff_s
+from host.system.process import EXIT_FAILURE, EXIT_OK
 from host.workers.link import Assignment, Start
 from host.workers.process import WorkerProcess
 

@@ -11,12 +11,12 @@ from typing import Any, Final
 import structlog
 import trio
 
-from host.crashes import crash_in, first_line
+from host.base.crashes import crash_in, first_line
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.descriptors import ASGIApp, Message, Receive, Scope, Send
-from host.errors import OutcomeUnknown, ServiceUnavailable
 from host.http.dispatcher import RELAYED
-from host.http.engine import AnswerAborted
-from host.http.security import SAFE_METHODS
+from host.http.guards.security import SAFE_METHODS
+from host.http.server.engine import AnswerAborted
 from host.workers.frames import ChannelClosed, Frames
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")

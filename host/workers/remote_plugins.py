@@ -11,12 +11,12 @@ from typing import Any, Final
 
 import trio
 
+from host.base.errors import HttpProblem
 from host.descriptors import Mount, Page, Receive, Scope, Send, WebSocketPolicy
-from host.errors import HttpProblem
 from host.http.dispatcher import RELAYED, Dispatcher
-from host.plugins import LoadedPlugin
-from host.site import Site
-from host.supervisor import UP, Supervised
+from host.loader.discovery import LoadedPlugin
+from host.runtime.status import Site
+from host.runtime.supervisor import UP, Supervised
 from host.workers.link import WorkerLink
 from host.workers.placement import placed_here, runs_in_one
 from host.workers.relay import WorkerUnreachable, pass_on

@@ -10,11 +10,11 @@ from typing import Any
 import trio
 from pydantic_core import from_json, to_json
 
+from host.base.other_workers import Answer, Siblings
 from host.descriptors import Receive, Scope, Send
+from host.runtime.status import Site
+from host.runtime.supervisor import UP
 from host.services.metrics import MetricsPage
-from host.siblings import Answer, Siblings
-from host.site import Site
-from host.supervisor import UP
 from host.workers.link import WorkerLink
 from host.workers.merging import merged_host, merged_metrics, merged_overview, merged_readiness
 from host.workers.relay import pass_on

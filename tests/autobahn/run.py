@@ -59,8 +59,8 @@ def serve(*, deflate: bool) -> None:
     import trio
 
     from host.api import WebSocket, WebSocketPolicy
-    from host.http.engine import bind, engine_named
-    from host.http.limits import MIB, Limits
+    from host.http.server.engine import bind, engine_named
+    from host.http.server.limits import MIB, Limits
 
     async def echo(scope: Any, receive: Any, send: Any) -> None:
         scope["quartet.websocket"] = WebSocketPolicy(deflate=deflate)

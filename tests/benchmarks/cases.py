@@ -5,7 +5,7 @@ from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
 from benchmarks.reading import results_of
-from host.measurements import Benchmark, Machine, Measurements
+from host.site.measurements import Benchmark, Machine, Measurements
 
 ENTRY = Entry(
     "fanout",

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from benchmarks.reading import results_of
-from host.measurements import Result
+from host.site.measurements import Result
 from tests.benchmarks.cases import ENTRY, printed
 
 

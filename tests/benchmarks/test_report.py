@@ -8,7 +8,7 @@ import pytest
 from benchmarks.catalogue import CATALOGUE
 from benchmarks.machine import REPORTS
 from benchmarks.report import markdown
-from host.measurements import parse_measurements
+from host.site.measurements import parse_measurements
 from tests.benchmarks.cases import measured, printed
 
 ROOT = Path(__file__).parents[2]

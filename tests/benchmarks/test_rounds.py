@@ -9,7 +9,7 @@ from benchmarks.catalogue import CATALOGUE, Beside, Entry, Measure
 from benchmarks.reading import results_of
 from benchmarks.rounds import Rounds, paired_ratio
 from benchmarks.servers import tree, tree_cpu_seconds
-from host.measurements import SYSTEMS
+from host.site.measurements import SYSTEMS
 
 
 def rounds_of(**figures):

@@ -15,7 +15,7 @@ from benchmarks import __main__ as command
 from benchmarks import running
 from benchmarks.machine import commit, machine, versions
 from benchmarks.running import execute, last_object
-from host.measurements import Benchmark, Machine, parse_measurements
+from host.site.measurements import Benchmark, Machine, parse_measurements
 from tests.benchmarks.cases import ENTRY, measured, printed
 
 

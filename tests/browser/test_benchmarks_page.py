@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect
 
-from host.measurements import PLACE, parse_measurements
+from host.site.measurements import PLACE, parse_measurements
 from tests.browser.conftest import Open
 
 pytestmark = pytest.mark.browser

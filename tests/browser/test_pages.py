@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Browser, Locator, Page, expect
 
-from host.http.writing import ARTICLES
+from host.site.writing import ARTICLES
 from tests.browser.axe import Axe
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
 from tests.browser.network import Traffic

@@ -12,13 +12,13 @@ import httpx
 import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
-from host.http.writing import ARTICLES
+from host.site.writing import ARTICLES
 from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
 from tests.browser.liveboard import wait_until
 from tests.browser.tour import ADMIN_TOKEN, STOPS, Stop, ready
-from tests.host.http.test_proxies import free_port, nginx_conf
+from tests.host.http.server.test_proxies import free_port, nginx_conf
 from tests.needs import needed
 
 pytestmark = pytest.mark.browser

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
-from host.http.writing import ARTICLES
+from host.site.writing import ARTICLES
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
 

@@ -12,7 +12,7 @@ from typing import Any
 import httpx
 from playwright.sync_api import Locator, Page, expect
 
-from host.http.writing import ARTICLES
+from host.site.writing import ARTICLES
 
 PROOF_TIMEOUT_MS = 60_000
 PROOF_TRIES = 20
@@ -253,7 +253,7 @@ STOPS = (
         )
         for article in ARTICLES
     ),
-    Stop("source", "/writing/source/{path:path}", _always("/writing/source/host/plugin_run.py")),
+    Stop("source", "/writing/source/{path:path}", _always("/writing/source/host/runtime/plugin_run.py")),
     Stop("benchmarks", "/benchmarks"),
     Stop("host", "/-/plugins"),
     Stop("api", "/-/docs", use=api_opened),

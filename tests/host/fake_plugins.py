@@ -7,7 +7,7 @@ from types import ModuleType
 from typing import Any
 
 from host.api import Mount, Page, PluginInfo, Task, hookimpl
-from host.plugins import Candidate, LoadedPlugin, load
+from host.loader.discovery import Candidate, LoadedPlugin, load
 
 
 def make_module(name: str, **hooks: Callable[..., Any]) -> str:

@@ -10,9 +10,9 @@ import trio.testing
 from trio.testing import MockClock
 
 from host.api import HostError, Mount, Page, Task
-from host.plugin_run import HostServices, lend_nothing
+from host.runtime.plugin_run import HostServices, lend_nothing
+from host.runtime.supervisor import PluginState, SupervisedConfig, Supervisor
 from host.services.metrics import MetricsPage
-from host.supervisor import PluginState, SupervisedConfig, Supervisor
 from tests.host.fake_plugins import make_plugin
 
 

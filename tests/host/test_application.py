@@ -14,9 +14,9 @@ import httpx
 import pytest
 import trio
 
+from host.base.errors import ConfigError, HostError
 from host.cli import main
-from host.errors import ConfigError, HostError
-from host.supervisor import PluginState
+from host.runtime.supervisor import PluginState
 from host.testing import HostProcess, RunningHost, host_process, running_host
 from tests.host.fake_plugins import install
 

@@ -14,16 +14,16 @@ from host.asgi import Request, Router, html_response, json_response
 from host.asgi.event_stream import EventStream
 from host.asgi.websocket import WebSocket
 from host.descriptors import Mount
-from host.http.cached_document import CachedDocument
 from host.http.dispatcher import Dispatcher
 from host.http.event_sockets import event_sockets
-from host.http.forwarded import TrustedProxies
-from host.http.static import StaticFolder
+from host.http.guards.forwarded import TrustedProxies
+from host.http.pages.cached_document import CachedDocument
+from host.http.pages.static import StaticFolder
 from host.path_prefix.app import FORWARDED, PathPrefix
 from host.path_prefix.links import Links, is_prefix
 from host.testing import running_host
+from tests.host.http.server.test_proxies import caddyfile, free_port, nginx_conf, running
 from tests.host.http.serving import serving
-from tests.host.http.test_proxies import caddyfile, free_port, nginx_conf, running
 from tests.needs import needed
 
 MOUNTS = ("/", "/tide", "/api/tide", "/assets", "/-/live")

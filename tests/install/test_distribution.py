@@ -23,7 +23,7 @@ RELEASED_MODULES = Path(__file__).parents[1] / "released" / "modules"
 MODULE_IN_STRING = re.compile(r"(?:^|-m |from |import )((?:host|plugins)(?:\.\w+)+)(?=$|:|\.$| import| -|;|\n)")
 NAMES_THAT_IMPORT_NOTHING = {
     # What another plugin failed to import.
-    ("host/plugins.py", "host.api"),
+    ("host/loader/discovery.py", "host.api"),
     # A section of the configuration.
     ("plugins/gateway/cache/semantic.py", "plugins.gateway.cache.semantic"),
 }
@@ -122,7 +122,7 @@ def test_run_in_an_empty_folder_serves_pages_and_assets(scratch: Scratch, tmp_pa
             answer = client.get(page, headers=browser)
             assert answer.status_code == 200, f"{page}: {answer.text[:500]}"
             assert "<!doctype html>" in answer.text.lower(), page
-        for source in ("host/supervisor.py", "quartet_raft/core/node.py"):
+        for source in ("host/runtime/supervisor.py", "quartet_raft/core/node.py"):
             assert client.get(f"/writing/source/{source}", headers=browser).status_code == 200, source
         article = client.get("/writing/frontrow-no-double-booking", headers=browser).text
         assert '<span class="k">SELECT</span>' in article

@@ -7,13 +7,13 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
+from host.base.errors import HostError
 from host.commands.doctor import front_door
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
-from host.errors import HostError
-from host.http.administrator import UNGUESSABLE_CHARS
-from host.http.certificates import TLS, chain_expiry
-from host.http.engine import bind
+from host.http.guards.administrator import UNGUESSABLE_CHARS
+from host.http.server.certificates import TLS, chain_expiry
+from host.http.server.engine import bind
 
 # Those who renew certificates do so a month before the end: what is left with less was forgotten.
 CERTIFICATE_DAYS_MIN: Final = 14

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
+from host.base.errors import HostError
 from host.commands.doctor import trial
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
-from host.errors import HostError
-from host.inventory import Inventory
+from host.loader.inventory import Inventory
 
 
 def check_start(settings: Settings, *, safe_mode: bool) -> Iterator[Finding]:

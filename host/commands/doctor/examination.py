@@ -8,13 +8,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
+from host.base.errors import ConfigError
+from host.base.secret import ServiceUrl
 from host.commands.doctor import access, enabled_plugins, installation, machine, servers
 from host.commands.doctor.findings import Check, Finding, findings_of
 from host.commands.options import settings_from
 from host.config.settings import Settings
-from host.errors import ConfigError
-from host.inventory import Inventory, take_inventory
-from host.secret import ServiceUrl
+from host.loader.inventory import Inventory, take_inventory
 
 _EMBEDDED: Final = ServiceUrl("embedded")
 

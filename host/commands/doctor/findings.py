@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Literal, NamedTuple
 
-from host.crashes import crash_in, first_line, leaves
-from host.errors import HostError
+from host.base.crashes import crash_in, first_line, leaves
+from host.base.errors import HostError
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,9 +5,9 @@ from typing import Final, NamedTuple
 import httpx
 import trio
 
+from host.commands.running_host import open_host_client
 from host.config.settings import Settings
 from host.http.client.transport import open_client
-from host.running_host import open_host_client
 
 PATH: Final = "/-/admin"
 TIMEOUT_S: Final = 5.0

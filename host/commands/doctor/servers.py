@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 import trio
 
+from host.base.errors import HostError
+from host.base.secret import ServiceUrl
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
-from host.errors import HostError
-from host.external_servers import examine_postgres, examine_redis, users_of
-from host.inventory import Inventory
-from host.secret import ServiceUrl
+from host.loader.inventory import Inventory
+from host.runtime.external_servers import examine_postgres, examine_redis, users_of
 from host.services.embedded import cluster
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user

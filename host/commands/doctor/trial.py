@@ -11,13 +11,13 @@ from typing import Final
 import trio
 
 from host.application import Application, Options
+from host.base.crashes import leaves
+from host.base.data_dir import reason
+from host.base.errors import HostError
+from host.base.secret import ServiceUrl
 from host.config.settings import Settings
-from host.crashes import leaves
-from host.data_dir import reason
-from host.errors import HostError
-from host.secret import ServiceUrl
+from host.runtime.supervisor import UP
 from host.services.logs import configure_logging
-from host.supervisor import UP
 
 START_TIMEOUT_S: Final = 90.0
 

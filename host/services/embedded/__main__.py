@@ -18,8 +18,8 @@ from pathlib import Path
 
 import trio
 
-from host.crashes import leaves
-from host.errors import HostError
+from host.base.crashes import leaves
+from host.base.errors import HostError
 from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded_redis
 
 

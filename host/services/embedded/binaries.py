@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import conda_forge
 from host.services.embedded.installing import how_to_install
 from host.services.embedded.owner import Owner

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded.owner import Owner
 
 _LAUNCHER = Path(__file__).with_name("launch.py")

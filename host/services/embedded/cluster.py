@@ -16,8 +16,8 @@ from pathlib import Path
 
 import trio
 
-from host.durable import sync_folder
-from host.errors import HostError
+from host.base.durable import sync_folder
+from host.base.errors import HostError
 from host.services.embedded.binaries import PostgresBinaries
 from host.services.embedded.child import Child
 from host.services.embedded.directories import ServerDirectories, log

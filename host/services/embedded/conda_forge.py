@@ -14,7 +14,7 @@ from pathlib import Path
 
 import platformdirs
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded.directories import SYSTEM_HOME, log, make_public
 
 CHANNEL = "conda-forge"

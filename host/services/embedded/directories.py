@@ -23,8 +23,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from host.data_dir import reason
-from host.errors import HostError
+from host.base.data_dir import reason
+from host.base.errors import HostError
 from host.services.embedded.owner import Owner, server_user, user_of
 
 log = logging.getLogger("quartet.embedded")

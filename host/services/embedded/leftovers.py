@@ -18,7 +18,7 @@ from pathlib import Path
 
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded.directories import ServerDirectories
 
 log = logging.getLogger("quartet.embedded")

@@ -6,7 +6,7 @@ import stat
 from dataclasses import dataclass
 from pathlib import Path
 
-from host.errors import HostError
+from host.base.errors import HostError
 
 # Users to run as under root, the first that exists; Postgres refuses root.
 _UNPRIVILEGED = ("postgres", "nobody")

@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import cluster
 from host.services.embedded.binaries import PostgresBinaries, find_postgres
 from host.services.embedded.directories import ServerDirectories, claim_directories, log

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import cluster, wire
 from host.services.embedded.binaries import PostgresBinaries
 from host.services.embedded.child import Child

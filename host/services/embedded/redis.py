@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import wire
 from host.services.embedded.binaries import RedisBinary, find_redis
 from host.services.embedded.child import Child

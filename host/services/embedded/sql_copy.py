@@ -9,7 +9,7 @@ import signal
 from collections.abc import Mapping
 from pathlib import Path
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import cluster
 from host.services.embedded.binaries import PostgresBinaries
 from host.services.embedded.child import Child

@@ -13,7 +13,7 @@ from typing import Protocol
 
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded.child import Child
 from host.services.embedded.directories import ServerDirectories
 

@@ -17,7 +17,7 @@ from psycopg.abc import Params, Query
 from psycopg.conninfo import conninfo_to_dict
 from psycopg.rows import TupleRow
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.postgres.connection import TrioConnection
 from host.services.postgres.exchange import RESPONSE_TIMEOUT_S, PGresult, row_count
 from host.services.postgres.outcomes import release_failed

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import psycopg
 
-from host.errors import HostError, ServiceUnavailable
+from host.base.errors import HostError, ServiceUnavailable
 from host.services.obstacles import Obstacle
 from host.services.postgres.client import parse_url
 from host.services.postgres.connection import TrioConnection

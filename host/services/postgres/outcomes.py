@@ -3,7 +3,7 @@
 import psycopg
 import trio
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.postgres.exchange import ResponseTimeout
 from host.services.postgres.pool import ConnectionPool, PooledConnection, one_line
 from host.services.postgres.replication import UnconfirmedCommit

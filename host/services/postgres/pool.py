@@ -20,7 +20,7 @@ import trio
 from psycopg import IsolationLevel, pq
 from psycopg.rows import tuple_row
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.postgres import session_state
 from host.services.postgres.connecting import address_of, began_read_only, route_of
 from host.services.postgres.deadlines import Deadlines

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 import psycopg
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.postgres.queries import CACHED_QUERY_CHARACTERS_MAX, Statement
 
 SESSION_URL_REMEDY: Final = "set [postgres] session_url to a direct or session-mode address of the same database"

@@ -5,7 +5,7 @@ Behind a transaction pooler the session belongs to all clients, so nothing is se
 
 from typing import Any, Final
 
-from host.errors import HostError, ServiceUnavailable
+from host.base.errors import HostError, ServiceUnavailable
 from host.services.obstacles import Obstacle
 from host.services.postgres.connection import TrioConnection
 from host.services.postgres.pooler import Pooler, find_mode

@@ -26,7 +26,7 @@ import trio
 from redis.exceptions import NoPermissionError
 from trio.lowlevel import checkpoint_if_cancelled, current_task, wait_task_rescheduled
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.calls import Call
 from host.services.redis.cluster.dedicated import ClusterDedicated
 from host.services.redis.cluster.nodes import Nodes

@@ -7,8 +7,8 @@ from typing import Final
 
 import trio
 
-from host.errors import ServiceUnavailable
-from host.restart import backoff_s
+from host.base.errors import ServiceUnavailable
+from host.base.restart_policy import backoff_s
 from host.services.redis import faults
 from host.services.redis.faults import Obstructed
 from host.services.redis.replies import BECAME_REPLICA

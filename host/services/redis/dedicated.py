@@ -4,7 +4,7 @@ from typing import Any
 
 import trio
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.commands import Commands
 from host.services.redis.connection import BROKEN, Connection, describe
 from host.services.redis.pipeline import Pipeline

@@ -7,7 +7,7 @@ from typing import Final
 
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.obstacles import Obstacle
 from host.services.redis import faults
 from host.services.redis.cluster.topology import QUESTIONS, SLOTS, Topology, read_topology

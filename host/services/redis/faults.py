@@ -6,7 +6,7 @@ from dataclasses import replace
 from redis.crc import REDIS_CLUSTER_HASH_SLOTS
 from redis.exceptions import NoPermissionError
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.obstacles import Obstacle
 from host.services.redis.url import RedisAddress
 

@@ -9,7 +9,7 @@ import trio
 from structlog.typing import FilteringBoundLogger
 from trio.lowlevel import current_task, wait_task_rescheduled
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.calls import Call
 from host.services.redis.connection import Connection, reconnect_delay_s
 from host.services.redis.counters import Counters

@@ -13,7 +13,7 @@ from typing import Final
 import trio
 from trio.lowlevel import Abort, RaiseCancelT, Task, current_task, reschedule, wait_task_rescheduled
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.calls import Call, CallQueue, ConnectionLost
 from host.services.redis.connection import BROKEN, Connection, describe
 from host.services.redis.counters import Counters

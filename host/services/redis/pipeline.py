@@ -6,7 +6,7 @@ from typing import Any, ClassVar, Final, NoReturn, Self
 
 from redis.exceptions import DataError, ExecAbortError, ResponseError, WatchError
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.commands import Commands
 from host.services.redis.verbs import Packed, Verb, pack, refuse_on_shared, shape, verb_of
 

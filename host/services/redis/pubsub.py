@@ -15,7 +15,7 @@ from typing import Final, Literal
 import trio
 from redis.exceptions import NoPermissionError
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.calls import ConnectionLost
 from host.services.redis.connection import BROKEN, Connection, describe, reconnect_delay_s
 from host.services.redis.verbs import pack_words

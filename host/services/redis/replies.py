@@ -15,7 +15,7 @@ from redis.crc import REDIS_CLUSTER_HASH_SLOTS
 from redis.exceptions import ConnectionError as RedisConnectionError
 from redis.exceptions import ResponseError
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.counters import Counters
 from host.services.redis.faults import PublishRefused
 

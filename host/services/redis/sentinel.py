@@ -18,7 +18,7 @@ from weakref import WeakKeyDictionary
 import trio
 from redis.exceptions import NoPermissionError
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis import faults
 from host.services.redis.faults import Obstructed
 from host.services.redis.rights import sentinel_rights_missing

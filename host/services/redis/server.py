@@ -13,7 +13,7 @@ import hiredis
 import trio
 from redis.exceptions import NoPermissionError
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis import faults
 from host.services.redis.calls import ConnectionLost
 from host.services.redis.faults import Obstructed

@@ -6,7 +6,7 @@ from typing import Final, TypeVar
 
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.faults import Obstructed
 from host.services.redis.url import RedisAddress
 

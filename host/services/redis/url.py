@@ -15,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 from urllib.parse import SplitResult, parse_qs, quote, unquote, urlsplit
 
-from host.errors import HostError
+from host.base.errors import HostError
 
 PORT_DEFAULT = 6379
 SENTINEL_PORT_DEFAULT: Final = 26379

@@ -9,7 +9,7 @@ import redis
 from redis.client import EMPTY_RESPONSE, NEVER_DECODE
 from redis.exceptions import DataError, ResponseError
 
-from host.errors import HostError
+from host.base.errors import HostError
 
 # One command in RESP; TypeError for what is no str, bytes, memoryview, int or float. The stub of hiredis knows less.
 pack_words: Callable[[tuple[Any, ...]], bytes] = hiredis.pack_command

@@ -6,6 +6,9 @@ from typing import Annotated, Literal
 import pytest
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
+from host.base.errors import ConfigError
+from host.base.secret import Secret
+from host.base.units import Duration, Size
 from host.config.loading import (
     load_settings,
     plugin_config,
@@ -13,10 +16,7 @@ from host.config.loading import (
     unknown_plugins,
 )
 from host.config.settings import PluginSettings
-from host.errors import ConfigError
-from host.http.engine import ENGINES
-from host.secret import Secret
-from host.units import Duration, Size
+from host.http.server.engine import ENGINES
 
 DURATION = 'a duration such as "250ms", "5s" or "1h30m", or a number of seconds'
 SECRET = 'a secret by reference: { env = "NAME" } or { file = "PATH" }'

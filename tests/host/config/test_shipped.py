@@ -13,8 +13,8 @@ from host.config.loading import load_settings, plugin_config, shipped_config
 from host.config.settings import SECTIONS, LimitsSettings, PluginSettings
 from host.config.sources import Keys, key_lines
 from host.config.toml_text import dotted
-from host.http.limits import Limits
-from host.inventory import take_inventory
+from host.http.server.limits import Limits
+from host.loader.inventory import take_inventory
 
 TEXT = shipped_config().read_text()
 LINES = TEXT.splitlines()

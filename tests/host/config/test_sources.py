@@ -8,10 +8,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from host.base.errors import ConfigError
 from host.config.loading import find_config, load_settings, shipped_config
 from host.config.sources import ENV_PREFIX, key_lines, parse_key, parse_value, read_sources
 from host.config.toml_text import dotted, toml_value
-from host.errors import ConfigError
 
 LAYERS = ("file", "environment", "set")
 ports = st.one_of(st.none(), st.integers(min_value=1, max_value=65535))

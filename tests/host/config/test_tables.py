@@ -9,7 +9,7 @@ from pydantic import BaseModel, Field
 from host.api import Duration, Secret, Size
 from host.config.loading import load_settings, shipped_config
 from host.config.tables import markdown
-from host.inventory import take_inventory
+from host.loader.inventory import take_inventory
 
 PAGE = Path(__file__).parents[3] / "docs" / "configuration-keys.md"
 REGENERATE = "quartet schema --markdown --safe-mode > docs/configuration-keys.md"

@@ -12,9 +12,9 @@ import pytest
 import trio
 
 from host.descriptors import ASGIApp, Message, Receive, Scope, Send
-from host.http.certificates import TLS
-from host.http.engine import Engine, EngineStatistics, bind, engine_named
-from host.http.limits import Limits
+from host.http.server.certificates import TLS
+from host.http.server.engine import Engine, EngineStatistics, bind, engine_named
+from host.http.server.limits import Limits
 
 ENGINES = ["hypercorn", "native"]
 CERTIFICATE = TLS(Path(__file__).with_name("localhost-cert.pem"), Path(__file__).with_name("localhost-key.pem"))

@@ -11,13 +11,13 @@ import trio.lowlevel
 import trio.testing
 
 from host.asgi import ClientDisconnected, Request, Response, Router, json_response
+from host.base.errors import HostError, HttpProblem, ServiceUnavailable
 from host.descriptors import Mount, Page, Receive, Scope, Send
-from host.errors import HostError, HttpProblem, ServiceUnavailable
 from host.http.dispatcher import Dispatcher
-from host.http.engine import AnswerAborted
-from host.http.limits import Limits
 from host.http.mounts import _FOUND_CHARS_MAX, _FOUND_MAX, MountTable
-from host.http.pages import Pages
+from host.http.pages.rendering import Pages
+from host.http.server.engine import AnswerAborted
+from host.http.server.limits import Limits
 from tests.host.http.dispatcher_kit import FOREIGN, Crashes, dispatcher, endless, named, raising
 from tests.host.http.memory import Exchange, ask, exchange
 

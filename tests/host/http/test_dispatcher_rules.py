@@ -11,12 +11,12 @@ import trio.lowlevel
 import trio.testing
 
 from host.asgi import EventStream, Response
+from host.base.errors import HttpProblem
 from host.descriptors import Mount, Page, Receive, Scope, Send
-from host.errors import HttpProblem
 from host.http.dispatcher import CLOCK_S, Dispatcher
-from host.http.limits import Limits
-from host.http.pages import Pages
-from host.http.security import Policy
+from host.http.guards.security import Policy
+from host.http.pages.rendering import Pages
+from host.http.server.limits import Limits
 from tests.host.http.dispatcher_kit import FOREIGN, JSON, OWN, Crashes, dispatcher, endless, named, raising, reader
 from tests.host.http.memory import ask, exchange
 from tests.host.http.serving import GET, every_engine, serving

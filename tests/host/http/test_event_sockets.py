@@ -6,8 +6,8 @@ from typing import Any
 import trio
 
 from host.asgi import EventStream, Request, Router, json_response
+from host.base.errors import HttpProblem
 from host.descriptors import Mount
-from host.errors import HttpProblem
 from host.http.dispatcher import Dispatcher
 from host.http.event_sockets import event_sockets
 from tests.host.http.memory import ask, exchange

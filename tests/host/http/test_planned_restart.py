@@ -9,7 +9,7 @@ import trio.testing
 
 from host.descriptors import Mount, Receive, Scope, Send
 from host.http.dispatcher import Dispatcher
-from host.http.limits import Limits
+from host.http.server.limits import Limits
 
 DRAIN_S = 5
 

@@ -18,7 +18,7 @@ import pytest
 import redis
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import binaries, child, cluster, directories, leftovers, postgres_server, wire
 from host.services.embedded import redis as redis_server
 from tests.host.services.embedded_kit import (

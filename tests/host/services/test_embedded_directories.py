@@ -17,8 +17,8 @@ import pytest
 import rattler
 import trio
 
-from host.data_dir import ensure_directory
-from host.errors import HostError
+from host.base.data_dir import ensure_directory
+from host.base.errors import HostError
 from host.services.embedded import binaries, conda_forge, directories, download
 from host.services.embedded.cluster import initdb
 from host.services.embedded.owner import Owner, server_user

@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import supervise
 from host.services.embedded.supervise import Restart, Supervisor, trim_log
 

@@ -12,7 +12,7 @@ import psycopg
 import pytest
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.embedded import TakenByAnotherHost, binaries, cluster, conda_forge, run_embedded_postgres, upgrade
 from host.services.embedded.owner import server_user
 from tests.host.services.embedded_kit import (

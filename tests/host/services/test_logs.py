@@ -10,7 +10,7 @@ import hpack
 import pytest
 import structlog
 
-from host.colour import wants_colour
+from host.base.colour import wants_colour
 from host.services.logs import configure_logging
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from host.errors import HostError
+from host.base.errors import HostError
 from host.services.migrations import AppliedMigration, MigrationFile, migrate, next_migration, read_migrations
 from host.services.postgres import Postgres
 from tests.closed_port import CLOSED

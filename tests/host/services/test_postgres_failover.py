@@ -10,7 +10,7 @@ import psycopg
 import pytest
 import trio
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.postgres import Postgres, choosing, watch
 from host.services.postgres.opening import Opener
 from host.services.postgres.pooled import PooledConnection

@@ -9,7 +9,7 @@ import pytest
 import trio
 import trio.testing
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.postgres import Postgres
 from tests.closed_port import CLOSED
 from tests.host.services.embedded_kit import public_directory, running

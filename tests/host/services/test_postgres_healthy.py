@@ -9,7 +9,7 @@ import psycopg
 import pytest
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.postgres import Postgres, connecting, opening, pooled, watch
 from host.services.postgres import pool as pools
 from host.services.postgres.choosing import Route, Timeline

@@ -9,7 +9,7 @@ import trio
 import trio.testing
 from psycopg.conninfo import make_conninfo
 
-from host.errors import HostError, ServiceUnavailable
+from host.base.errors import HostError, ServiceUnavailable
 from host.services.postgres import Postgres
 from tests.host.services.postgres_kit import connected, hold, pool, proxied, value
 from tests.host.services.proxy import Fate, Proxy

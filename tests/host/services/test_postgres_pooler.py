@@ -8,7 +8,7 @@ import pytest
 import trio
 from psycopg.conninfo import make_conninfo
 
-from host.errors import HostError, ServiceUnavailable
+from host.base.errors import HostError, ServiceUnavailable
 from host.services.migrations import migrate
 from host.services.postgres.pooler import TURNS, Pooler
 from host.services.postgres.session_needs import SessionNeeded

@@ -9,7 +9,7 @@ import psycopg
 import pytest
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.postgres import Postgres
 from tests.host.services.pooler_kit import left_behind, pooler, whole_pool
 from tests.host.services.postgres_kit import FOREVER, pool, until_running

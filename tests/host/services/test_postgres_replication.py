@@ -9,9 +9,9 @@ from contextlib import ExitStack, aclosing
 import pytest
 import trio
 
-from host import service_checks
+from host.base.errors import OutcomeUnknown
 from host.context import Lent
-from host.errors import OutcomeUnknown
+from host.runtime import service_checks
 from host.services.postgres import Postgres, pooled, watch
 from tests.host.services.postgres_kit import pool
 from tests.host.services.test_postgres_failover import NEVER_S, PATIENCE_S, before, in_thread

@@ -11,7 +11,7 @@ import pytest
 import trio
 from psycopg.conninfo import make_conninfo
 
-from host.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.migrations import migrate
 from host.services.postgres import Postgres
 from tests.host.services.embedded_kit import Running, public_directory, running

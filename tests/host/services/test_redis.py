@@ -7,7 +7,7 @@ import pytest
 import trio
 from redis.exceptions import DataError, NoScriptError, ResponseError, WatchError
 
-from host.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Redis
 
 from .redis_kit import own_redis, running

@@ -11,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 from outcome import Error, Value
 from trio.lowlevel import Abort
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.calls import Call, CallQueue, ConnectionLost
 from host.services.redis.counters import Counters
 from host.services.redis.verbs import pack_words

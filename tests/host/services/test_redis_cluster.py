@@ -11,7 +11,7 @@ import redis as redis_py
 import trio
 from redis.exceptions import NoScriptError, ResponseError, WatchError
 
-from host.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.redis import CrossSlot, PubSubMessage
 from host.services.redis.cluster.keys import KeyFinder
 from host.services.redis.verbs import verb_of

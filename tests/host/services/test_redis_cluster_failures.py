@@ -10,7 +10,7 @@ import pytest
 import trio
 from trio.to_thread import run_sync as in_thread
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage
 from tests.host.services import redis_kit
 from tests.host.services.redis_kit import until

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.examination import examine
 from host.services.redis.rights import PLUGINS, user_rules
 from tests.closed_port import CLOSED

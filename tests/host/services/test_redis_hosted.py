@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.cluster import router
 from host.services.redis.examination import examine
 from host.services.redis.rights import PLUGINS

@@ -8,7 +8,7 @@ import pytest
 import trio
 import trustme
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Redis
 from host.services.redis.multiplexed_connection import MultiplexedConnection
 

@@ -5,7 +5,7 @@ import signal
 import pytest
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage, Redis
 from host.services.redis.connection import open_connection
 from host.services.redis.pubsub import PubSub

@@ -8,7 +8,7 @@ import pytest
 import trio
 from redis.exceptions import NoPermissionError, ResponseError
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage, pubsub
 from host.services.redis.connection import open_connection
 from host.services.redis.rights import PLUGINS, user_rules

@@ -9,7 +9,7 @@ import pytest
 import trio
 from trio.to_thread import run_sync
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage, Redis
 from host.services.redis.connection import open_connection
 from host.services.redis.rights import SENTINEL_RULES

@@ -8,7 +8,7 @@ import pytest
 import redis.exceptions
 import trio
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed
 from host.services.redis.connection import RECEIVE_BYTES
 from host.services.redis.replies import ErrorReplies

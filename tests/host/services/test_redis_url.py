@@ -1,8 +1,8 @@
 import pytest
 
+from host.base.errors import HostError
+from host.base.redaction import redact_text
 from host.config.loading import load_settings
-from host.errors import HostError
-from host.redaction import redact_text
 from host.services.redis.url import RedisAddress, parse_redis_url
 
 

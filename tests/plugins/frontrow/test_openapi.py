@@ -110,7 +110,7 @@ async def test_every_answer_is_one_that_the_document_tells_of(shop, front_row):
 
 
 def document_of(mounts):
-    from host.http.openapi import openapi_document
+    from host.site.openapi import openapi_document
 
     return openapi_document("test", {"frontrow": mounts})
 

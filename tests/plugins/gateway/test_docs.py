@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from host.secret import Secret
+from host.base.secret import Secret
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
 from tests.plugins.gateway.kit import open_house

@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 import trio
 from redis.exceptions import ResponseError
 
-from host.errors import HostError, OutcomeUnknown
+from host.base.errors import HostError, OutcomeUnknown
 from host.services.redis.cluster.node import Node
 from host.services.redis.cluster.nodes import Nodes
 from host.services.redis.cluster.plans import HASH_TAG_REMEDY, CrossSlot, Request, plan_by_keys

@@ -8,7 +8,7 @@ from typing import Final
 
 import trio
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.cluster.keys import KeyFinder
 from host.services.redis.cluster.topology import QUESTIONS, Topology, read_topology
 from host.services.redis.connection import BROKEN, Connection, describe, open_connection

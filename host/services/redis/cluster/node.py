@@ -9,7 +9,7 @@ from typing import Final
 import trio
 from redis.exceptions import ResponseError
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.cluster.topology import CLUSTER_INFO, says_down
 from host.services.redis.connection import Connection
 from host.services.redis.link import Link, LinkSettings

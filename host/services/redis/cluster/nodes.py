@@ -14,7 +14,7 @@ from typing import Final
 import trio
 from redis.crc import key_slot
 
-from host.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.cluster.discovery import Discovery, NoCluster
 from host.services.redis.cluster.keys import KeyFinder
 from host.services.redis.cluster.node import INTERVAL_S, LATE_S, TROUBLE_INTERVAL_S, Node

@@ -11,7 +11,7 @@ from typing import Any, Final
 from redis.crc import key_slot
 from redis.exceptions import ClusterCrossSlotError, ResponseError
 
-from host.errors import HostError, OutcomeUnknown
+from host.base.errors import HostError, OutcomeUnknown
 from host.services.redis.cluster.keys import KeyFinder, as_bytes
 from host.services.redis.cluster.node import Node
 from host.services.redis.cluster.topology import SLOTS

@@ -12,7 +12,7 @@ import trio
 from redis.exceptions import AskError, ExecAbortError, MovedError, ResponseError
 from trio.lowlevel import checkpoint_if_cancelled
 
-from host.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.redis.cluster.node import Node
 from host.services.redis.cluster.nodes import Nodes
 from host.services.redis.cluster.plans import (

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from redis.crc import REDIS_CLUSTER_HASH_SLOTS
 
-from host.errors import ServiceUnavailable
+from host.base.errors import ServiceUnavailable
 from host.services.redis.url import RedisAddress
 from host.services.redis.verbs import pack_words
 

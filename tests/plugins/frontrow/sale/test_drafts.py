@@ -5,7 +5,7 @@ import pytest
 import trio
 
 from host.api import HttpProblem, Page
-from host.http.pages import Pages
+from host.http.pages.rendering import Pages
 from plugins import frontrow
 from tests.plugins.frontrow.conftest import eventually, open_front_row
 from tests.plugins.frontrow.small_venue import PLAN, hold, open_house

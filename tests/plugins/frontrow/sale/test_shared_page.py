@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from host.http.dispatcher import Dispatcher
-from host.http.pages import Pages
+from host.http.pages.rendering import Pages
 from plugins import frontrow
 from plugins.frontrow import pages
 from plugins.frontrow.sale import drafts, live_seats

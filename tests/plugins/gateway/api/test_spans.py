@@ -11,7 +11,7 @@ import pytest
 import trio
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 
-from host.errors import HostError
+from host.base.errors import HostError
 from plugins.gateway.api.spans import Spans
 from plugins.gateway.config.settings import TracesSettings
 from plugins.gateway.simulated.faults import Fault

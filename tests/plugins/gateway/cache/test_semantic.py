@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from host.errors import HostError
+from host.base.errors import HostError
 from plugins.gateway.cache.semantic import SemanticCache, question_of
 from plugins.gateway.config.settings import SemanticSettings
 from plugins.gateway.core.nearest import GROUP_ENTRIES_MAX, NearestIndex

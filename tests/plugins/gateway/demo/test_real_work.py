@@ -12,7 +12,7 @@ import trio
 import trio.testing
 
 from host.api import HttpProblem, Scope
-from host.http.client_limiter import GUESSES
+from host.http.guards.client_limiter import GUESSES
 from host.testing import running_host
 from plugins.gateway.admin.inner_client import InnerClient
 from plugins.gateway.admin.proof import Proof, ProofRequest

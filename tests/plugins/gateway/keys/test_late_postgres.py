@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from host.config.loading import load_settings, plugin_config, shipped_config
-from host.supervisor import Supervised
+from host.runtime.supervisor import Supervised
 from host.testing import RunningHost, running_host
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.keys.admission import NOT_LOADED

@@ -11,7 +11,7 @@ from PIL import Image
 
 from host.api import ServiceUnavailable
 from host.http.dispatcher import Dispatcher
-from host.http.pages import Pages
+from host.http.pages.rendering import Pages
 from plugins import frontrow
 from plugins.frontrow.sale.shop import read_brand
 from tests.plugins.frontrow.office.app.test_performances import details

@@ -1,0 +1,79 @@
+"""Decides which exceptions count as a plugin's crash, and describes them.
+
+Everything that leaves a plugin's code is its crash, `SystemExit` and the `CancelledError` of asyncio among it. Three
+things go on through the host: Trio's cancellation, Ctrl-C, and the closing of a coroutine. A plugin can raise their
+exceptions too, so the type alone does not decide.
+"""
+
+import math
+import signal
+import threading
+import traceback
+from typing import Final
+
+import trio
+
+from host.base.errors import HostError
+from host.base.redaction import redact_text
+
+PASSING: Final = (trio.Cancelled, KeyboardInterrupt, GeneratorExit)
+"""The types that may go on through the host. `crash_in` decides for each exception."""
+
+
+def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:
+    """Split an exception into the plugin's crash and the part that must propagate. Call it where it was caught."""
+    if isinstance(error, BaseExceptionGroup):
+        return error.split(_is_leaf_of_crash)
+    return (None, error) if _is_closing(error) or not _is_leaf_of_crash(error) else (error, None)
+
+
+def _is_leaf_of_crash(error: BaseException) -> bool:
+    if isinstance(error, trio.Cancelled):
+        # A plugin may keep one task's `Cancelled` and raise it in another, where no scope would catch it.
+        return not trio.lowlevel.in_trio_task() or trio.current_effective_deadline() != -math.inf
+    if isinstance(error, KeyboardInterrupt):
+        return not _is_ctrl_c(error)
+    return not isinstance(error, BaseExceptionGroup)
+
+
+def _is_ctrl_c(error: KeyboardInterrupt) -> bool:
+    """Whether the handler of SIGINT raised the exception. The handler of a running host never raises.
+
+    Trio's handler shows in the traceback. Python's own leaves no trace, so a command outside Trio assumes Ctrl-C.
+    """
+    handler = signal.getsignal(signal.SIGINT)
+    if handler is signal.default_int_handler:
+        return threading.current_thread() is threading.main_thread()
+    code = getattr(handler, "__code__", None)
+    return any(frame.f_code is code for frame, _ in traceback.walk_tb(error.__traceback__))
+
+
+def _is_closing(error: BaseException) -> bool:
+    """Whether Python closes the coroutine that caught the exception. It then begins in that very frame."""
+    return isinstance(error, GeneratorExit) and error.__traceback__ is not None and error.__traceback__.tb_next is None
+
+
+def leaves(error: BaseException) -> list[BaseException]:
+    """The exceptions inside (nested) groups, in order; the exception itself when it is no group."""
+    if isinstance(error, BaseExceptionGroup):
+        return [leaf for inner in error.exceptions for leaf in leaves(inner)]
+    return [error]
+
+
+def message_of(error: BaseException) -> str:
+    """`str(error)`, also of a plugin's exception whose `__str__` raises."""
+    try:
+        return str(error)
+    except BaseException as failure:
+        if crash_in(failure)[0] is None:
+            raise
+        return "(its message cannot be shown)"
+
+
+def first_line(error: BaseException) -> str:
+    """The kind and first line of an error (of the first in a group), for people: everybody may read it."""
+    leaf = leaves(error)[0]
+    text = redact_text(message_of(leaf))
+    if isinstance(leaf, HostError):
+        return text.splitlines()[0] if text else type(leaf).__name__
+    return f"{type(leaf).__name__}: {text.splitlines()[0]}" if text else type(leaf).__name__

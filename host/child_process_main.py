@@ -1,8 +1,0 @@
-"""The program that a `ChildProcess` starts. Nothing imports this module, so Python can run it without a warning."""
-
-import sys
-
-from host.child_process import serve
-
-if __name__ == "__main__":
-    serve(int(sys.argv[1]))

@@ -1,0 +1,86 @@
+"""Limits how often one client may guess a secret or start expensive work.
+
+The same algorithm as in `rate_limits`. Each thing is counted for itself and for each client, so that nobody is kept out
+of anything by what others do elsewhere.
+"""
+
+import time
+from collections import OrderedDict
+from collections.abc import Callable, Hashable
+from typing import Final
+
+from host.base.errors import HttpProblem
+from host.descriptors import RateLimit, Scope
+from host.http.guards.rate_limits import SECOND_NS, client_of, judge
+
+GUESSES: Final = RateLimit(per_s=1 / 30, burst=10)
+"""Ten failures at once, and one more every half a minute: some 3,000 a day from one address."""
+_COUNTED_MAX: Final = 10_000
+
+
+class ClientLimiter:
+    """Counts client actions synchronously. Tracks `_COUNTED_MAX` clients, evicting the least recent.
+
+    `what` names it for those who did too much of it.
+    """
+
+    def __init__(
+        self,
+        limit: RateLimit = GUESSES,
+        what: str = "failed attempts",
+        now_ns: Callable[[], int] = time.monotonic_ns,
+    ) -> None:
+        self._limit = limit
+        self._what = what
+        self._now_ns = now_ns
+        self._paid_at_ns: OrderedDict[Hashable, int] = OrderedDict()
+
+    def check(self, scope: Scope, thing: Hashable = "") -> None:
+        """Check the rate limit for a request's client; each `thing` is counted separately.
+
+        Raises:
+            HttpProblem: 429 with Retry-After, when it was counted too often.
+        """
+        self._allow((thing, client_in(scope)), 1)
+
+    def count(self, scope: Scope, thing: Hashable = "") -> None:
+        """Note that the client has done it."""
+        key = (thing, client_in(scope))
+        self._remember(key, judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns)
+
+    def take(self, scope: Scope, amount: int = 1, thing: Hashable = "") -> None:
+        """Check and count `amount` at once, such as the buyers or bytes of one request. A refusal counts nothing.
+
+        Raises:
+            HttpProblem: 429 with Retry-After; 403 for an amount above the burst, which no waiting allows.
+        """
+        if amount > self._limit.burst:
+            raise HttpProblem(403, f"too many {self._what} at once; the limit is {self._limit.burst:,}")
+        key = (thing, client_in(scope))
+        self._remember(key, self._allow(key, amount))
+
+    def charge(self, scope: Scope, amount: float, thing: Hashable = "") -> None:
+        """Count an amount that is known only afterwards. It may exceed the limit; the client then waits longer."""
+        key = (thing, client_in(scope))
+        begins_ns = max(self._paid_at_ns.get(key, 0), self._now_ns())
+        self._remember(key, begins_ns + round(amount * SECOND_NS / self._limit.per_s))
+
+    def _allow(self, key: Hashable, amount: int) -> int:
+        verdict = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns(), amount)
+        if verdict.wait_ns:
+            wait_s = -(-verdict.wait_ns // SECOND_NS)
+            detail = f"too many {self._what} from your address; try again in {wait_s} s"
+            raise HttpProblem(429, detail, headers={"Retry-After": str(wait_s)})
+        return verdict.paid_at_ns
+
+    def _remember(self, key: Hashable, paid_at_ns: int) -> None:
+        self._paid_at_ns[key] = paid_at_ns
+        self._paid_at_ns.move_to_end(key)
+        if len(self._paid_at_ns) > _COUNTED_MAX:
+            self._paid_at_ns.popitem(last=False)
+
+
+def client_in(scope: Scope) -> str:
+    """The name under which a request's client is counted."""
+    client = scope.get("client")
+    return client_of(client[0]) if client else "unix"

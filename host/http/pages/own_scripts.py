@@ -1,0 +1,20 @@
+"""Leaves the JSDoc comments out of the site's own scripts when they are served.
+
+These comments hold the types, and make up a quarter of the compressed bytes. Line numbers stay, for stack traces. The
+pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
+"""
+
+import os
+import re
+from pathlib import Path
+from typing import Final
+
+_WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
+_JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
+
+
+def as_served(real_path: str, content: bytes) -> bytes:
+    """The content of a file as browsers get it. Files of other plugins stay as they are."""
+    if not (real_path.startswith(_WEB) and real_path.endswith(".js")):
+        return content
+    return _JSDOC.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)

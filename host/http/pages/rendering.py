@@ -1,0 +1,168 @@
+"""Pages of the site: Jinja templates that extend `layout.html`, with the files beside them.
+
+A template finds others first in its page's folder, then in the site's own (`web/`). What it sees: what the page's
+`context` returned, `site` (name, version, pages, plugins) and `page` (path, title, and the site's `origin`, such as
+`http://127.0.0.1:8000`). Values are escaped.
+"""
+
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from time import monotonic
+from typing import Any
+from urllib.parse import quote
+
+from jinja2 import ChoiceLoader, Environment, FileSystemLoader
+from jinja2.exceptions import TemplateNotFound
+
+from host.asgi import Handler, Request, Response, Router, empty_response, html_response, json_response
+from host.base.errors import HostError
+from host.descriptors import ASGIApp, Page
+from host.http.pages.cached_document import CachedDocument
+from host.http.pages.compression import VARY, compressed
+from host.http.pages.static import StaticFolder
+from host.http.pages.template_cache import TemplateCache
+
+SiteContext = Callable[[], Mapping[str, Any]]
+
+# Shows a problem to a person; a site without it answers with the problem's document.
+PROBLEM_TEMPLATE = "problem.html"
+
+# The renderings that a shared page keeps. When there are more, the oldest is dropped.
+SHARED_MAX = 64
+# A shared page is rendered again after this time, so that an edited template shows.
+SHARED_S = 1.0
+
+_NO_CACHE = (b"cache-control", b"no-cache")
+_HEADERS = [_NO_CACHE, (b"vary", b"accept")]
+
+
+class Pages:
+    """Makes apps out of page descriptors. One per host; environments and compiled templates are kept per folder."""
+
+    def __init__(self, web: Path, site: SiteContext = dict) -> None:
+        self._web = web
+        self._site = site
+        self._environments: dict[Path, Environment] = {}
+        self._problem_pages: dict[str, Page] = {}
+
+    def apps(self, pages: Iterable[Page]) -> dict[str, ASGIApp]:
+        """One app for each literal path prefix of the pages.
+
+        A page without parameters has its folder's other files beside it: `/frontrow` serves `/frontrow/seats.js`.
+
+        Raises:
+            HostError: a template is missing or does not parse, or two pages have one path.
+        """
+        routers: dict[str, Router] = {}
+        for page in pages:
+            prefix = literal_prefix(page.path)
+            router = routers.setdefault(prefix, Router())
+            try:
+                router.add("GET", page.path, self._handler(page))
+                if prefix == page.path:
+                    router.add("GET", f"{prefix.rstrip('/')}/{{file:path}}", _beside(page))
+            except ValueError as error:
+                raise HostError(f"page {page.path}: {error}") from error
+            self._problem_pages |= dict.fromkeys(page.problem_paths, page)
+        return dict(routers)
+
+    def problem(self, document: Mapping[str, Any], path: str) -> str | None:
+        """The page that tells a person at `path` of a problem (RFC 9457); None when the site has no template for it."""
+        try:
+            template = self._environment(self._web).get_template(PROBLEM_TEMPLATE)
+        except TemplateNotFound:
+            return None
+        return template.render(self._about_problem(document, path))
+
+    async def plugin_problem(self, document: Mapping[str, Any], request: Request) -> str | None:
+        """A plugin's own page for a problem. None when no page has the request's path among its `problem_paths`."""
+        paths = [path for path in self._problem_pages if f"{request.path}/".startswith(f"{path}/")]
+        if not paths:
+            return None
+        page = self._problem_pages[max(paths, key=len)]
+        context = await page.problem_context(request) if page.problem_context is not None else {}
+        template = self._environment(page.folder).get_template(page.problem_template)
+        return template.render({**context, **self._about_problem(document, request.path)})
+
+    def _about_problem(self, document: Mapping[str, Any], path: str) -> dict[str, Any]:
+        # One slash in front: a browser takes what follows two of them, or a backslash, for the name of another host.
+        about = {"path": "/" + quote(path.lstrip("/\\")), "title": document.get("title") or "Problem"}
+        return {"problem": document, "site": self._site(), "page": about}
+
+    def _environment(self, folder: Path) -> Environment:
+        environment = self._environments.get(folder)
+        if environment is None:
+            loader = ChoiceLoader([FileSystemLoader(folder), FileSystemLoader(self._web)])
+            environment = Environment(loader=loader, autoescape=True, bytecode_cache=TemplateCache())
+            self._environments[folder] = environment
+        return environment
+
+    def _handler(self, page: Page) -> Handler:
+        environment = self._environment(page.folder)
+        try:
+            environment.get_template(page.template)
+        except TemplateNotFound as error:
+            raise HostError(f"page {page.path}: there is no template {error.name} in {page.folder}") from error
+        except Exception as error:
+            raise HostError(f"page {page.path}: template {page.template} does not parse: {error}") from error
+
+        shared = _Renderings(environment, page.template)
+
+        async def show(request: Request) -> Response:
+            context = await page.context(request.params) if page.context is not None else {}
+            if page.request_context is not None:
+                context = await page.request_context(request)
+            if _wants_json(request):
+                return compressed(json_response(context, headers=_HEADERS), request)
+            if page.is_shared:
+                answer = shared.of(context).answer(request, [_NO_CACHE])
+                answer.headers[answer.headers.index(VARY)] = (b"vary", b"accept, accept-encoding")
+                return answer
+            origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
+            about = {"path": request.path, "title": page.title, "origin": origin}
+            # Fetched anew each time: Jinja compiles again only when the file has changed.
+            html = environment.get_template(page.template).render({**context, "site": self._site(), "page": about})
+            return compressed(html_response(html, headers=_HEADERS), request)
+
+        return show
+
+
+class _Renderings:
+    """The latest renderings of a shared page, by the identity of their context."""
+
+    def __init__(self, environment: Environment, template: str) -> None:
+        self._environment = environment
+        self._template = template
+        # An entry keeps its context alive, so that no other object gets the same id.
+        self._kept: dict[int, tuple[float, CachedDocument, Mapping[str, Any]]] = {}
+
+    def of(self, context: Mapping[str, Any]) -> CachedDocument:
+        kept = self._kept.get(id(context))
+        if kept is None or monotonic() >= kept[0]:
+            html = self._environment.get_template(self._template).render(context)
+            document = CachedDocument(html.encode(), "text/html; charset=utf-8")
+            kept = self._kept[id(context)] = monotonic() + SHARED_S, document, context
+            if len(self._kept) > SHARED_MAX:
+                del self._kept[next(iter(self._kept))]
+        return kept[1]
+
+
+def literal_prefix(path: str) -> str:
+    """The part of a path template before its first parameter: `/runs/{run_id}/log` gives `/runs`."""
+    return path.partition("/{")[0] or "/"
+
+
+def _beside(page: Page) -> Handler:
+    files = StaticFolder(page.folder, page.path)
+
+    async def serve(request: Request) -> Response | None:
+        if not request.params["file"]:
+            return empty_response(308, {"Location": page.path})
+        return await files.serve(request, request.params["file"])
+
+    return serve
+
+
+def _wants_json(request: Request) -> bool:
+    accept = request.headers.get("accept", "")
+    return "application/json" in accept and "text/html" not in accept

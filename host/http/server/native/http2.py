@@ -1,0 +1,220 @@
+"""HTTP/2 on a connection (RFC 9113): one task reads for all streams, and each stream has a task for its app.
+
+This module starts the apps, ends the connection and enforces the limits:
+
+- A client that resets many streams before their answers, or makes us reset them, is disconnected.
+- A client that does not read our frames is not read from.
+- The connection's window is as large as the windows of all streams together, so an app that does not read its request
+  holds back no other request.
+"""
+
+import math
+
+import structlog
+import trio
+
+from host.http.server.limits import KIB, MIB
+from host.http.server.native.connection import LINGER_S, Connection
+from host.http.server.native.http2_exchange import Http2Exchange
+from host.http.server.native.http2_frames import ErrorCode, Http2ConnectionError, Http2StreamError, Setting
+from host.http.server.native.http2_receiver import FrameReceiver, header_list_bytes_max
+from host.http.server.native.http2_request import Fields, declared_length, request_of
+from host.http.server.native.http2_states import STREAM_WINDOW_BYTES, StreamTable
+from host.http.server.native.http2_stream import StreamWire
+from host.http.server.native.http2_writer import FrameWriter
+from host.http.server.native.request import Refusal, Request
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
+
+# Parsed at a time, because one read can hold thousands of tiny frames.
+_SLICE_BYTES = 16 * KIB
+# Bytes that wait for a client before we stop reading from it.
+_UNSENT_BYTES_MAX = MIB
+# Streams that a client may reset or have reset at once, and per second (CVE-2023-44487). nghttp2 has the same limits.
+RESETS_MAX, RESETS_PER_S = 1000, 33
+
+
+class Http2Session:
+    """A connection that speaks HTTP/2. `run` is its task."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._wire = connection.wire
+        self._server_state = connection.server_state
+        self._limits = connection.server_state.limits
+        self._streams: StreamTable[StreamWire] = StreamTable()
+        self._exchanges: dict[int, Http2Exchange] = {}
+        # The exchanges whose app runs. A stream that is reset at once never gets an app.
+        self._apps = 0
+        self._writer: FrameWriter
+        self._receiver: FrameReceiver
+        self._nursery: trio.Nursery
+        self._reading = trio.CancelScope()
+        self._resets = self._reset_at_s = 0.0
+        self._linger_s_max = self._limits.keep_alive_s
+
+    async def run(self) -> None:
+        """Serve until either side ends, and every app with it."""
+        self._connection.set_deadline(self._limits.header_read_s)
+        cancel, self._wire.on_lost = self._wire.on_lost, self._end
+        async with trio.open_nursery() as writing:
+            self._writer = FrameWriter(self._wire, self._server_state, writing)
+            self._receiver = FrameReceiver(self._writer, self._streams, self._begin, self._count_resets)
+            self._greet()
+            async with trio.open_nursery() as self._nursery:
+                with self._reading:
+                    await self._read()
+                for exchange in list(self._exchanges.values()):
+                    exchange.peer_left()
+            self._wire.on_lost = cancel
+            self._connection.deadline = math.inf
+            self._writer.go_away(self._streams.highest)
+            self._writer.write_out()
+            await self._wire.flush()
+            writing.cancel_scope.cancel(reason="the connection has ended")
+        await self._linger()
+
+    # The engine's side.
+
+    def tick(self, now_s: float) -> None:
+        """The engine's clock."""
+        for exchange in list(self._exchanges.values()):
+            exchange.tick(now_s)
+
+    def expire(self) -> None:
+        """No request came in time."""
+        self._server_state.counts["expired_connections_total"] += 1
+        self._end_idle()
+
+    def peer_left(self) -> None:
+        """The client has closed its side, which `run` reads by itself."""
+
+    def begin_drain(self) -> None:
+        """Finish the requests under way and refuse new ones; clients send those again elsewhere (RFC 9113 §6.8)."""
+        if not self._exchanges:
+            self._end_idle()
+            return
+        self._writer.go_away(self._streams.highest)
+        for exchange in list(self._exchanges.values()):
+            if exchange.websocket is not None:
+                exchange.websocket.begin_drain()
+
+    # The client's side.
+
+    def _greet(self) -> None:
+        settings = {
+            Setting.MAX_CONCURRENT_STREAMS: self._limits.http2_streams_max,
+            Setting.MAX_HEADER_LIST_SIZE: header_list_bytes_max(self._limits),
+            Setting.INITIAL_WINDOW_SIZE: STREAM_WINDOW_BYTES,
+            Setting.ENABLE_CONNECT_PROTOCOL: 1,
+        }
+        self._writer.add_preface(settings)
+        self._writer.write_out()
+
+    async def _read(self) -> None:
+        while data := await self._wire.receive():
+            for start in range(0, len(data), _SLICE_BYTES):
+                if start:
+                    await trio.lowlevel.checkpoint()
+                try:
+                    self._receiver.receive(data[start : start + _SLICE_BYTES])
+                except Http2ConnectionError as error:
+                    log.debug("HTTP/2 connection ended", code=error.code.name, reason=str(error))
+                    self._writer.go_away(self._streams.highest, error.code, str(error))
+                    self._end()
+                    return
+            if self._receiver.goaway_code:
+                # A client closes the connection after its own error (RFC 9113 §5.4.1).
+                self._end()
+                return
+            self._writer.write_out()
+            self._end_when_done()
+            if self._wire.unsent and sum(map(len, self._wire.unsent)) > _UNSENT_BYTES_MAX:
+                await self._wire.flush()
+
+    def _begin(self, number: int, fields: Fields, is_end: bool) -> None:
+        streams_max = self._limits.http2_streams_max
+        if self._server_state.is_draining or self._reading.cancel_called:
+            raise Http2StreamError(ErrorCode.REFUSED_STREAM, "the connection is ending")
+        # A closed stream may still have an app.
+        if len(self._streams.open) >= streams_max or self._apps >= 2 * streams_max:
+            raise Http2StreamError(ErrorCode.REFUSED_STREAM, "too many streams are open")
+        request: Request | Refusal
+        body_bytes, is_head = None, (b":method", b"HEAD") in fields
+        try:
+            request = request_of(fields, self._limits, is_complete=is_end)
+            if not (is_end or request.has_upgrade):
+                body_bytes = declared_length(request.headers)
+        except Refusal as refusal:
+            request = refusal
+        wire = StreamWire(self._writer, self._streams, number, body_bytes)
+        exchange = self._exchanges[number] = Http2Exchange(self._server_state, wire, is_head=is_head)
+        if is_end:
+            wire.take_end()
+        self._writer.streams = len(self._exchanges)
+        self._connection.deadline = math.inf
+        self._nursery.start_soon(self._serve, exchange, number, request)
+
+    async def _serve(self, exchange: Http2Exchange, number: int, request: Request | Refusal) -> None:
+        if isinstance(request, Refusal):
+            await exchange.refuse(request)
+        else:
+            kind = "websocket" if request.has_upgrade else "http"
+            self._apps += 1
+            await exchange.run(request, self._connection.asgi_scope(request, kind))
+            self._apps -= 1
+        exchange.wire.close()
+        if exchange.wire.has_sent_headers:
+            # Each answer makes up for one reset, because a busy proxy cancels a share of its requests.
+            self._resets -= 1
+        del self._exchanges[number]
+        self._writer.streams = len(self._exchanges)
+        if not self._exchanges:
+            self._connection.set_deadline(self._limits.keep_alive_s)
+            self._end_when_done()
+
+    def _count_resets(self, count: int) -> None:
+        now_s = self._server_state.now_s
+        self._resets = max(0.0, self._resets - (now_s - self._reset_at_s) * RESETS_PER_S) + count
+        self._reset_at_s = now_s
+        if self._resets > RESETS_MAX:
+            raise Http2ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many streams were reset")
+
+    # The end.
+
+    def _end_when_done(self) -> None:
+        """End after the last stream, if either side has sent GOAWAY (RFC 9113 §6.8)."""
+        if not self._exchanges and (self._server_state.is_draining or self._receiver.goaway_code is not None):
+            self._reading.cancel(reason="the last stream has ended")
+
+    def _end_idle(self) -> None:
+        """End without waiting for the client, unless an answer is still on its way there."""
+        if self._reading.cancel_called:
+            return
+        if not self._wire.holds_bytes:
+            self._wire.stop_receiving()
+        self._reading.cancel(reason="the connection idles")
+
+    def _end(self) -> None:
+        """End after an error or the loss of the client, and tell every app that its client is gone."""
+        self._linger_s_max = min(self._linger_s_max, LINGER_S)
+        self._reading.cancel(reason="the client has left")
+        for exchange in list(self._exchanges.values()):
+            exchange.wire.lose()
+
+    async def _linger(self) -> None:
+        """Shut down sending, and wait until the client closes, or has everything and is silent.
+
+        A client sends WINDOW_UPDATE while it reads. A closed socket would answer that with a reset, which destroys the
+        end of the last answer.
+        """
+        if self._wire.is_lost:
+            return
+        self._wire.send_eof()
+        with trio.move_on_after(self._linger_s_max):
+            while True:
+                with trio.move_on_after(LINGER_S) as silence:
+                    if not await self._wire.receive():
+                        return
+                if silence.cancelled_caught and not self._wire.holds_bytes:
+                    return

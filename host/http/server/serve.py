@@ -1,0 +1,35 @@
+"""Serves an ASGI app with the host's engine, for commands such as `quartet raft node`."""
+
+import socket
+from collections.abc import Sequence
+from pathlib import Path
+
+import trio
+
+from host.descriptors import ASGIApp
+from host.http.server.certificates import TLS
+from host.http.server.engine import engine_named
+from host.http.server.limits import Limits
+
+
+async def serve(
+    app: ASGIApp,
+    sockets: Sequence[socket.socket],
+    *,
+    drain: trio.Event | None = None,
+    certfile: Path | None = None,
+    keyfile: Path | None = None,
+    task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
+) -> None:
+    """Serve an app over HTTP/1.1 and WebSocket on listening sockets, with the host's own engine and its default limits.
+
+    Ready once connections are accepted. Runs until cancelled, which closes every connection at once, or until `drain`
+    is set and what is under way is finished. Closes `sockets`, which must not block (`setblocking(False)`). Whatever a
+    peer sends and whatever the app raises, it goes on. There is no dispatcher around the app: no mounts, no admin
+    token, no body limits but the engine's own.
+
+    With `certfile`, it speaks TLS and picks up renewed files. `keyfile` has the private key, unless `certfile` has it.
+    Raises HostError if they cannot be used.
+    """
+    engine = engine_named("native", tls=None if certfile is None else TLS(certfile, keyfile or certfile))
+    await engine.serve(app, sockets, Limits(), drain=trio.Event() if drain is None else drain, task_status=task_status)

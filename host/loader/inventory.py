@@ -1,0 +1,81 @@
+"""Finds, loads, configures and orders all plugins before any of them runs."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+
+from pydantic import BaseModel
+
+from host.base.errors import ConfigError, PluginError
+from host.config.loading import Models, plugin_config, unknown_plugins
+from host.config.settings import PluginSettings, Settings
+from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, load, start_order
+
+
+@dataclass(slots=True)
+class Inventory:
+    """The result of inspecting every plugin once.
+
+    `disabled` were never imported. Of those that were `loaded`, `ordered` can run, in start order. `errors` has the
+    first error of each that was meant to run and cannot; `problems` are the lines about their configuration. `required`
+    are the names of those without which the host is not ready.
+    """
+
+    candidates: dict[str, Candidate]
+    disabled: dict[str, Candidate] = field(default_factory=dict)
+    loaded: list[LoadedPlugin] = field(default_factory=list)
+    ordered: list[LoadedPlugin] = field(default_factory=list)
+    configured: dict[str, tuple[PluginSettings, BaseModel | None]] = field(default_factory=dict)
+    models: dict[str, type[BaseModel] | None] = field(default_factory=dict)
+    errors: dict[str, PluginError] = field(default_factory=dict)
+    problems: list[str] = field(default_factory=list)
+    required: set[str] = field(default_factory=set)
+
+    @property
+    def missing(self) -> set[str]:
+        """The names of the required plugins that cannot run."""
+        return self.required - {plugin.name for plugin in self.ordered}
+
+    @property
+    def usable_models(self) -> Models:
+        """The models of the plugins whose configuration could be read."""
+        return {name: self.models[name] for name in self.configured}
+
+
+def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterable[str] | None = None) -> Inventory:
+    """Find all plugins, import the enabled ones (or `only` these, enabled or not), and check their configuration.
+
+    Never raises for a plugin: one that is broken is in `errors`, and the others are looked at all the same.
+    """
+    candidates, errors = find_candidates(safe_mode=safe_mode)
+    everything = find_candidates()[0] if safe_mode else candidates
+    inventory = Inventory(candidates, errors={error.plugin: error for error in errors})
+    # In safe mode the sections of plugins that are left out are no mistakes.
+    inventory.problems += unknown_plugins(settings, everything)
+    chosen = None if only is None else set(only)
+    for name, candidate in candidates.items():
+        built_in = candidate.distribution is None
+        wanted = settings.is_enabled(name, built_in=built_in) if chosen is None else name in chosen
+        if not wanted:
+            inventory.disabled[name] = candidate
+            continue
+        if settings.is_required(name, built_in=built_in):
+            inventory.required.add(name)
+        try:
+            plugin = load(candidate)
+        except PluginError as error:
+            inventory.errors[name] = error
+            continue
+        inventory.models[name] = plugin.info.config
+        defaults = plugin.info.workers_config if settings.server.worker_count > 1 else None
+        try:
+            inventory.configured[name] = plugin_config(settings, name, plugin.info.config, defaults)
+            plugin.services(inventory.configured[name][1])
+        except ConfigError as error:
+            inventory.problems += error.problems
+        except PluginError as error:
+            inventory.errors[name] = error
+            continue
+        inventory.loaded.append(plugin)
+    inventory.ordered, unordered = start_order(inventory.loaded)
+    inventory.errors |= {error.plugin: error for error in unordered}
+    return inventory

@@ -1,0 +1,44 @@
+"""Reading the configuration of a running host again. One that has a mistake changes nothing."""
+
+from collections.abc import Awaitable, Callable
+
+import structlog
+
+from host.base.crashes import leaves
+from host.base.errors import ConfigError, HostError
+from host.config.loading import changed_plugins
+from host.config.settings import Settings
+from host.loader.inventory import Inventory, take_inventory
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
+
+Prepare = Callable[[Settings, Inventory], Awaitable[None]]
+
+
+async def read_again(
+    reload: Callable[[], Settings], prepare: Prepare, *, safe_mode: bool
+) -> tuple[Settings, Inventory] | None:
+    """Reload and validate the configuration, and return it once `prepare` has set up its requirements. If it is
+    unusable (`prepare` raises `HostError`), log that and return None."""
+    problems: list[str] = []
+    try:
+        new = reload()
+        inventory = take_inventory(new, safe_mode=safe_mode)
+        if inventory.problems:
+            raise ConfigError(inventory.problems)
+        await prepare(new, inventory)
+    except* HostError as group:
+        for error in leaves(group):
+            problems += error.problems if isinstance(error, ConfigError) else [str(error)]
+    if problems:
+        log.error("the new configuration is not used", problems=problems)
+        return None
+    return new, inventory
+
+
+def changed_by(old: Settings, new: Settings) -> set[str]:
+    """The plugins whose part differs. Raises `HostError` when only a restart of the host can apply the rest."""
+    changed = changed_plugins(old, new)
+    if changed == "host":
+        raise HostError("it changes the host's own part, which needs a restart")
+    return changed

@@ -1,0 +1,63 @@
+"""The embedded servers of one host: started when the first plugin that needs one is enabled, and where they are."""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Literal
+
+import trio
+
+from host.base.data_dir import ensure_directory
+from host.config.settings import Settings
+from host.loader.inventory import Inventory
+from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded_redis
+from host.system.start_report import start_line
+
+CONNECTIONS_MIN = 100
+"""Minimum connection limit of embedded Postgres: covers one process's plugins, commands and users."""
+CONNECTIONS_SPARE = 20
+
+
+class EmbeddedServers:
+    """The embedded servers. `endpoints` maps running ones by service; `announce` gets a line per start."""
+
+    def __init__(self, announce: Callable[[str], None]) -> None:
+        self.endpoints: dict[str, Endpoint] = {}
+        self._announce = announce
+
+    def url_of(self, settings: Settings, service: Literal["postgres", "redis"]) -> str:
+        """A service's URL. An embedded server may not start until a reload enables a plugin that needs it."""
+        endpoint, configured = self.endpoints.get(service), getattr(settings, service).url
+        return endpoint.url if endpoint else str(configured.reveal())
+
+    async def start(self, nursery: trio.Nursery, settings: Settings, inventory: Inventory) -> None:
+        """Start those that an enabled plugin needs and that do not run yet, and wait until they answer.
+
+        Raises:
+            HostError: (or a group of them) one cannot be started, or the folder for their data cannot be made.
+        """
+        configured = inventory.configured
+        users = [
+            (service, configured[plugin.name][0].postgres_connections_max or settings.postgres.connections_max)
+            for plugin in inventory.ordered
+            if plugin.name in configured
+            for service in plugin.services(configured[plugin.name][1])
+        ]
+        needed = {service for service, _ in users} - self.endpoints.keys()
+        data_dir = ensure_directory(settings.data.dir.absolute())
+
+        async def start(service: str, run: Callable[..., Awaitable[None]]) -> None:
+            began_s = trio.current_time()
+            self.endpoints[service] = await nursery.start(run, data_dir)
+            took_s = trio.current_time() - began_s
+            self._announce(start_line(service, f"embedded {self.endpoints[service].version}", took_s))
+
+        async with trio.open_nursery() as starting:
+            if "postgres" in needed and settings.postgres.url.is_embedded:
+                # One more worker runs while they are replaced.
+                workers = settings.server.worker_count + 1
+                wanted = sum(most for service, most in users if service == "postgres") * workers
+                most = max(CONNECTIONS_MIN, wanted + CONNECTIONS_SPARE)
+                run = partial(run_embedded_postgres, settings={"max_connections": str(most)})
+                starting.start_soon(start, "postgres", run)
+            if "redis" in needed and settings.redis.url.is_embedded:
+                starting.start_soon(start, "redis", run_embedded_redis)

@@ -1,0 +1,88 @@
+"""Examines the Postgres and the Redis that the configuration names by URL, and refuses a set-up that cannot work.
+
+A server that is away is no reason to refuse: the plugins wait for it.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, Final, Literal, Protocol
+
+import structlog
+import trio
+
+from host.base.errors import HostError, PluginError
+from host.config.settings import Settings
+from host.loader.discovery import LoadedPlugin
+from host.loader.inventory import Inventory
+from host.services.obstacles import Obstacle
+
+if TYPE_CHECKING:
+    from host.services.postgres.examination import Examination as PostgresExamination
+    from host.services.redis.examination import Examination as RedisExamination
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
+
+START_EXAMINATION_TIMEOUT_S: Final = 3.0
+"""The longest time by which a silent server delays the start."""
+
+
+class _Examination(Protocol):
+    @property
+    def obstacles(self) -> tuple[Obstacle, ...]: ...
+
+
+def users_of(service: Literal["postgres", "redis"], inventory: Inventory) -> list[LoadedPlugin]:
+    """The enabled plugins that use the service under their configuration."""
+    users = []
+    for plugin in inventory.ordered:
+        # The plugin's own start reports a `services_of` that raises.
+        with suppress(PluginError):
+            if plugin.name in inventory.configured and service in plugin.services(inventory.configured[plugin.name][1]):
+                users.append(plugin)
+    return users
+
+
+async def examine_postgres(settings: Settings, users: Sequence[LoadedPlugin]) -> "PostgresExamination":
+    """Examine the configured Postgres for these plugins. Raises `HostError` if it cannot be asked."""
+    from host.services.postgres.examination import examine
+
+    # A plugin that names Postgres only in `services_of` starts without its schema.
+    schemas = [plugin.name for plugin in users if plugin.info.migrations and "postgres" in plugin.info.services]
+    postgres = settings.postgres
+    return await examine(postgres.url.reveal(), schemas=schemas, session_url=postgres.reveal_session_url())
+
+
+async def examine_redis(settings: Settings, users: Sequence[LoadedPlugin]) -> "RedisExamination":
+    """Examine the configured Redis for these plugins. Raises `HostError` if it cannot be asked."""
+    from host.services.redis.examination import examine
+
+    return await examine(settings.redis.url.reveal(), [plugin.name for plugin in users])
+
+
+async def refuse_unusable_servers(settings: Settings, inventory: Inventory) -> None:
+    """Examine the servers that required plugins use, and log the obstacles that the host can work with.
+
+    Raises:
+        HostError: a server cannot work as it is set up. The message has each cause and its remedy.
+    """
+    refusals: list[str] = []
+
+    async def look(subject: str, examine: Callable[[], Awaitable[_Examination]]) -> None:
+        with trio.move_on_after(START_EXAMINATION_TIMEOUT_S), suppress(HostError):
+            for obstacle in (await examine()).obstacles:
+                if obstacle.is_fatal:
+                    refusals.append(f"{subject} cannot be used: {obstacle.cause} — {obstacle.remedy}")
+                else:
+                    log.warning(f"{subject} works with a limit", cause=obstacle.cause, remedy=obstacle.remedy)
+
+    def required(service: Literal["postgres", "redis"]) -> list[LoadedPlugin]:
+        return [plugin for plugin in users_of(service, inventory) if plugin.name in inventory.required]
+
+    async with trio.open_nursery() as nursery:
+        if not settings.postgres.url.is_embedded and (users := required("postgres")):
+            nursery.start_soon(look, "Postgres", partial(examine_postgres, settings, users))
+        if not settings.redis.url.is_embedded and (users := required("redis")):
+            nursery.start_soon(look, "Redis", partial(examine_redis, settings, users))
+    if refusals:
+        raise HostError("; ".join(sorted(refusals)))

@@ -1,0 +1,58 @@
+"""A service that one plugin offers to the others during one run.
+
+Others use it inside a block, which ends no later than the run: nobody holds on to a service that is gone, or waits for
+an answer that nobody will give.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import trio
+
+from host.base.errors import OutcomeUnknown, ServiceUnavailable
+
+
+class SharedService:
+    """The object that `quartet_service` returned, and who uses it now. `owner` is the plugin's name."""
+
+    def __init__(self, owner: str, service: Any) -> None:
+        self._owner = owner
+        self._service = service
+        self._uses: set[trio.CancelScope] = set()
+        self._left = trio.Event()
+        self._is_closed = False
+
+    @contextmanager
+    def use(self) -> Iterator[Any]:
+        """Lend the service for the block, which is cancelled when the plugin ends.
+
+        Raises:
+            ServiceUnavailable: the plugin is ending already; nothing was done.
+            OutcomeUnknown: the plugin ended before the block did.
+        """
+        if self._is_closed:
+            raise ServiceUnavailable(f"plugin {self._owner!r} is stopping")
+        with trio.CancelScope() as scope:
+            self._uses.add(scope)
+            try:
+                yield self._service
+            finally:
+                self._uses.remove(scope)
+                self._left.set()
+        if scope.cancelled_caught:
+            raise OutcomeUnknown(f"plugin {self._owner!r} ended while it was used")
+
+    async def drain(self, timeout_s: float) -> None:
+        """Refuse new users, and wait up to `timeout_s` for current users to finish."""
+        self._is_closed = True
+        with trio.move_on_after(timeout_s):
+            while self._uses:
+                self._left = trio.Event()
+                await self._left.wait()
+
+    def close(self) -> None:
+        """Cancel the blocks of all who still use it."""
+        self._is_closed = True
+        for scope in self._uses:
+            scope.cancel(f"plugin {self._owner!r} has ended")

@@ -1,0 +1,70 @@
+"""Binds the configured sockets, and builds the middleware between the engine and the dispatcher."""
+
+import socket
+from collections.abc import Sequence
+
+import structlog
+
+from host.config.settings import ServerSettings, Settings
+from host.descriptors import ASGIApp
+from host.http.dispatcher import Dispatcher
+from host.http.guards.access_log import AccessLog
+from host.http.guards.administrator import UNGUESSABLE_CHARS
+from host.http.guards.forwarded import TrustedProxies
+from host.http.guards.open_requests import OpenRequests
+from host.http.guards.security import Policy
+from host.http.server.engine import bind, is_loopback, is_unix
+from host.path_prefix.app import PathPrefix
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
+
+
+def bind_configured(settings: Settings) -> list[socket.socket]:
+    """The listening sockets that the configuration names.
+
+    Raises:
+        HostError: an address is taken, or not allowed.
+    """
+    server = settings.server
+    mode = None if server.socket_mode is None else int(server.socket_mode, 8)
+    return bind(server.host, server.port, backlog_connections=server.limits.backlog_connections, socket_mode=mode)
+
+
+def with_middleware(app: ASGIApp, dispatcher: Dispatcher, settings: Settings) -> ASGIApp:
+    """`app`, which calls the dispatcher, behind the middleware that the configuration asks for."""
+    server = settings.server
+    rates = server.rate_limit
+    if rates.open_requests_max is not None:
+        app = OpenRequests(app, rates.open_requests_max, exempt_loopback=rates.exempt_loopback)
+    if settings.log.access != "off":
+        app = AccessLog(app, settings.log.access)
+    if server.path_prefix:
+        app = PathPrefix(app, server.path_prefix, dispatcher.paths)
+    if server.trusted_proxies:
+        app = TrustedProxies(app, server.trusted_proxies, server.forwarded_header)
+    return app
+
+
+def policy_of(server: ServerSettings, *, loopback: bool) -> Policy:
+    """Build the host's access policy. `loopback`: only this machine can connect."""
+    return Policy(
+        loopback=loopback,
+        allowed_hosts=server.allowed_hosts,
+        cors_origins=server.cors_origins,
+        hsts_max_age_s=server.hsts_max_age,
+    )
+
+
+def trusts_machine(settings: Settings, sockets: Sequence[socket.socket], *, warns: bool = True) -> bool:
+    """Whether the local user is an administrator without a token. Warns of unsafe settings or lockout."""
+    loopback = is_loopback(sockets)
+    trusts = loopback and settings.trusts_machine and not any(map(is_unix, sockets))
+    if warns and not trusts:
+        token = settings.admin.token
+        if token is None:
+            log.warning("others can reach this site, and nobody can administer it: set admin.token")
+        elif len(token.reveal()) < UNGUESSABLE_CHARS:
+            log.warning(f"admin.token can be guessed: make it {UNGUESSABLE_CHARS} random characters or more")
+    if warns and not loopback and not settings.server.allowed_hosts:
+        log.warning("others can reach this site under any name, foreign pages' too: set server.allowed_hosts")
+    return trusts

@@ -1,0 +1,187 @@
+"""The articles: served with and without their plugins, and every claim leads to a file and a name that are there."""
+
+import re
+import shutil
+import threading
+from pathlib import Path
+
+import pytest
+import trio
+from bs4 import BeautifulSoup
+
+from host.base.errors import HttpProblem
+from host.runtime.status import Site
+from host.site import writing
+from host.site.excerpts import excerpt
+from host.site.listings import Listing, coloured, language_of
+from host.site.writing import ARTICLES, citations, excerpts, writing_pages
+from host.testing import running_host
+
+ROOT = Path(__file__).parents[3]
+WRITING = ROOT / "web" / "writing"
+
+
+def test_every_article_has_a_template_and_every_template_an_article() -> None:
+    templates = {path.stem for path in WRITING.glob("*.html") if not path.stem.startswith("_")}
+    assert templates == {article.slug for article in ARTICLES} | {"index", "source"}
+
+
+@pytest.mark.parametrize(("path", "name"), citations(WRITING))
+def test_what_is_cited_is_there(path: str, name: str) -> None:
+    text = (ROOT / path).read_text(encoding="utf-8")
+    assert not name or re.search(rf"^\s*(async def|def|class) {name}\b", text, re.MULTILINE)
+
+
+@pytest.mark.parametrize(("path", "name", "start"), excerpts(WRITING))
+def test_code_that_is_shown_is_there(path: str, name: str, start: str) -> None:
+    assert excerpt((ROOT / path).read_text(encoding="utf-8"), name, start)
+
+
+def test_every_article_opens_with_code() -> None:
+    for article in ARTICLES:
+        assert "{% block code %}\n{% call" in (WRITING / f"{article.slug}.html").read_text(encoding="utf-8"), (
+            article.slug
+        )
+
+
+def test_excerpt_is_a_constants_text_or_a_definition_without_its_docstring() -> None:
+    source = '''
+SQL: Final = """
+SELECT 1
+"""
+
+class Node:
+    """Votes."""
+
+    def vote(self) -> bool:
+        """Once."""
+        self.count += 1
+        while True:
+            return True
+'''
+    assert excerpt(source, "SQL") == "SELECT 1"
+    assert excerpt(source, "Node.vote").splitlines()[:2] == ["def vote(self) -> bool:", "    self.count += 1"]
+    assert excerpt(source, "Node.vote", "while") == "while True:\n    return True"
+    for name, start in (("Node.veto", ""), ("SQL", "UPDATE")):
+        with pytest.raises(LookupError):
+            excerpt(source, name, start)
+
+
+def test_files_named_in_the_text_of_articles_are_cited() -> None:
+    for template in WRITING.glob("*.html"):
+        plain = re.sub(r"\{[{%].*?[%}]\}", "", template.read_text(encoding="utf-8"))
+        assert re.findall(r"\b(?:plugins|host|tests)/[\w/]+\.py\b", plain) == []
+
+
+def test_figures_beside_a_cited_report_are_those_of_a_report() -> None:
+    compared = 0
+    for template in WRITING.glob("*.html"):
+        text = template.read_text(encoding="utf-8")
+        cited = re.findall(r'cite\("(docs/[^"]+)"', text)
+        reports = "".join((ROOT / path).read_text(encoding="utf-8") for path in cited)
+        for paragraph in re.findall(r"<(?:p|li)>.*?</(?:p|li)>", text, re.DOTALL):
+            if 'cite("docs/' in paragraph:
+                figures = re.findall(r"\d{1,3}(?:,\d{3})+", paragraph)
+                assert [figure for figure in figures if figure not in reports] == [], template.name
+                compared += len(figures)
+    assert compared, "no article cites a figure of a report"
+
+
+def test_diagrams_hold_nothing_that_the_content_policy_refuses() -> None:
+    for template in (*WRITING.glob("*.html"), *WRITING.glob("diagrams/*.svg")):
+        text = template.read_text(encoding="utf-8")
+        assert re.search(r"""\sstyle=|\son\w+=|<style|<script(?! type="module" src=)""", text) is None, template
+
+
+async def test_pages_are_served_on_a_host_without_plugins_and_say_how_to_turn_them_on(tmp_path: Path) -> None:
+    async with running_host({}, data_dir=tmp_path) as host:
+        html = {"accept": "text/html"}
+        index = await host.http.get("/writing", headers=html)
+        assert index.status_code == 200
+        for article in ARTICLES:
+            assert f'href="/writing/{article.slug}"' in index.text
+            page = await host.http.get(f"/writing/{article.slug}", headers=html)
+            assert page.status_code == 200, page.text
+            assert article.title in page.text
+            assert '<figure class="code">' in page.text
+            assert "Every number here comes from the running host." not in page.text
+            if article.voice:
+                assert f"<code>[plugins.{article.voice}]</code>" in page.text
+                assert "data-prove" not in page.text
+        assert (await host.http.get("/writing/no-such-thing", headers=html)).status_code == 404
+
+
+async def test_cited_files_are_shown_by_line_and_no_others(tmp_path: Path) -> None:
+    async with running_host({}, data_dir=tmp_path) as host:
+        page = await host.http.get("/writing/source/plugins/frontrow/seats/claims.py", headers={"accept": "text/html"})
+        assert page.status_code == 200
+        assert re.search(r'<li id="SeatClaims"><code [^>]*><span class="k">class</span> ', page.text)
+        for path in (
+            "host/base/secret.py",
+            "config.toml",
+            "plugins/frontrow/../../config.toml",
+            "%2e%2e/pyproject.toml",
+        ):
+            assert (await host.http.get(f"/writing/source/{path}")).status_code == 404
+
+
+async def test_a_cited_file_that_an_installation_lacks_is_a_problem_that_says_so(tmp_path: Path) -> None:
+    web = tmp_path / "web"
+    shutil.copytree(WRITING, web / "writing")
+    pages = {page.path: page for page in writing_pages(Site("1", None), web)}  # type: ignore[arg-type]
+    context = pages["/writing/source/{path:path}"].context
+    assert context is not None
+    with pytest.raises(HttpProblem, match="not part of this installation"):
+        await context({"path": "tests/plugins/frontrow/seats/test_claims.py"})
+
+
+@pytest.mark.parametrize("slug", [article.slug for article in ARTICLES])
+async def test_each_note_points_to_lines_and_each_figure_shows_its_recording(slug: str, tmp_path: Path) -> None:
+    async with running_host({}, data_dir=tmp_path) as host:
+        page = BeautifulSoup((await host.http.get(f"/writing/{slug}")).text, "html.parser")
+        assert (await host.http.get(f"/writing/{slug}", headers={"accept": "application/json"})).status_code == 200
+    assert [mark["data-lines"] for mark in page.select(".note-mark.lost")] == [], "no single line has this text"
+    assert len(page.select("figure.code")) == len(writing.EXCERPT.findall((WRITING / f"{slug}.html").read_text()))
+    for figure in page.select("figure.code"):
+        notes = figure.select("figcaption li")
+        assert 0 < len(notes) <= 6, "code.css highlights six notes"
+        assert all(len(row.select(".note-mark")) <= 1 for row in figure.select(".row")), "two numbers would overlap"
+        for number, note in enumerate(notes, 1):
+            [link] = note.select(":scope > a.note-mark")
+            assert figure.select(f'[data-notes~="{number}"] > {link["href"]}')
+    for figure in page.select("[data-figure]"):
+        assert (WRITING / "figures" / f"{figure['data-figure']}.js").is_file()
+        assert figure.select("[data-source]")[0].text == "Recorded run"
+        assert figure.select("fieldset[disabled]")[0].text.strip()
+
+
+def test_note_follows_its_text_and_is_lost_when_the_text_is_gone_or_ambiguous() -> None:
+    listing = Listing("code", coloured("new = 0\nif a:\n    b = 1\n    c = 1\nd = 2", "python"))
+    assert 'href="#code-1"' in listing.at("if a", "= 1")
+    for first, last in (("if z", ""), ("= 1", ""), ("d = 2", "if a")):
+        assert "lost" in listing.at(first, last)
+    assert [listing.notes_on(at) for at in range(5)] == [[], [1], [1], [], []]
+
+
+@pytest.mark.parametrize("path", ["plugins/frontrow/seats/claims.py", "web/writing/writing.js", "docs/autobahn.md"])
+def test_colouring_keeps_every_character(path: str) -> None:
+    text = "\n\n" + (ROOT / path).read_text(encoding="utf-8") + '"<b>&amp;"\n'
+    html = "\n".join(line.html for line in coloured(text, language_of(path)))
+    assert BeautifulSoup(f"<pre>.{html}\n</pre>", "html.parser").text == f".{text}"
+
+
+def test_sql_is_coloured_as_sql_also_inside_python() -> None:
+    expected = '<span class="k">SELECT</span> seat.id = <span class="s">%(event)s</span>'
+    assert coloured("SELECT seat.id = %(event)s", "postgresql")[0].html == expected
+    assert coloured('A = """\nSELECT seat.id = %(event)s\n"""', "python")[1].html == expected
+
+
+async def test_source_is_coloured_once_and_outside_the_event_loop(monkeypatch: pytest.MonkeyPatch) -> None:
+    threads = []
+    monkeypatch.setattr(writing, "coloured", lambda *_: threads.append(threading.current_thread()) or ())
+    context = writing_pages(Site("1", None), WRITING.parent)[-1].context  # type: ignore[arg-type]
+    async with trio.open_nursery() as nursery:
+        for _ in range(5):
+            nursery.start_soon(context, {"path": "host/runtime/supervisor.py"})
+    assert len(threads) == 1
+    assert threads != [threading.current_thread()]

@@ -1,0 +1,150 @@
+"""A host behind proxies that add no header: with a token the token decides, and without one nobody slips in."""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import httpx
+import pytest
+import trio
+
+from host.commands.doctor import check_front_door, front_door
+from host.commands.running_host import open_host_client
+from host.config.loading import load_settings
+from host.testing import running_host
+from tests.host.http.server.test_proxies import free_port, running
+from tests.host.http.serving import CERTIFICATE
+from tests.host.services.proxy import open_proxy
+from tests.needs import needed
+
+TOKEN = "a-token-that-nobody-guesses"
+NGINX = """daemon off;
+user root;
+worker_processes 1;
+pid {folder}/pid;
+error_log stderr;
+events {{}}
+http {{
+    access_log off;
+    client_body_temp_path {folder}/client_body;
+    proxy_temp_path {folder}/proxy;
+    fastcgi_temp_path {folder}/fastcgi;
+    uwsgi_temp_path {folder}/uwsgi;
+    scgi_temp_path {folder}/scgi;
+    server {{
+        listen 127.0.0.1:{port};
+        location / {{ {more} proxy_pass http://{upstream}; }}
+    }}
+}}
+"""
+
+
+@asynccontextmanager
+async def nginx(folder: Path, upstream: str, more: str = "") -> AsyncIterator[str]:
+    """The URL of an nginx with a plain `proxy_pass`."""
+    needed("nginx", "apt install nginx-light")
+    port = free_port()
+    conf = folder / "nginx.conf"
+    conf.write_text(NGINX.format(folder=folder, port=port, upstream=upstream, more=more))
+    async with running(["nginx", "-p", str(folder), "-e", "stderr", "-c", str(conf)], port, folder):
+        yield f"http://127.0.0.1:{port}"
+
+
+async def asked(url: str, token: str = "") -> int:
+    """What the host answers to whoever wants to be its administrator."""
+    headers = {"authorization": f"Bearer {token}"} if token else {}
+    async with httpx.AsyncClient(timeout=30) as client:
+        return (await client.get(f"{url}/-/admin", headers=headers)).status_code
+
+
+@pytest.fixture
+def with_token(tmp_path: Path) -> tuple[str, ...]:
+    (tmp_path / "token").write_text(TOKEN)
+    return (f'admin.token={{ file = "{tmp_path}/token" }}',)
+
+
+async def test_with_a_token_the_token_decides_wherever_one_asks(tmp_path: Path, with_token: tuple[str, ...]) -> None:
+    async with running_host({}, data_dir=tmp_path, sets=with_token) as host:
+        port = int(host.url.rpartition(":")[2])
+        async with open_proxy(("127.0.0.1", port)) as tcp, nginx(tmp_path, f"127.0.0.1:{port}") as plain:
+            for url in (host.url, f"http://127.0.0.1:{tcp.port}", plain):
+                assert [await asked(url, token) for token in ("", "wrong", TOKEN)] == [401, 403, 200], url
+
+
+async def test_with_a_token_the_token_decides_over_a_unix_socket(tmp_path: Path, with_token: tuple[str, ...]) -> None:
+    address = f"unix:{tmp_path}/socket"
+    async with (
+        running_host({}, data_dir=tmp_path, sets=(*with_token, f"server.host={address}")),
+        open_proxy(f"{tmp_path}/socket") as tcp,
+        nginx(tmp_path, address) as plain,
+    ):
+        for url in (f"http://127.0.0.1:{tcp.port}", plain):
+            assert [await asked(url, token) for token in ("", "wrong", TOKEN)] == [401, 403, 200], url
+
+
+async def test_without_a_token_a_plain_proxy_makes_no_administrators(tmp_path: Path) -> None:
+    async with running_host({}, data_dir=tmp_path) as host:
+        assert await asked(host.url) == 200
+        async with nginx(tmp_path, host.url.removeprefix("http://")) as plain:
+            assert await asked(plain) == 403
+
+
+@pytest.mark.parametrize(
+    "invites", ['server.trusted_proxies=["127.0.0.1"]', 'server.allowed_hosts=["quartet.example"]', "unix"]
+)
+async def test_where_the_configuration_lets_others_in_nobody_administers_without_a_token(
+    tmp_path: Path, invites: str
+) -> None:
+    """Not even through a proxy that leaves no trace at all."""
+    sets = f"server.host=unix:{tmp_path}/socket" if invites == "unix" else invites
+    async with running_host({}, data_dir=tmp_path, sets=(sets,)) as host:
+        target = f"{tmp_path}/socket" if invites == "unix" else ("127.0.0.1", int(host.url.rpartition(":")[2]))
+        async with open_proxy(target) as tcp:
+            assert await asked(f"http://127.0.0.1:{tcp.port}") == 403
+
+
+async def test_doctor_finds_administrators_that_a_proxy_makes(tmp_path: Path, with_token: tuple[str, ...]) -> None:
+    """A host that was started before its token was set, behind a proxy that leaves no trace."""
+    async with running_host({}, data_dir=tmp_path) as host:
+        port = int(host.url.rpartition(":")[2])
+        async with open_proxy(("127.0.0.1", port)) as tcp:
+            url = f"http://127.0.0.1:{tcp.port}"
+            for sets in ((), with_token):
+                settings = load_settings(None, {}, (f"server.port={port}", *sets))
+                answers = await trio.to_thread.run_sync(front_door.ask, settings, url)
+                assert answers == (200, 200, 200)
+                assert check_front_door(settings, answers, url).state == "failure"
+                assert check_front_door(settings, answers).state == ("failure" if sets else "ok")
+
+
+async def test_doctor_is_content_where_the_token_decides(tmp_path: Path, with_token: tuple[str, ...]) -> None:
+    async with running_host({}, data_dir=tmp_path, sets=with_token) as host:
+        settings = load_settings(None, {}, (f"server.port={host.url.rpartition(':')[2]}", *with_token))
+        answers = await trio.to_thread.run_sync(front_door.ask, settings)
+        assert answers == (401, 403, 200)
+        assert check_front_door(settings, answers, host.url).state == "ok"
+    assert await trio.to_thread.run_sync(front_door.ask, settings, host.url) is None
+    assert check_front_door(settings, None, host.url).state == "failure"
+
+
+@pytest.mark.parametrize("listener", ["tcp", "unix", "tls"])
+async def test_commands_are_administrators_by_the_configurations_token(
+    tmp_path: Path, with_token: tuple[str, ...], listener: str
+) -> None:
+    listens = {
+        "tcp": (f"server.port={free_port()}",),
+        "unix": (f"server.host=unix:{tmp_path}/socket",),
+        # The certificate names localhost, and the host listens on an address that it does not name.
+        "tls": (
+            f"server.port={free_port()}",
+            "server.host=127.0.0.2",
+            f"server.certfile={CERTIFICATE.certfile}",
+            f"server.keyfile={CERTIFICATE.keyfile}",
+        ),
+    }[listener]
+    sets = (*with_token, *listens)
+    async with (
+        running_host({}, data_dir=tmp_path, sets=sets),
+        open_host_client(load_settings(None, {}, sets)) as client,
+    ):
+        assert (await client.get("/-/admin")).json() == {"administrator": True}

@@ -1,0 +1,68 @@
+"""A plugin that blocks the event loop is named, and the host can still be stopped."""
+
+import re
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+
+import httpx
+import pytest
+
+from host.system.process import EXIT_FORCED
+from host.testing import HostProcess, host_process
+from tests.host.fake_plugins import install
+
+BLOCKING = """
+import time
+from host.api import Mount, PluginInfo, Request, Router, hookimpl, json_response
+
+@hookimpl
+def quartet_info():
+    return PluginInfo(summary="Blocks the event loop when asked.")
+
+@hookimpl
+def quartet_routes(ctx):
+    router = Router()
+
+    @router.get("/api/blocking/sleep")
+    async def sleep(request: Request):
+        time.sleep(2.5)
+        return json_response({})
+
+    @router.get("/api/blocking/forever")
+    async def forever(request: Request):
+        while True:
+            pass
+
+    return [Mount("/api/blocking", router)]
+"""
+LINES = BLOCKING.splitlines()
+SLEEP_LINE, PASS_LINE = LINES.index("        time.sleep(2.5)") + 1, LINES.index("            pass") + 1
+
+
+@pytest.fixture
+def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[HostProcess]:
+    install(tmp_path, "blocking", BLOCKING)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
+    with host_process({"blocking": {}}, data_dir=tmp_path) as host:
+        yield host
+
+
+def test_a_plugin_that_blocks_the_loop_is_named_with_its_line(host: HostProcess) -> None:
+    with httpx.Client(base_url=host.url, timeout=60) as client:
+        assert client.get("/api/blocking/sleep").status_code == 200
+        assert 'quartet_event_loop_blocked_total{plugin="blocking"} 1.0' in client.get("/metrics").text
+    (line,) = [line for line in host.output if "the event loop is blocked" in line]
+    assert '"plugin": "blocking"' in line
+    assert f"blocking_module.py:{SLEEP_LINE}" in line
+
+
+@pytest.mark.slow
+def test_a_host_whose_loop_is_blocked_for_ever_ends_when_told_to(host: HostProcess) -> None:
+    with httpx.Client(base_url=host.url, timeout=1.5) as client, pytest.raises(httpx.ReadTimeout):
+        client.get("/api/blocking/forever")
+    host.process.send_signal(signal.SIGTERM)
+    assert host.process.wait(60) == EXIT_FORCED
+    last = next(line for line in reversed(host.output) if "told to stop" in line)
+    assert '"plugin": "blocking"' in last
+    assert re.search(rf"blocking_module\.py:({PASS_LINE}|{PASS_LINE - 1})", last)
