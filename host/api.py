@@ -109,14 +109,14 @@ API_VERSION = "1.3"
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {
-    "CachedDocument": ".http.cached_document",
-    "ChildProcess": ".child_process",
-    "JobLimits": ".child_process",
-    "OverLimit": ".child_process",
+    "CachedDocument": ".http.pages.cached_document",
+    "ChildProcess": ".services.child_process",
+    "JobLimits": ".services.child_process",
+    "OverLimit": ".services.child_process",
     "Clocks": ".http.client.clocks",
-    "ClientLimiter": ".http.client_limiter",
-    "GuessLimiter": ".http.guess_limiter",
-    "KeptDocument": ".http.cached_document",
+    "ClientLimiter": ".http.guards.client_limiter",
+    "GuessLimiter": ".http.guards.guess_limiter",
+    "KeptDocument": ".http.pages.cached_document",
     "PoolLimits": ".http.client.pool",
     "Postgres": ".services.postgres",
     "PubSubMessage": ".services.redis.pubsub",
@@ -126,14 +126,14 @@ _LATE = {
     "RequestTemplate": ".http.client.request",
     "Timer": ".http.client.clocks",
     "TrioTransport": ".http.client.transport",
-    "Turns": ".http.turns",
-    "client_in": ".http.client_limiter",
+    "Turns": ".http.guards.turns",
+    "client_in": ".http.guards.client_limiter",
     "clock_of": ".http.client.clocks",
     "is_redis_installed": ".services.embedded.binaries",
     "open_client": ".http.client.transport",
     "run_embedded_redis": ".services.embedded.redis",
-    "TemplateCache": ".http.template_cache",
-    "serve": ".http.serve",
+    "TemplateCache": ".http.pages.template_cache",
+    "serve": ".http.server.serve",
 }
 
 

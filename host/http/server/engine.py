@@ -26,7 +26,7 @@ from host.http.server.limits import KIB, Limits
 # Engines are imported when chosen, so that the other one's dependencies are never loaded.
 ENGINES = {
     "hypercorn": ".hypercorn.engine:HypercornEngine",
-    "native": ".lane.engine:NativeEngine",
+    "native": ".native.engine:NativeEngine",
 }
 
 EVERY_ADDRESS = "*"

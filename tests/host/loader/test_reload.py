@@ -152,7 +152,7 @@ async def test_a_reload_whose_embedded_server_does_not_start_changes_nothing(
         tries.set()
         raise HostError("there is no Redis here")
 
-    monkeypatch.setattr(host.embedded_servers, "run_embedded_redis", run_embedded_redis)
+    monkeypatch.setattr(host.runtime.embedded_servers, "run_embedded_redis", run_embedded_redis)
     async with running(config) as application:
         before = application.settings
         write(config, "[plugins.keeper]\nenabled = true\n[plugins.greeter]\nenabled = true\n")
@@ -236,8 +236,8 @@ async def test_servers_that_do_not_start_are_all_named(config: Path, monkeypatch
     async def fail(data_dir: Path, *, task_status: Any, **options: Any) -> None:
         raise HostError("no server here")
 
-    monkeypatch.setattr(host.embedded_servers, "run_embedded_redis", fail)
-    monkeypatch.setattr(host.embedded_servers, "run_embedded_postgres", fail)
+    monkeypatch.setattr(host.runtime.embedded_servers, "run_embedded_redis", fail)
+    monkeypatch.setattr(host.runtime.embedded_servers, "run_embedded_postgres", fail)
     install(config.parent, "both", KEEPER.replace('{"redis"}', '{"redis", "postgres"}'))
     write(config, "[plugins.both]\nenabled = true\n")
     with pytest.RaisesGroup(pytest.RaisesExc(HostError, match="^no server here; no server here$")):

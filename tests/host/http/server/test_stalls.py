@@ -104,7 +104,7 @@ def test_where_the_kernel_does_not_tell_what_it_takes_counts(pair: Pair, monkeyp
     def refuse(*_: object) -> None:
         raise OSError(errno.ENOTTY, "no such thing here")
 
-    monkeypatch.setattr(host.http.stalls, "ioctl", refuse)
+    monkeypatch.setattr(host.http.server.stalls, "ioctl", refuse)
     connection, _ = pair
     assert unacknowledged_bytes(connection.fileno()) is None
     clock = StallClock(connection.fileno(), PATIENCE_S)

@@ -12,7 +12,7 @@ from host.http.server.engine import bind
 from host.http.server.native.cycle import SEND_NOW
 from host.http.server.serve import serve
 
-HERE = Path(__file__).parent
+HERE = Path(__file__).parents[2]
 PART = b"x" * 10_000
 
 
