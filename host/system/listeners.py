@@ -11,8 +11,8 @@ from host.http.dispatcher import Dispatcher
 from host.http.guards.access_log import AccessLog
 from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.guards.forwarded import TrustedProxies
-from host.http.guards.open_requests import OpenRequests
 from host.http.guards.security import Policy
+from host.http.open_requests import OpenRequests
 from host.http.server.engine import bind, is_loopback, is_unix
 from host.path_prefix.app import PathPrefix
 
