@@ -12,8 +12,8 @@ import trio
 
 from host.asgi.answers import empty_response
 from host.asgi.body import ClientDisconnected
-from host.base.errors import HostError
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
+from host.base.errors import HostError
 from host.descriptors import Mount
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.asgi")
