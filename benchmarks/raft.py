@@ -42,7 +42,7 @@ from benchmarks import release
 from benchmarks.raft_etcd import beside_etcd
 from benchmarks.rounds import Rounds
 from plugins.raft.kv_client import command_of
-from plugins.raft.lab.cluster import Cluster
+from plugins.raft.lab.live.cluster import Cluster
 from plugins.raft.process.local import LocalGroup, local_group
 from plugins.raft.settings import Settings
 from plugins.raft.sim.days import plan_of

@@ -12,8 +12,8 @@ from typing import Final
 from host.api import Card, Command, HealthCheck, Metric, Mount, Page, PluginContext, PluginInfo, Task, hookimpl
 from plugins.raft import kv_routes
 from plugins.raft.figures import routes as figure_routes
-from plugins.raft.lab import routes, rule_routes
-from plugins.raft.lab.archive import FILE_BYTES_MAX
+from plugins.raft.lab.api import routes, rule_routes
+from plugins.raft.lab.recording.archive import FILE_BYTES_MAX
 from plugins.raft.process.command import NODE
 from plugins.raft.service import RaftLab
 from plugins.raft.settings import Settings

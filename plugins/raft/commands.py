@@ -242,9 +242,9 @@ def _replay_arguments(parser: ArgumentParser) -> None:
 
 async def _replay(ctx: PluginContext, arguments: Namespace) -> int:
     """Replay a recording and print what happened. Exit code 0 when it came to its own hash and kept every promise."""
-    from plugins.raft.lab.frozen import NotFrozen  # only this command needs the lab
-    from plugins.raft.lab.recording import decode_recording
-    from plugins.raft.lab.replay_scene import replay_document
+    from plugins.raft.lab.recording.recording import decode_recording
+    from plugins.raft.lab.recording.replay_documents import replay_document
+    from plugins.raft.lab.recording.serialization import NotFrozen  # only this command needs the lab
 
     try:
         document = replay_document(decode_recording(await trio.Path(arguments.file).read_bytes()))

@@ -9,15 +9,15 @@ import trio
 from host.api import Figure, PluginContext, Receive, Router, Scope, Send
 from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
-from plugins.raft.lab.archive import Archive
-from plugins.raft.lab.clients import LabStore
-from plugins.raft.lab.cluster import Cluster
-from plugins.raft.lab.narrate import LabEvent
-from plugins.raft.lab.operate import Operator
-from plugins.raft.lab.rest import Rest
-from plugins.raft.lab.routes import API, LabRoutes
-from plugins.raft.lab.rule_routes import RuleRoutes
-from plugins.raft.lab.topologies import Player
+from plugins.raft.lab.api.routes import API, LabRoutes
+from plugins.raft.lab.api.rule_routes import RuleRoutes
+from plugins.raft.lab.live.clients import LabStore
+from plugins.raft.lab.live.cluster import Cluster
+from plugins.raft.lab.live.idle import Rest
+from plugins.raft.lab.live.operator import Operator
+from plugins.raft.lab.live.scenarios import Player
+from plugins.raft.lab.recording.archive import Archive
+from plugins.raft.lab.view.events import LabEvent
 from plugins.raft.settings import Settings
 
 KEEP_INTERVAL_S: Final = 1.0

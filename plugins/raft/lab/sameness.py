@@ -18,12 +18,12 @@ import trio
 
 from host.api import HttpProblem
 from plugins.raft.lab import actions
-from plugins.raft.lab.clients import LabStore
-from plugins.raft.lab.cluster import Cluster
-from plugins.raft.lab.frozen import NotFrozen
-from plugins.raft.lab.operate import Operator
-from plugins.raft.lab.recording import INPUT, decode_recording, encode_recording
-from plugins.raft.lab.replay import Replay
+from plugins.raft.lab.live.clients import LabStore
+from plugins.raft.lab.live.cluster import Cluster
+from plugins.raft.lab.live.operator import Operator
+from plugins.raft.lab.recording.recording import INPUT, decode_recording, encode_recording
+from plugins.raft.lab.recording.replay import Replay
+from plugins.raft.lab.recording.serialization import NotFrozen
 from plugins.raft.settings import Settings
 from quartet_raft.core.kv import Operation
 

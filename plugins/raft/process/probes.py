@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from host.api import HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
-from plugins.raft.lab.picture import ROLES
+from plugins.raft.lab.view.state_document import ROLES
 from plugins.raft.process.metrics import add_metrics
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.store import Store

@@ -13,7 +13,7 @@ import pytest
 import trio
 
 from plugins.raft import quartet_commands
-from plugins.raft.lab.rule_routes import bout
+from plugins.raft.lab.api.rule_routes import bout
 from plugins.raft.sim.rules import rule_named
 
 
@@ -87,7 +87,7 @@ def test_bad_input_is_refused_with_the_reason(words: tuple[str, ...], reason: st
 
 
 def test_command_that_the_page_gives_shows_the_failure_that_the_page_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.raft.lab.rule_routes.BOUT_S", 100)
+    monkeypatch.setattr("plugins.raft.lab.api.rule_routes.BOUT_S", 100)
     found = bout(rule_named("successor-leaves-joint"), 147)
     result = quartet("sim", "--link", found["link"])
     assert json.loads(result.stdout)["detail"] == found["detail"]

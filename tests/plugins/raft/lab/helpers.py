@@ -10,10 +10,10 @@ import trio
 
 from host.api import HttpProblem
 from plugins.raft.lab import actions
-from plugins.raft.lab.clients import LabStore
-from plugins.raft.lab.cluster import Cluster
-from plugins.raft.lab.operate import Operator
-from plugins.raft.lab.recording import Recording
+from plugins.raft.lab.live.clients import LabStore
+from plugins.raft.lab.live.cluster import Cluster
+from plugins.raft.lab.live.operator import Operator
+from plugins.raft.lab.recording.recording import Recording
 from plugins.raft.lab.sameness import HASTY
 from plugins.raft.settings import Settings
 from quartet_raft.core.kv import Operation

@@ -1,0 +1,382 @@
+"""The lab over HTTP, under /api/raft."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from typing import Any, Final, Literal
+
+import trio
+from pydantic import BaseModel, ConfigDict, Field
+
+from host.api import (
+    EventStream,
+    HttpProblem,
+    Operation,
+    PluginContext,
+    RateLimit,
+    Request,
+    Response,
+    Router,
+    json_response,
+)
+from plugins.raft.lab import actions
+from plugins.raft.lab.api import jobs
+from plugins.raft.lab.api.recording_service import REPLAYS_OF_A_CLIENT as REPLAYS_OF_A_CLIENT
+from plugins.raft.lab.api.recording_service import Workshop
+from plugins.raft.lab.branch.request import BranchRequest
+from plugins.raft.lab.live.clients import LabStore
+from plugins.raft.lab.live.cluster import Cluster
+from plugins.raft.lab.live.operator import Operator
+from plugins.raft.lab.live.scenarios import TOPOLOGIES, Player
+from plugins.raft.lab.rate_limit import Bucket
+from plugins.raft.lab.recording.archive import Archive, parsed
+from plugins.raft.lab.recording.lessons import LESSONS
+from plugins.raft.lab.recording.replay_documents import block_of, steps_between
+from plugins.raft.lab.recording.simulation_runs import recording_of
+from plugins.raft.lab.visitors.limits import Shares
+from plugins.raft.lab.visitors.permissions import VISITORS_ACTIONS, Permissions, permissions_of
+from plugins.raft.lab.visitors.visitors import Visitors
+from plugins.raft.sim.link import LinkError, decode_link
+
+API: Final = "/api/raft"
+FAILOVER: Final = f"{API}/failover"
+REPLAYS: Final = f"{API}/replays"
+STEPS_MAX: Final = 500
+"""Steps in one answer."""
+RUN_MS_MAX: Final = 20_000
+"""Longer runs compute for seconds."""
+VISITORS_STEPS_MAX: Final = 12_000
+"""Half a minute of a quiet lab has 6,000 steps. Of a busy lab a visitor gets less time, and can still replay it."""
+BRANCH_COST: Final = 5
+"""Actions that a branch counts as: it computes for a good part of a second."""
+
+
+class RecordRequest(BaseModel):
+    """How much of the past to keep."""
+
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    seconds: float = Field(30, gt=0, le=300)
+
+
+class RunRequest(BaseModel):
+    """The run to show: a simulation link (`quartet raft sim --link`) or a lesson name."""
+
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    link: str = Field("", max_length=8192)
+    lesson: str = Field("", max_length=100)
+
+
+class FailoverResult(BaseModel):
+    """The result of killing the leader. A cluster of the proof's own is gone by then, so it comes with its replay."""
+
+    verdict: str
+    cluster: Literal["shared", "own"] = "shared"
+    replay: dict[str, Any] | None = None
+    failover_ms: float
+    old_leader: int
+    new_leader: int
+    term: int | None
+    acknowledged: int
+    lost: int
+    elapsed_ms: float
+
+
+class _StepsQuery(BaseModel):
+    model_config = ConfigDict(extra="forbid", populate_by_name=True)
+
+    first: int = Field(0, ge=0, alias="from")
+    limit: int = Field(100, ge=1, le=STEPS_MAX)
+
+
+class _StateQuery(BaseModel):
+    model_config = ConfigDict(extra="forbid")
+
+    step: int = Field(0, ge=0)
+
+
+_BUSY: Final = "Your share of the lab is used up for now (Retry-After)"
+_NO_RECORDING: Final = "No such recording, or it is older than those that are kept"
+_BAD_RECORDING: Final = "Not a recording of this version of the lab"
+_DOWN: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
+
+OPERATIONS: Final = (
+    Operation("GET", f"{API}/state", "The lab as it is now", responses={200: "The state document"}),
+    Operation(
+        "GET",
+        f"{API}/events",
+        "The lab as it goes on: event “state”, then “delta”; resumes by Last-Event-ID",
+        responses={200: "text/event-stream"},
+    ),
+    Operation(
+        "POST",
+        f"{API}/actions",
+        "Break the lab, mend it, or use it",
+        request=actions.Wish,
+        responses={
+            200: actions.ActionResult,
+            409: "It cannot be done now; `detail` says why",
+            422: "Not an action, or no such node",
+            429: _BUSY,
+            503: _DOWN,
+        },
+        admin=True,
+    ),
+    Operation("GET", f"{API}/permissions", "What you may do to the shared lab", responses={200: Permissions}),
+    Operation("GET", f"{API}/topologies", "Scenarios", responses={200: "Topologies"}),
+    Operation(
+        "POST",
+        f"{API}/recordings",
+        "Keep the last seconds as a recording, replay it, and compare",
+        request=RecordRequest,
+        responses={
+            201: "The recording",
+            422: "Invalid duration",
+            429: _BUSY,
+        },
+    ),
+    Operation("GET", f"{API}/recordings", "The recordings, the newest first", responses={200: "Recordings"}),
+    Operation(
+        "GET",
+        f"{API}/recordings/{{id}}",
+        "A recording replayed, in frames",
+        responses={200: "The replay", 404: _NO_RECORDING, 422: _BAD_RECORDING, 429: _BUSY},
+    ),
+    Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/steps",
+        "Single steps of a recording, in words",
+        parameters=(
+            {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
+            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
+        ),
+        responses={200: "Steps", 404: _NO_RECORDING, 422: "No such step, or of another version", 429: _BUSY},
+    ),
+    Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/state",
+        "The state after a step of a recording",
+        parameters=({"name": "step", "in": "query", "schema": {"type": "integer", "minimum": 0}},),
+        responses={
+            200: "The state document",
+            404: _NO_RECORDING,
+            422: "No such step, or of another version",
+            429: _BUSY,
+        },
+    ),
+    Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/block",
+        "The state after some steps, and the next steps with what each changed",
+        parameters=(
+            {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
+            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
+        ),
+        responses={200: "State and steps", 404: _NO_RECORDING, 422: "No such step", 429: _BUSY},
+    ),
+    Operation(
+        "POST",
+        f"{API}/runs",
+        "Make a recording of a run of the simulation, or of a lesson",
+        request=RunRequest,
+        responses={201: "The recording", 422: "Not a run or a lesson", 429: _BUSY},
+    ),
+    Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/file",
+        "A recording as a file",
+        responses={200: "application/octet-stream", 404: _NO_RECORDING},
+    ),
+    Operation(
+        "POST",
+        f"{API}/recordings/{{id}}/branch",
+        "Branch a recording: continue from a step with other faults, in a simulated network",
+        request=BranchRequest,
+        responses={
+            201: "The branch, a recording of its own, replayed",
+            404: _NO_RECORDING,
+            422: "No such step or node, or not a branch",
+            429: _BUSY,
+        },
+    ),
+)
+FAILOVER_OPERATION: Final = Operation(
+    "POST",
+    FAILOVER,
+    "Kill the leader, wait for the next, and read what was written",
+    responses={
+        200: FailoverResult,
+        409: "The leader is being killed by somebody else",
+        429: _BUSY,
+        503: _DOWN,
+    },
+)
+REPLAY_OPERATION: Final = Operation(
+    "POST",
+    REPLAYS,
+    "Replay the file of a recording; with `keep=1`, make it one of the lab's recordings",
+    parameters=({"name": "keep", "in": "query", "schema": {"type": "integer"}},),
+    responses={
+        200: "The replay",
+        201: "The recording, with `keep=1`",
+        415: "Not application/octet-stream",
+        422: _BAD_RECORDING,
+        429: _BUSY,
+    },
+)
+
+
+def operations(*, visitors_may_break: bool) -> tuple[Operation, ...]:
+    """`OPERATIONS`, with the actions for everybody if visitors may break the lab."""
+    return tuple(replace(one, admin=False) if visitors_may_break else one for one in OPERATIONS)
+
+
+class LabRoutes:
+    """The handlers. Their owner runs `visitors.run` and `workshop.run`. A `bucket` limits all callers together."""
+
+    def __init__(
+        self,
+        ctx: PluginContext,
+        cluster: Cluster,
+        operator: Operator,
+        store: LabStore,
+        player: Player,
+        archive: Archive,
+        bucket: Bucket | None = None,
+    ) -> None:
+        self._ctx = ctx
+        self._cluster = cluster
+        self._operator = operator
+        self._player = player
+        settings = cluster.settings
+        self.shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst), bucket)
+        self.visitors = Visitors(ctx, operator, store, self.shares)
+        self.computing = trio.CapacityLimiter(1)
+        self.workshop = Workshop(archive, ctx.data_dir / "recordings" / "visitors", self.shares, self.computing)
+        self.nursery: trio.Nursery | None = None
+
+    def add_to(self, router: Router) -> None:
+        """Add all of them to a router."""
+        router.add("GET", f"{API}/state", self.state)
+        router.add("GET", f"{API}/events", self.events)
+        router.add("GET", f"{API}/permissions", self.permissions)
+        router.add("POST", f"{API}/actions", self.act)
+        router.add("GET", f"{API}/topologies", self.topologies)
+        router.add("POST", FAILOVER, self.failover)
+        router.add("POST", f"{API}/recordings", self.record)
+        router.add("GET", f"{API}/recordings", self.recordings)
+        router.add("GET", f"{API}/recordings/{{id}}", self.replay)
+        router.add("GET", f"{API}/recordings/{{id}}/steps", self.steps)
+        router.add("GET", f"{API}/recordings/{{id}}/block", self.block)
+        router.add("GET", f"{API}/recordings/{{id}}/state", self.state_of)
+        router.add("POST", f"{API}/runs", self.run)
+        router.add("GET", f"{API}/recordings/{{id}}/file", self.file)
+        router.add("POST", f"{API}/recordings/{{id}}/branch", self.branch)
+        router.add("POST", REPLAYS, self.replay_file)
+
+    def admit(self, request: Request) -> None:
+        """Let an administrator's request in that changes the lab. Raises HttpProblem 401, 403 or 429."""
+        self._ctx.require_admin(request.scope)
+        self.shares.take(request.scope)
+        self._operator.touch()
+
+    async def state(self, request: Request) -> Response:
+        return json_response(self._cluster.document(), headers={"Cache-Control": "no-store"})
+
+    async def events(self, request: Request) -> None:
+        async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
+            await self._cluster.feed.serve(stream)
+
+    async def permissions(self, request: Request) -> Response:
+        return json_response(permissions_of(self._ctx, request), headers={"Cache-Control": "no-store"})
+
+    async def act(self, request: Request) -> Response:
+        scope = request.scope
+        if not self._cluster.settings.visitors_may_break:
+            self._ctx.require_admin(scope)
+        self.shares.take(scope)
+        wish = (await request.json(actions.Wish, 16 * 1024)).root
+        if wish.action in VISITORS_ACTIONS and (visitor := self.shares.visitor(scope)) is not None:
+            return json_response(await self.visitors.act(scope, visitor, wish))
+        self._ctx.require_admin(scope)
+        self._operator.touch()
+        if isinstance(wish, actions.PlayTopology):
+            assert self.nursery is not None
+            return json_response(await self._player.play(wish.name, self.nursery))
+        return json_response(await self._operator.do(wish))
+
+    async def topologies(self, request: Request) -> Response:
+        fields = ("name", "title", "text", "question", "answers")
+        return json_response([{name: getattr(topology, name) for name in fields} for topology in TOPOLOGIES])
+
+    async def failover(self, request: Request) -> Response:
+        self.shares.take(request.scope)
+        return json_response(await self.visitors.prove(request.scope))
+
+    async def record(self, request: Request) -> Response:
+        self.shares.take(request.scope)
+        wish = await request.json(RecordRequest)
+        steps_max = None if self.shares.is_admin(request.scope) else VISITORS_STEPS_MAX
+        recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds, steps_max)
+        return await self.workshop.keep(request.scope, jobs.make, recording)
+
+    async def recordings(self, request: Request) -> Response:
+        return json_response(await self.workshop.latest(request.scope))
+
+    async def replay(self, request: Request) -> Response:
+        return await self._show(request, jobs.replay, request.params["id"])
+
+    async def steps(self, request: Request) -> Response:
+        query = request.query_as(_StepsQuery)
+        return await self._show(request, steps_between, query.first, query.limit)
+
+    async def block(self, request: Request) -> Response:
+        query = request.query_as(_StepsQuery)
+        return await self._show(request, block_of, query.first, query.limit)
+
+    async def run(self, request: Request) -> Response:
+        """Make a recording of a run of the simulation, or of a lesson: the same wish gives the same recording."""
+        self.shares.take(request.scope)
+        wish = await request.json(RunRequest, 16 * 1024)
+        if wish.lesson:
+            if wish.lesson not in LESSONS:
+                raise HttpProblem(422, f"there is no lesson {wish.lesson[:40]!r}; there are {', '.join(LESSONS)}")
+            return await self.workshop.keep(request.scope, jobs.make, jobs.lesson, wish.lesson, is_lesson=True)
+        try:
+            plan = decode_link(wish.link)
+        except LinkError as error:
+            raise HttpProblem(422, str(error)) from None
+        if plan.is_wide:
+            raise HttpProblem(422, "the page cannot show a wide run: use `quartet raft sim --link`")
+        if plan.duration_ms + plan.settle_ms > RUN_MS_MAX:
+            raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
+        return await self.workshop.keep(request.scope, jobs.make, recording_of, plan)
+
+    async def state_of(self, request: Request) -> Response:
+        return await self._show(request, jobs.state, request.query_as(_StateQuery).step)
+
+    async def file(self, request: Request) -> Response:
+        data = await self.workshop.file(request)
+        disposition = f'attachment; filename="raft-{request.params["id"]}.raft"'.encode()
+        headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", disposition)]
+        return Response(200, data, headers)
+
+    async def branch(self, request: Request) -> Response:
+        self.shares.take(request.scope, BRANCH_COST)
+        wish = await request.json(BranchRequest, 16 * 1024)
+        file = await self.workshop.file(request)
+        return await self.workshop.keep(request.scope, jobs.branch, file, request.params["id"], wish)
+
+    async def replay_file(self, request: Request) -> Response:
+        self.shares.take(request.scope)
+        file = await self.workshop.upload(request)
+        if request.query.get("keep", "") not in ("", "0"):
+            return await self.workshop.keep(request.scope, jobs.make, parsed, file)
+        return await self.workshop.show(request.scope, jobs.replay, file, None)
+
+    async def _show(self, request: Request, view: Callable[..., Any], *arguments: Any) -> Response:
+        return await self.workshop.show(request.scope, view, await self.workshop.file(request), *arguments)
+
+    async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
+        """The page's initial content, shown before its script runs."""
+        return {"raft": self._cluster.document(), "topologies": TOPOLOGIES}

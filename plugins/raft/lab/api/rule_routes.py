@@ -1,0 +1,133 @@
+"""The rules of Raft over HTTP, and the search for what breaks without one: in the simulation, never in the lab.
+
+A search is asked for in bouts, each bounded in time: whoever asks sees how it goes on, and may stop.
+"""
+
+import time
+from collections.abc import Callable
+from typing import Any, Final
+
+import trio
+from pydantic import BaseModel, ConfigDict, Field
+
+from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from plugins.raft.lab.api.recording_service import Workshop
+from plugins.raft.sim.link import SEED_MAX, encode_link
+from plugins.raft.sim.rules import RULES, Rule, rule_named
+from plugins.raft.sim.soak import soak
+
+BOUT_S: Final = 1.0
+"""A bout begins no further run after so long; one takes a few hundred milliseconds at most."""
+RUNS_MAX: Final = 100
+
+
+class SearchRequest(BaseModel):
+    """How many of the rule's seeds to leave out."""
+
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    first: int = Field(0, ge=0, le=SEED_MAX - RUNS_MAX)
+
+
+class SearchResult(BaseModel):
+    """The result of one search round: the seed that violated a guarantee, or the next seed to try."""
+
+    rule: str
+    found: bool
+    tried: int
+    next: int
+    seed: int | None
+    violation: str | None
+    detail: str | None
+    link: str | None
+    ms: float
+
+
+def operations(prefix: str) -> tuple[Operation, ...]:
+    """The descriptions for the API document."""
+    return (
+        Operation("GET", prefix, "The rules that can be left out", responses={200: "Rules"}),
+        Operation(
+            "POST",
+            f"{prefix}/{{name}}/search",
+            "Run nodes without a rule through the simulation, seed after seed, until a promise breaks",
+            request=SearchRequest,
+            responses={
+                200: SearchResult,
+                404: "No such rule",
+                422: "Not a seed",
+                429: "Your share of the lab is used up for now (Retry-After)",
+            },
+        ),
+    )
+
+
+class RuleRoutes:
+    """The handlers. `take` is called before each bout, and raises HttpProblem 429 when there were too many.
+
+    A bout computes in the `workshop`, within the caller's share. Without one, it computes in a thread of `limiter`.
+    """
+
+    def __init__(
+        self,
+        prefix: str,
+        take: Callable[[], None] | None = None,
+        limiter: trio.CapacityLimiter | None = None,
+        workshop: Workshop | None = None,
+    ) -> None:
+        self._prefix = prefix
+        self._take = take
+        self._limiter = limiter
+        self._workshop = workshop
+
+    def add_to(self, router: Router) -> None:
+        """Add all of them to a router."""
+        router.add("GET", self._prefix, self.rules)
+        router.add("POST", f"{self._prefix}/{{name}}/search", self.search)
+
+    async def rules(self, request: Request) -> Response:
+        return json_response([_document(rule) for rule in RULES])
+
+    async def search(self, request: Request) -> Response:
+        try:
+            rule = rule_named(request.params["name"])
+        except ValueError as error:
+            raise HttpProblem(404, str(error)) from None
+        if self._take is not None:
+            self._take()
+        if self._workshop is not None:
+            self._workshop.shares.take(request.scope)
+        wish = await request.json(SearchRequest)
+        if self._workshop is None:
+            return json_response(await trio.to_thread.run_sync(bout, rule, wish.first, limiter=self._limiter))
+        return json_response(await self._workshop.compute(request.scope, bout, rule, wish.first))
+
+
+def bout(rule: Rule, first: int) -> dict[str, Any]:
+    """Try seeds from `first` on until one breaks a promise, or the bout's time or runs are over. Computes, and blocks.
+
+    The specification is left out: it objects to what a node does, not to what comes of it.
+    """
+    began = time.monotonic()
+    document: dict[str, Any] = {"rule": rule.name, "found": False, "tried": 0, "next": first}
+    document |= dict.fromkeys(("seed", "violation", "detail", "link"))
+    for plan, outcome in soak(rule.first_seed + first, RUNS_MAX, rule.name, spec=False):
+        document["tried"] += 1
+        document["next"] = plan.seed - rule.first_seed + 1
+        if outcome.violation:
+            document |= {"found": True, "seed": plan.seed, "link": encode_link(plan)}
+            document |= {"violation": outcome.violation, "detail": outcome.detail}
+            break
+        if time.monotonic() - began > BOUT_S:
+            break
+    return document | {"ms": round((time.monotonic() - began) * 1000, 1)}
+
+
+def _document(rule: Rule) -> dict[str, str | None]:
+    return {
+        "name": rule.name,
+        "without": rule.without.__doc__,
+        "source": rule.source,
+        "bug": rule.bug,
+        "url": rule.url or None,
+    }
