@@ -10,11 +10,11 @@ import trio
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, next_tick
 from plugins.liveboard.administration import Administration
 from plugins.liveboard.demo import LIFE_TTLS
-from plugins.liveboard.entrance import WebSocketHandler
 from plugins.liveboard.faults import BoardFaults, Faults
 from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.room_routes import RoomRoutes
 from plugins.liveboard.rooms import Rooms
+from plugins.liveboard.session import WebSocketHandler
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.store import Store
 from plugins.liveboard.visitors import Visitors

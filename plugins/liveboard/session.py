@@ -1,14 +1,15 @@
-"""Serves one client's WebSocket: reads its frames and passes them to the room."""
+"""Serves one client's WebSocket: checks its hello, key and password, then passes its frames to the room."""
 
 import hashlib
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
 from host.api import (
-    OutcomeUnknown,
-    ServiceUnavailable,
+    ClientDisconnected,
+    HttpProblem,
+    Request,
     WebSocket,
     WebSocketClosed,
 )
@@ -24,38 +25,130 @@ from plugins.liveboard.core.opset import Entry, entry_of
 from plugins.liveboard.core.properties import StandIn
 from plugins.liveboard.core.redaction import Redaction
 from plugins.liveboard.core.versions import sorted_versions
+from plugins.liveboard.demo import wants_demo
 from plugins.liveboard.fanout import Goodbye, Subscriber
+from plugins.liveboard.passwords import Passwords
 from plugins.liveboard.presence import Present
-from plugins.liveboard.room import Room
-from plugins.liveboard.rooms import DOWN, Rooms
+from plugins.liveboard.room import CLOSE_BASE, Room
+from plugins.liveboard.rooms import DOWN, NoRoom, RoomEnded, Rooms, RoomsFull
 from plugins.liveboard.storage import Full
 from plugins.liveboard.viewers import viewer_frames
 
-if TYPE_CHECKING:
-    from plugins.liveboard.entrance import WebSocketHandler
-
+SUBPROTOCOL: Final = "liveboard.v1"
+BYE_S: Final = 5.0
+"""How long the goodbye may take to be sent."""
+VISITOR_SOCKETS_MIN: Final = 2000
+"""A visitor may have this many sockets per worker, or two full rooms if that is more."""
 SITES_MAX: Final = 64
 """The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
 
 
-def __getattr__(name: str) -> Any:
-    """Released programs import these names from here. `entrance` imports this module, so it is loaded late."""
-    if name not in ("WebSocketHandler", "SUBPROTOCOL", "BYE_S"):
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from plugins.liveboard import entrance
+class WebSocketHandler:
+    """Accepts a WebSocket, admits its client to a room, and runs its session."""
 
-    return getattr(entrance, name)
+    def __init__(self, rooms: Rooms, passwords: Passwords, logger: Any) -> None:
+        self.rooms = rooms
+        self.passwords = passwords
+        self.logger = logger
+        self.settings = rooms.settings
 
+    async def serve(self, request: Request) -> None:
+        """Serve one client until either side leaves. A cancellation closes the socket without a goodbye."""
+        offered = request.scope.get("subprotocols") or ()
+        chosen = SUBPROTOCOL if SUBPROTOCOL in offered else None
+        with trio.CancelScope() as scope:
+            try:
+                async with WebSocket(request.scope, request.receive, request.send, subprotocol=chosen) as socket:
+                    try:
+                        await self._serve(request, socket)
+                    except Goodbye as goodbye:
+                        scope.deadline = trio.current_time() + BYE_S
+                        await socket.send(goodbye.frame)
+                        await socket.close(CLOSE_BASE + goodbye.reason)
+                    # Not every engine closes by itself what takes nothing.
+                    scope.deadline = trio.current_time() + BYE_S
+            except (OSError, ClientDisconnected, WebSocketClosed):
+                # The client left while something was being sent to it, or before it said who it is.
+                pass
 
-def check_space(room: Room) -> None:
-    if len(room.fanout.subscribers) >= room.settings.clients_per_room_max:
-        raise Goodbye(f.ByeReason.FULL, "the room is full", 5000)
+    async def _serve(self, request: Request, socket: WebSocket) -> None:
+        visitors, clients_max = self.rooms.visitors, self.settings.clients_per_room_max
+        visitor = visitors.name(request.scope)
+        try:
+            with visitors.place(visitor, None, max(VISITOR_SOCKETS_MIN, 2 * clients_max)):
+                hello = await self._hello(socket)
+                room, role = await self._enter(request, hello)
+                # A tenth of a room's places stays free for other addresses.
+                with (
+                    visitors.place(visitor, room.id, clients_max - clients_max // 10),
+                    self.rooms.memory.hold(room, visitor),
+                ):
+                    await Session(self, room, hello, role, socket).run()
+        except HttpProblem as problem:
+            raise Goodbye(f.ByeReason.FULL, problem.detail, _wait_ms(problem)) from None
+
+    async def _hello(self, socket: WebSocket) -> f.Hello:
+        with trio.move_on_after(self.settings.hello_timeout):
+            hello = _decode(await _next_message(socket, self.settings.frame_bytes_max))
+            if not isinstance(hello, f.Hello):
+                raise Goodbye(f.ByeReason.PROTOCOL, "the first frame is not a hello")
+            if hello.version not in f.VERSIONS:
+                raise Goodbye(f.ByeReason.PROTOCOL, f"this server speaks version {f.PROTOCOL_VERSION}")
+            return hello
+        raise Goodbye(f.ByeReason.SILENT, "nothing was said")
+
+    async def _enter(self, request: Request, hello: f.Hello) -> tuple[Room, int]:
+        """Return the room and the client's role in it."""
+        if self.rooms.is_leaving:
+            raise Goodbye(f.ByeReason.RESTART, "the server restarts", 1000)
+        try:
+            room = await self._open(request, hello)
+            role = access.role_of(room.row, hello.key)
+            if role is None:
+                raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
+            await self._check_password(room, request, hello)
+            _check_space(room)
+            self.rooms.visitors.claims.take(request.scope)
+            if room.row.demo and not wants_demo(room.id, request.scope, self.settings):
+                # Somebody takes it for a real board, so it must not expire early or be crashed.
+                await self.rooms.store.end_demo(room.id)
+                await self.rooms.changed(room.id)
+            if role == f.EDIT and not await _claim_site(self.rooms, room, hello.site, hello.token):
+                raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
+        except DOWN as error:
+            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
+        except RoomEnded as ended:
+            raise Goodbye(f.ByeReason.NO_ROOM, str(ended)) from None
+        except NoRoom:
+            raise Goodbye(f.ByeReason.NO_ROOM, "A board's name has only a-z, digits and hyphens.") from None
+        except RoomsFull:
+            raise Goodbye(f.ByeReason.FULL, "the host has reached its limit of rooms") from None
+        return room, role
+
+    async def _open(self, request: Request, hello: f.Hello) -> Room:
+        name = request.params["room"]
+        if name in self.rooms.open:
+            await self.rooms.current_row(name)
+        # A key belongs to a board that existed. A new, open one would give its holder more rights.
+        return await self.rooms.get(name, request.scope, may_create=not hello.key)
+
+    async def _check_password(self, room: Room, request: Request, hello: f.Hello) -> None:
+        try:
+            if await self.passwords.opens(room.row, hello.password, hello.key, request):
+                return
+            text = "Wrong password." if hello.password else "This needs a password."
+        except HttpProblem as problem:
+            if problem.status == 503:
+                raise Goodbye(f.ByeReason.UNAVAILABLE, problem.detail, _wait_ms(problem)) from None
+            text = f"Too many wrong passwords. Try again in {_wait_ms(problem) // 1000} s."
+        # Never to come back by itself: it would be with the same password.
+        raise Goodbye(f.ByeReason.PASSWORD, text)
 
 
 class Session:
-    """A client that is in its room, read by the task of its connection."""
+    """One admitted client. The task of its connection runs it."""
 
-    def __init__(self, handler: "WebSocketHandler", room: Room, hello: f.Hello, role: int, socket: WebSocket) -> None:
+    def __init__(self, handler: WebSocketHandler, room: Room, hello: f.Hello, role: int, socket: WebSocket) -> None:
         rooms, settings = handler.rooms, handler.settings
         now = trio.current_time()
         self.rooms = rooms
@@ -92,7 +185,7 @@ class Session:
         if room.is_closed:
             raise Goodbye(f.ByeReason.RESTART, "the room has just closed", 100)
         # The room may have filled, or the link been renewed, while this client waited to enter.
-        check_space(room)
+        _check_space(room)
         if access.role_of(room.row, hello.key) is None:
             raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
         for other in [each for each in room.sessions if hello.site in each.sites and each.role <= self.role]:
@@ -184,12 +277,12 @@ class Session:
         """Handle the client's messages until it disconnects."""
         while True:
             try:
-                data = await next_message(self._socket, self.settings.frame_bytes_max)
+                data = await _next_message(self._socket, self.settings.frame_bytes_max)
             except WebSocketClosed:
                 return
             self.room.presence.hear(self._present, trio.current_time())
             await self.rooms.slices.take(self._visitor)
-            await self._take(read(data))
+            await self._take(_decode(data))
 
     async def _take(self, frame: Any) -> None:
         match frame:
@@ -311,8 +404,8 @@ class Session:
             raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed")
         self.rooms.visitors.claims.take(self._socket.scope)
         try:
-            is_ours = self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True)
-        except (ServiceUnavailable, OutcomeUnknown):
+            is_ours = self.role == f.EDIT and await _claim_site(self.rooms, self.room, site, token, may_be_retired=True)
+        except DOWN:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         if is_ours:
             self.sites.add(site)
@@ -321,7 +414,16 @@ class Session:
             self.subscriber.control(f.encode_frame(frame))
 
 
-async def claim(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False) -> bool:
+def _check_space(room: Room) -> None:
+    if len(room.fanout.subscribers) >= room.settings.clients_per_room_max:
+        raise Goodbye(f.ByeReason.FULL, "the room is full", 5000)
+
+
+def _wait_ms(problem: HttpProblem) -> int:
+    return int(problem.headers["Retry-After"]) * 1000
+
+
+async def _claim_site(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False) -> bool:
     """Return whether the token's holder owns the site, claiming the site if it has no owner.
 
     The room refuses new operations of a retired site as such, so that their client restamps them.
@@ -334,7 +436,7 @@ async def claim(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_r
     return standing == "active" or (standing == "retired" and may_be_retired)
 
 
-async def next_message(socket: WebSocket, bytes_max: int) -> bytes:
+async def _next_message(socket: WebSocket, bytes_max: int) -> bytes:
     """The next binary message. Raises `Goodbye` for text or oversized ones, `WebSocketClosed` on close."""
     data = await socket.receive()
     if isinstance(data, str):
@@ -344,8 +446,8 @@ async def next_message(socket: WebSocket, bytes_max: int) -> bytes:
     return data
 
 
-def read(data: bytes) -> Any:
-    """A client's frame. Raises `Goodbye` when it is none."""
+def _decode(data: bytes) -> Any:
+    """Decode a client's frame. Raises `Goodbye` if it is malformed."""
     try:
         return f.decode_client_frame(data)
     except CodecError as error:
