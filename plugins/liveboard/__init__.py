@@ -21,9 +21,13 @@ from host.api import (
     WebSocketPolicy,
     hookimpl,
 )
-from plugins.liveboard import administration, commands, faults, owners, room_routes
+from plugins.liveboard import commands
+from plugins.liveboard.api import admin_routes as administration
+from plugins.liveboard.api import fault_routes as faults
+from plugins.liveboard.api import owner_routes as owners
+from plugins.liveboard.api import room_routes
+from plugins.liveboard.api.pages import pages
 from plugins.liveboard.core.operations import IMAGE_TYPES
-from plugins.liveboard.pages import pages
 from plugins.liveboard.service import Liveboard
 from plugins.liveboard.settings import Settings
 

@@ -8,16 +8,16 @@ from typing import Any, Final
 import trio
 
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, next_tick
-from plugins.liveboard.administration import Administration
-from plugins.liveboard.demo import LIFE_TTLS
-from plugins.liveboard.faults import BoardFaults, Faults
-from plugins.liveboard.passwords import Passwords
-from plugins.liveboard.room_routes import RoomRoutes
-from plugins.liveboard.rooms import Rooms
-from plugins.liveboard.session import WebSocketHandler
+from plugins.liveboard.access.demo_boards import LIFE_TTLS
+from plugins.liveboard.access.passwords import Passwords
+from plugins.liveboard.access.visitor_limits import Visitors
+from plugins.liveboard.api.admin_routes import Administration
+from plugins.liveboard.api.fault_routes import BoardFaults, Faults
+from plugins.liveboard.api.room_routes import RoomRoutes
+from plugins.liveboard.api.session import WebSocketHandler
+from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.store import Store
-from plugins.liveboard.visitors import Visitors
+from plugins.liveboard.storage.store import Store
 
 COUNTS_INTERVAL_S: Final = 1.0
 LAST_COUNTS_S: Final = 2.0

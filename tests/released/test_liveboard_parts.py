@@ -6,13 +6,13 @@ import pytest
 import trio
 
 from host.api import HttpProblem
-from plugins.liveboard.faults import Faults
-from plugins.liveboard.passwords import Passwords
-from plugins.liveboard.room_routes import RoomRoutes
-from plugins.liveboard.rooms import Rooms
-from plugins.liveboard.session import BYE_S, SUBPROTOCOL, WebSocketHandler
+from plugins.liveboard.access.passwords import Passwords
+from plugins.liveboard.api.fault_routes import Faults
+from plugins.liveboard.api.room_routes import RoomRoutes
+from plugins.liveboard.api.session import BYE_S, SUBPROTOCOL, WebSocketHandler
+from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.store import RoomRow, Store
+from plugins.liveboard.storage.store import RoomRow, Store
 
 
 async def test_released_constructors_and_names() -> None:

@@ -216,7 +216,7 @@ AUTHENTICATING = (
     "plugins/frontrow/core/signature.py",
     "plugins/frontrow/core/tokens.py",
     "plugins/gateway/keys/manager.py",
-    "plugins/liveboard/access.py",
+    "plugins/liveboard/access/permissions.py",
 )
 
 

@@ -1,0 +1,28 @@
+"""Demo boards: the lobby, and boards that have only ever been opened with `?demo`."""
+
+from typing import Final
+from urllib.parse import parse_qs
+
+from host.api import HttpProblem, Scope
+from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage.store import LOBBY, RoomRow
+
+LIFE_TTLS: Final = 24
+"""The lobby starts anew after this many `demo_ttl`, even while somebody has it open."""
+
+
+def wants_demo(name: str, scope: Scope, settings: Settings) -> bool:
+    """Whether a client opens a board as a demo."""
+    query = parse_qs(scope.get("query_string", b"").decode("latin-1"), keep_blank_values=True)
+    return settings.demo and (name == LOBBY or "demo" in query)
+
+
+def is_demo(row: RoomRow, settings: Settings) -> bool:
+    """Whether visitors may break this board. A lobby from before demo boards existed counts, but keeps `room_ttl`."""
+    return settings.demo and (row.demo or row.id == LOBBY)
+
+
+def require_demo(settings: Settings) -> None:
+    """Raise `HttpProblem` 404 on a host that runs for real work only."""
+    if not settings.demo:
+        raise HttpProblem(404, "this host runs Liveboard without its demo (plugins.liveboard.demo = false)")

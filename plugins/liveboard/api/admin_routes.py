@@ -1,0 +1,67 @@
+"""The administrator's routes: see what takes the storage, and delete any board."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from ipaddress import ip_address
+from typing import Final
+
+from host.api import HttpProblem, Operation, Request, Response, Router, Scope, client_in, json_response
+from plugins.liveboard.api.owner_routes import delete_room
+from plugins.liveboard.rooms.registry import Rooms
+from plugins.liveboard.storage.quotas import Storage
+
+SHOW: Final = Operation(
+    "GET",
+    "/api/liveboard/storage",
+    "The storage in use, its limits, and the 100 largest boards and visitors.",
+    responses={200: "Bytes as they count towards the limits.", 400: "The visitor is no address."},
+    parameters=(
+        {"name": "visitor", "in": "query", "description": "An address or a pseudonym.", "schema": {"type": "string"}},
+    ),
+    admin=True,
+)
+DELETE: Final = Operation(
+    "DELETE",
+    "/api/liveboard/storage/{room}",
+    "Delete any board with its history and images, and disconnect its clients.",
+    responses={204: "Deleted.", 404: "The room does not exist."},
+    admin=True,
+)
+OPERATIONS: Final = (SHOW, DELETE)
+
+
+class Administration:
+    """The handlers. None of them shows a board's content or keys."""
+
+    def __init__(self, rooms: Rooms, storage: Storage, require_admin: Callable[[Scope], None]) -> None:
+        self._rooms = rooms
+        self._storage = storage
+        self._require_admin = require_admin
+
+    def add_to(self, router: Router) -> None:
+        router.add(SHOW.method, SHOW.path, self.show)
+        router.add(DELETE.method, DELETE.path, self.delete)
+
+    async def show(self, request: Request) -> Response:
+        self._require_admin(request.scope)
+        visitor = request.query.get("visitor")
+        if visitor is not None and not visitor.isprintable():
+            raise HttpProblem(400, "visitor must be an address, or a pseudonym that this route lists")
+        with suppress(ValueError):
+            # An IPv6 address is counted with its network.
+            visitor = client_in({"client": (str(ip_address(visitor or "")), 0)})
+        await self._storage.save()
+        usage = self._storage.usage
+        return json_response(
+            {
+                "bytes": await usage.total(),
+                "bytes_max": self._rooms.settings.storage_bytes_max,
+                "visitor_bytes_max": self._storage.share_bytes,
+                "rooms": await usage.largest_rooms(visitor),
+                "visitors": await usage.largest_visitors(),
+            }
+        )
+
+    async def delete(self, request: Request) -> Response:
+        self._require_admin(request.scope)
+        return await delete_room(self._rooms, request.params["room"])

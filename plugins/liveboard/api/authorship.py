@@ -1,0 +1,49 @@
+"""Whose marks a client may change on a board where people edit only their own.
+
+All sites with the same token are one author: the tabs and visits of one browser. Retired sites count too.
+"""
+
+from collections.abc import Iterable, Set
+from typing import Final
+
+from plugins.liveboard.core import operations as o
+from plugins.liveboard.core.properties import Attach
+from plugins.liveboard.rooms.room import Room
+from plugins.liveboard.storage.store import Store
+
+CHANGING_KEYS: Final = frozenset({"link", "route"})
+"""Attachments that change their mark. All others, such as comments, only say something about it."""
+
+
+class Author:
+    """The person behind one connection. `claimed` are the connection's sites, and may grow."""
+
+    def __init__(self, room: Room, store: Store, claimed: Set[bytes]) -> None:
+        self._room = room
+        self._store = store
+        self._claimed = claimed
+        self._other_sites: set[bytes] = set()
+
+    async def look_up(self, operations: Iterable[o.Operation]) -> None:
+        """Find out which of the sites that these operations change are this author's.
+
+        Raises:
+            ServiceUnavailable, OutcomeUnknown: the database does not answer.
+        """
+        unknown = {site for operation in operations for site in self._foreign_sites(operation)}
+        if unknown:
+            self._other_sites |= await self._store.sites_of_author(self._room.id, list(self._claimed), list(unknown))
+
+    def may_change(self, operation: o.Operation) -> bool:
+        """Whether the operation leaves others' marks alone, as far as `look_up` has found."""
+        return not self._foreign_sites(operation)
+
+    def _foreign_sites(self, operation: o.Operation) -> set[bytes]:
+        body = operation.body
+        sites: set[bytes] = set()
+        if isinstance(body, o.Clear):
+            sites = {site for site, _ in body.seen}
+        elif isinstance(body, o.CHANGES) and (not isinstance(body, Attach) or body.key in CHANGING_KEYS):
+            # Clients of version 1 know some of their own marks by those that stand in for them.
+            sites = {self._room.stand_in_writer.original_of(target).site for target in body.targets}
+        return {site for site in sites if site not in self._claimed and site not in self._other_sites}

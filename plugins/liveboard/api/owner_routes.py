@@ -1,0 +1,146 @@
+"""The HTTP API of a board's owner: renew a link, keep the board, delete it. Also the look-up behind "My boards"."""
+
+import re
+from collections.abc import Awaitable, Callable
+from typing import Any, Final
+
+from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from plugins.liveboard.access import permissions as access
+from plugins.liveboard.api.models import LookupRequest
+from plugins.liveboard.rooms.registry import Rooms
+from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage.store import LINKS, RoomRow
+
+_CHOSEN_KEY: Final = re.compile(r"[0-9a-f]{32}")
+KEPT_SHARES: Final = 4
+"""One visitor may keep a quarter of `kept_rooms_max`."""
+_OWNER: Final = {403: "This needs the owner key, and the room's password.", 404: "The room does not exist."}
+OPERATIONS: Final = (
+    Operation(
+        "DELETE",
+        "/api/liveboard/rooms/{room}",
+        "Delete a room with its history and images, and disconnect its clients. The admin token may replace the key.",
+        responses={204: "Deleted.", **_OWNER},
+    ),
+    Operation(
+        "POST",
+        "/api/liveboard/rooms/{room}/links/{link}",
+        "Revoke the edit, view or owner link, disconnect its clients, and get a new link. To stay the owner when the "
+        "answer is lost, choose the next owner key: 32 random hex digits in the header x-liveboard-next-key.",
+        responses={
+            200: "The room's links.",
+            400: "The next key is not a new key of 32 hex digits.",
+            **_OWNER,
+            409: "Somebody renewed a link at the same time.",
+        },
+    ),
+    Operation(
+        "PUT",
+        "/api/liveboard/rooms/{room}/kept",
+        "Keep a room from expiring.",
+        responses={200: "Kept.", **_OWNER, 409: "The host has reached kept_rooms_max, or the address its share."},
+    ),
+    Operation(
+        "DELETE",
+        "/api/liveboard/rooms/{room}/kept",
+        "Let a kept room expire again.",
+        responses={200: "When it expires.", **_OWNER},
+    ),
+    Operation(
+        "POST",
+        "/api/liveboard/lookups",
+        "For each room and key: the role and expiry, or why the key does not work. This does not count as a use.",
+        request=LookupRequest,
+        responses={200: "One answer per room, in the same order."},
+    ),
+)
+
+
+class OwnerRoutes:
+    """The handlers. `admit` returns the row of a request that may view its room, or raises `HttpProblem`."""
+
+    def __init__(self, rooms: Rooms, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
+        self._rooms = rooms
+        self._admit = admit
+
+    def add_to(self, router: Router) -> None:
+        router.add("DELETE", "/api/liveboard/rooms/{room}", self.delete)
+        router.add("POST", "/api/liveboard/rooms/{room}/links/{link}", self.renew)
+        router.add("PUT", "/api/liveboard/rooms/{room}/kept", self.keep)
+        router.add("DELETE", "/api/liveboard/rooms/{room}/kept", self.keep)
+        router.add("POST", "/api/liveboard/lookups", self.look_up)
+
+    async def delete(self, request: Request) -> Response:
+        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
+        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
+            await self._owned(request)
+        return await delete_room(self._rooms, request.params["room"])
+
+    async def renew(self, request: Request) -> Response:
+        row = await self._owned(request)
+        link = request.params["link"]
+        if link not in LINKS:
+            raise HttpProblem(404, f"a room has these links: {', '.join(LINKS)}")
+        chosen = request.headers.get("x-liveboard-next-key")
+        if chosen is not None and (not _CHOSEN_KEY.fullmatch(chosen) or chosen == row.chosen_owner_key):
+            raise HttpProblem(400, "the header x-liveboard-next-key must be a new key of 32 hex digits in lower case")
+        renewed = await self._rooms.store.renew_link(row, link, chosen)
+        if renewed is None:
+            raise HttpProblem(409, "somebody has just renewed a link of this board; look at its links again")
+        await self._rooms.changed(row.id)
+        return json_response(access.links_for(renewed, "owner"))
+
+    async def keep(self, request: Request) -> Response:
+        row = await self._owned(request)
+        settings = self._rooms.settings
+        limit = min(settings.kept_rooms_max, settings.rooms_max // 2)
+        visitor, share = self._rooms.visitors.name(request.scope), max(1, limit // KEPT_SHARES)
+        changed = await self._rooms.store.keep_room(row.id, request.method == "PUT", limit, visitor, share)
+        if changed is None:
+            most = f"{limit} boards" + (f", and {share} for one address" if visitor else "")
+            raise HttpProblem(409, f"this host keeps at most {most}; open the board regularly instead")
+        await self._rooms.changed(row.id)
+        return json_response(expiry_of(changed, settings))
+
+    async def look_up(self, request: Request) -> Response:
+        wish: LookupRequest = await request.json(LookupRequest)
+        names = [each.room for each in wish.rooms]
+        rows, endings = await self._rooms.store.rows(names), await self._rooms.store.endings(names)
+        answers = [
+            self._standing(rows[each.room], each.key)
+            if each.room in rows
+            else {"room": each.room, "state": endings.get(each.room, "missing")}
+            for each in wish.rooms
+        ]
+        return json_response({"rooms": answers})
+
+    def _standing(self, row: RoomRow, key: str) -> dict[str, Any]:
+        role = access.role_name(row, key)
+        if role is None:
+            return {"room": row.id, "state": "refused"}
+        # The title is behind the password.
+        title = {"title": row.title} if row.password is None else {}
+        return {"room": row.id, "state": "ok", "role": role, **title, **expiry_of(row, self._rooms.settings)}
+
+    async def _owned(self, request: Request) -> RoomRow:
+        row = await self._admit(request)
+        if row.owned_by is None:
+            raise HttpProblem(403, "this board has no owner")
+        if access.role_name(row, request.headers.get("x-liveboard-key", "")) != "owner":
+            raise HttpProblem(403, "this needs the owner key in the header x-liveboard-key")
+        return row
+
+
+async def delete_room(rooms: Rooms, name: str) -> Response:
+    """Delete a room for a caller who may. Raises `HttpProblem` 404."""
+    if not access.ROOM_NAME.fullmatch(name) or not await rooms.store.rows([name]):
+        raise HttpProblem(404, "there is no such room")
+    await rooms.store.delete_room(name)
+    await rooms.changed(name)
+    return Response(204, b"", [])
+
+
+def expiry_of(row: RoomRow, settings: Settings) -> dict[str, Any]:
+    """When the room expires unless somebody opens it, in Unix seconds; None for a kept room."""
+    ttl_s = min(settings.room_ttl, settings.demo_ttl) if row.demo and settings.demo else settings.room_ttl
+    return {"kept": row.kept, "expires_at": None if row.kept else row.used_at + ttl_s}

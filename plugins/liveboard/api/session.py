@@ -1,0 +1,454 @@
+"""Serves one client's WebSocket: checks its hello, key and password, then passes its frames to the room."""
+
+import hashlib
+from collections.abc import Iterable
+from typing import Any, Final
+
+import trio
+
+from host.api import (
+    ClientDisconnected,
+    HttpProblem,
+    Request,
+    WebSocket,
+    WebSocketClosed,
+)
+from plugins.liveboard.access import permissions as access
+from plugins.liveboard.access.demo_boards import wants_demo
+from plugins.liveboard.access.passwords import Passwords
+from plugins.liveboard.api.authorship import Author
+from plugins.liveboard.api.buckets import Bucket
+from plugins.liveboard.core import frames as f
+from plugins.liveboard.core.admission import Refused
+from plugins.liveboard.core.errors import CodecError, Refusal
+from plugins.liveboard.core.ids import SERVER_SITES
+from plugins.liveboard.core.opset import Entry, entry_of
+from plugins.liveboard.core.properties import StandIn
+from plugins.liveboard.core.redaction import Redaction
+from plugins.liveboard.core.versions import sorted_versions
+from plugins.liveboard.rooms.fanout import Goodbye, Subscriber
+from plugins.liveboard.rooms.presence import Present
+from plugins.liveboard.rooms.redactor import viewer_frames
+from plugins.liveboard.rooms.registry import DOWN, NoRoom, RoomEnded, Rooms, RoomsFull
+from plugins.liveboard.rooms.room import CLOSE_BASE, Room
+from plugins.liveboard.storage.committer import Offered, disk_bytes
+from plugins.liveboard.storage.quotas import Full
+
+SUBPROTOCOL: Final = "liveboard.v1"
+BYE_S: Final = 5.0
+"""How long the goodbye may take to be sent."""
+VISITOR_SOCKETS_MIN: Final = 2000
+"""A visitor may have this many sockets per worker, or two full rooms if that is more."""
+SITES_MAX: Final = 64
+"""The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
+
+
+class WebSocketHandler:
+    """Accepts a WebSocket, admits its client to a room, and runs its session."""
+
+    def __init__(self, rooms: Rooms, passwords: Passwords, logger: Any) -> None:
+        self.rooms = rooms
+        self.passwords = passwords
+        self.logger = logger
+        self.settings = rooms.settings
+
+    async def serve(self, request: Request) -> None:
+        """Serve one client until either side leaves. A cancellation closes the socket without a goodbye."""
+        offered = request.scope.get("subprotocols") or ()
+        chosen = SUBPROTOCOL if SUBPROTOCOL in offered else None
+        with trio.CancelScope() as scope:
+            try:
+                async with WebSocket(request.scope, request.receive, request.send, subprotocol=chosen) as socket:
+                    try:
+                        await self._serve(request, socket)
+                    except Goodbye as goodbye:
+                        scope.deadline = trio.current_time() + BYE_S
+                        await socket.send(goodbye.frame)
+                        await socket.close(CLOSE_BASE + goodbye.reason)
+                    # Not every engine closes by itself what takes nothing.
+                    scope.deadline = trio.current_time() + BYE_S
+            except (OSError, ClientDisconnected, WebSocketClosed):
+                # The client left while something was being sent to it, or before it said who it is.
+                pass
+
+    async def _serve(self, request: Request, socket: WebSocket) -> None:
+        visitors, clients_max = self.rooms.visitors, self.settings.clients_per_room_max
+        visitor = visitors.name(request.scope)
+        try:
+            with visitors.place(visitor, None, max(VISITOR_SOCKETS_MIN, 2 * clients_max)):
+                hello = await self._hello(socket)
+                room, role = await self._enter(request, hello)
+                # A tenth of a room's places stays free for other addresses.
+                with (
+                    visitors.place(visitor, room.id, clients_max - clients_max // 10),
+                    self.rooms.memory.hold(room, visitor),
+                ):
+                    await Session(self, room, hello, role, socket).run()
+        except HttpProblem as problem:
+            raise Goodbye(f.ByeReason.FULL, problem.detail, _wait_ms(problem)) from None
+
+    async def _hello(self, socket: WebSocket) -> f.Hello:
+        with trio.move_on_after(self.settings.hello_timeout):
+            hello = _decode(await _next_message(socket, self.settings.frame_bytes_max))
+            if not isinstance(hello, f.Hello):
+                raise Goodbye(f.ByeReason.PROTOCOL, "the first frame is not a hello")
+            if hello.version not in f.VERSIONS:
+                raise Goodbye(f.ByeReason.PROTOCOL, f"this server speaks version {f.PROTOCOL_VERSION}")
+            return hello
+        raise Goodbye(f.ByeReason.SILENT, "nothing was said")
+
+    async def _enter(self, request: Request, hello: f.Hello) -> tuple[Room, int]:
+        """Return the room and the client's role in it."""
+        if self.rooms.is_leaving:
+            raise Goodbye(f.ByeReason.RESTART, "the server restarts", 1000)
+        try:
+            room = await self._open(request, hello)
+            role = access.role_of(room.row, hello.key)
+            if role is None:
+                raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
+            await self._check_password(room, request, hello)
+            _check_space(room)
+            self.rooms.visitors.claims.take(request.scope)
+            if room.row.demo and not wants_demo(room.id, request.scope, self.settings):
+                # Somebody takes it for a real board, so it must not expire early or be crashed.
+                await self.rooms.store.end_demo(room.id)
+                await self.rooms.changed(room.id)
+            if role == f.EDIT and not await _claim_site(self.rooms, room, hello.site, hello.token):
+                raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
+        except DOWN as error:
+            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
+        except RoomEnded as ended:
+            raise Goodbye(f.ByeReason.NO_ROOM, str(ended)) from None
+        except NoRoom:
+            raise Goodbye(f.ByeReason.NO_ROOM, "A board's name has only a-z, digits and hyphens.") from None
+        except RoomsFull:
+            raise Goodbye(f.ByeReason.FULL, "the host has reached its limit of rooms") from None
+        return room, role
+
+    async def _open(self, request: Request, hello: f.Hello) -> Room:
+        name = request.params["room"]
+        if name in self.rooms.open:
+            await self.rooms.current_row(name)
+        # A key belongs to a board that existed. A new, open one would give its holder more rights.
+        return await self.rooms.get(name, request.scope, may_create=not hello.key)
+
+    async def _check_password(self, room: Room, request: Request, hello: f.Hello) -> None:
+        try:
+            if await self.passwords.opens(room.row, hello.password, hello.key, request):
+                return
+            text = "Wrong password." if hello.password else "This needs a password."
+        except HttpProblem as problem:
+            if problem.status == 503:
+                raise Goodbye(f.ByeReason.UNAVAILABLE, problem.detail, _wait_ms(problem)) from None
+            text = f"Too many wrong passwords. Try again in {_wait_ms(problem) // 1000} s."
+        # Never to come back by itself: it would be with the same password.
+        raise Goodbye(f.ByeReason.PASSWORD, text)
+
+
+class Session:
+    """One admitted client. The task of its connection runs it."""
+
+    def __init__(self, handler: WebSocketHandler, room: Room, hello: f.Hello, role: int, socket: WebSocket) -> None:
+        rooms, settings = handler.rooms, handler.settings
+        now = trio.current_time()
+        self.rooms = rooms
+        self._storage = rooms.storage
+        self._visitor = rooms.visitors.name(socket.scope)
+        self.settings = settings
+        self.room = room
+        self.hello = hello
+        self.role = role
+        self._scope = trio.CancelScope()
+        self.subscriber = Subscriber(
+            room.fanout, socket, rooms.start_soon, self._end, hello.version, visitor=self._visitor
+        )
+        self.sites = {hello.site}
+        self._author = Author(room, rooms.store, self.sites)
+        self._may_change_others = access.may_change_others(room.row, hello.key)
+        self._socket = socket
+        self._operations = Bucket(settings.operations_per_s, settings.operations_burst, now)
+        self._presence = Bucket(settings.presence_per_s, settings.presence_per_s, now)
+        self._present: Present
+        # While a client that was told to resync says what it has.
+        self._awaits_known = False
+        # By site: the first operation that found no space, and why. Later ones would only be refused for a gap.
+        self._postponed: dict[bytes, tuple[int, Full]] = {}
+        # What this client must not get; None for an editor.
+        self._redaction: Redaction | None = None
+
+    async def run(self) -> None:
+        """Welcome the client and serve it. Raises `Goodbye` when it is sent away."""
+        hello, room = self.hello, self.room
+        if self.role != f.EDIT:
+            # Before it enters: the welcome must be its first frame.
+            self._redaction = await room.redactor.redaction(room.log)
+        if room.is_closed:
+            raise Goodbye(f.ByeReason.RESTART, "the room has just closed", 100)
+        # The room may have filled, or the link been renewed, while this client waited to enter.
+        _check_space(room)
+        if access.role_of(room.row, hello.key) is None:
+            raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
+        for other in [each for each in room.sessions if hello.site in each.sites and each.role <= self.role]:
+            # A page that lost its connection comes back before the old one is found dead; or a tab was duplicated,
+            # and then the older draws a new site.
+            other.bye(Goodbye(f.ByeReason.TAKEN_OVER, "another connection came with this site", 0))
+        color, name = hello.color, hello.name.strip() or "somebody"
+        self._present = room.enter(self.subscriber, hello.site, self.role, color, name, trio.current_time())
+        room.sessions.add(self)
+        try:
+            with self._scope:
+                self._welcome()
+                await self._read()
+        finally:
+            self.subscriber.end()
+            room.sessions.discard(self)
+            room.leave(self.subscriber, self._present, trio.current_time())
+            room.moved()
+        if self.subscriber.goodbye is not None:
+            raise self.subscriber.goodbye
+
+    def bye(self, goodbye: Goodbye) -> None:
+        """Send this client away."""
+        self.subscriber.bye(goodbye)
+
+    def check_access(self) -> None:
+        """Send this client away if its link was revoked."""
+        if access.role_of(self.room.row, self.hello.key) is None:
+            self.bye(Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(self.room.row, self.hello.key)))
+
+    def watch(self, now: float) -> None:
+        """Find out whether the client says or takes nothing any more; called now and then."""
+        settings = self.settings
+        sending_since = self.subscriber.sending_since
+        if sending_since is not None and now - sending_since > settings.send_stall:
+            self.subscriber.end()
+        silent_s = now - self._present.heard_at
+        if silent_s > settings.silence_max:
+            self.bye(Goodbye(f.ByeReason.SILENT, f"nothing was heard for {settings.silence_max:g} s", 100))
+        elif silent_s > settings.presence_ttl:
+            self.room.presence.leave(self._present.person.number)
+
+    def _end(self) -> None:
+        self._scope.cancel(reason="the session ends")
+
+    def _welcome(self) -> None:
+        """Send the board's state. Nothing waits between here and `stream_from`, so no task can interleave."""
+        hello, room, log, redaction = self.hello, self.room, self.room.log, self._redaction
+        last = log.rev if redaction is None else redaction.rev
+        is_prefix = hello.rev <= last and (hello.rev == 0 or log.digest_at(hello.rev) == hello.digest)
+        room.counts["resynced" if not is_prefix else "resumed" if hello.rev else "joined"] += 1
+        is_resync = not is_prefix or (redaction is not None and max(redaction.blanked, default=0) > hello.rev)
+        versions = sorted_versions(log.board.versions)[: f.VERSIONS_SITES_MAX] if is_resync else ()
+        welcome = f.Welcome(
+            hello.version,
+            self.role,
+            self._present.person.number,
+            log.rev,
+            room.row.floor,
+            is_resync,
+            self._may_change_others,
+            room.row.title,
+            versions,
+        )
+        self.subscriber.control(f.encode_frame(welcome))
+        if is_resync:
+            self._awaits_known = True
+        elif redaction is None:
+            self.subscriber.stream_from(hello.rev, self._synced)
+        else:
+            self._stream_redacted(range(hello.rev + 1, last + 1), redaction, is_resync=False)
+
+    def _resync(self, versions: dict[bytes, int]) -> None:
+        missing = self.room.log.board.missing_in(versions)
+        if self._redaction is None:
+            self.subscriber.stream_missing(missing, self._synced)
+        else:
+            self._stream_redacted(missing, self._redaction, is_resync=True)
+
+    def _stream_redacted(self, revs: Iterable[int], redaction: Redaction, *, is_resync: bool) -> None:
+        log, version, bytes_max = self.room.log, self.hello.version, self.settings.chunk_bytes
+        frames = viewer_frames(log, revs, redaction, version, bytes_max, is_resync=is_resync)
+        self.subscriber.stream_after(frames, redaction.rev, self._synced)
+
+    def _synced(self, rev: int) -> bytes:
+        return f.encode_frame(f.Synced(rev, self.room.log.digest_at(rev)))
+
+    async def _read(self) -> None:
+        """Handle the client's messages until it disconnects."""
+        while True:
+            try:
+                data = await _next_message(self._socket, self.settings.frame_bytes_max)
+            except WebSocketClosed:
+                return
+            self.room.presence.hear(self._present, trio.current_time())
+            await self.rooms.slices.take(self._visitor)
+            await self._take(_decode(data))
+
+    async def _take(self, frame: Any) -> None:
+        match frame:
+            case f.Presence():
+                if self._presence.try_take(1, trio.current_time()):
+                    self.room.presence.move(self._present, frame)
+                    self.room.moved()
+                else:
+                    self.room.counts["presence_dropped"] += 1
+            case f.Offer(operations):
+                await self._offer([(data, None) for data in operations])
+            case f.Restore(operations):
+                await self._offer([(data, receipt) for receipt, data in operations], is_restore=True)
+            case f.Ping(number):
+                self.subscriber.control(f.encode_frame(f.Pong(number)))
+            case f.Report(rev, digest):
+                self.room.presence.report(self._present, rev, digest)
+                self.room.check(rev, digest)
+            case f.Probe(level, index):
+                await self.room.settle()
+                self.subscriber.control(f.encode_frame(self._nodes(level, index)))
+            case f.Claim(site, token):
+                await self._claim(site, token)
+            case f.Known(versions) if self._awaits_known:
+                self._awaits_known = False
+                self._resync(dict(versions))
+            case _:
+                raise Goodbye(f.ByeReason.PROTOCOL, f"a {type(frame).__name__} is not expected now")
+
+    async def _offer(self, operations: list[tuple[bytes, bytes | None]], *, is_restore: bool = False) -> None:
+        """Put operations in line to be saved; a client that is too fast, or ahead of the database, waits here."""
+        offered: list[Offered] = []
+        for data, receipt in operations:
+            await self.rooms.slices.take(self._visitor)
+            try:
+                entry = entry_of(data)
+            except CodecError as error:
+                raise Goodbye(f.ByeReason.PROTOCOL, f"an operation is malformed: {error}"[:250]) from None
+            refusal = self._refusal(entry, receipt)
+            if refusal is not None:
+                self._refused(entry, Refused(refusal))
+                continue
+            may_change = None if self._may_change_others or receipt is not None else self._author.may_change
+            offered.append(Offered(entry, self._known, self._refused, may_change))
+        try:
+            await self._author.look_up(each.entry.operation for each in offered if each.may_change)
+        except DOWN:
+            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
+        wait_s = self._operations.take(len(operations), trio.current_time())
+        await self.room.committer.offer(await self._with_space(offered, is_restore=is_restore))
+        if wait_s:
+            await trio.sleep(wait_s)
+
+    async def _with_space(self, offered: list[Offered], *, is_restore: bool) -> list[Offered]:
+        """Those that have space in memory and on disk. The client keeps the others, and offers them again."""
+        saved = self.room.log.board.versions
+        fresh: list[Offered] = []
+        old: list[Offered] = []
+        for each in offered:
+            (fresh if each.entry.operation.seq > saved.get(each.entry.operation.site, 0) else old).append(each)
+        if not fresh:
+            return offered
+        site, seq = fresh[0].entry.operation.id
+        first, full = self._postponed.get(site, (seq, Full.MEMORY))
+        # What the server once acknowledged is taken back even when the disk limit is reached.
+        why = full if saved.get(site, 0) < first < seq else await self._take_space(fresh, counts=not is_restore)
+        if why is None:
+            self._postponed.pop(site, None)
+            return offered
+        self._postponed[site] = (min(first, seq), why)
+        for each in fresh:
+            self._refused(each.entry, Refused(Refusal.RATE, int(why)))
+        return old
+
+    async def _take_space(self, fresh: list[Offered], *, counts: bool) -> Full | None:
+        if not self.rooms.memory.grow(len(fresh), sum(len(each.entry.data) for each in fresh), self._visitor):
+            return Full.MEMORY
+        if not counts:
+            return None
+        for each in fresh:
+            each.known, each.refused = self._refund_known, self._refund_refused
+        return await self._storage.take(self.room.row, self._visitor, sum(disk_bytes(each.entry) for each in fresh))
+
+    def _refund_known(self, entry: Entry) -> None:
+        self._storage.refund(self.room.row, self._visitor, disk_bytes(entry))
+        self._known(entry)
+
+    def _refund_refused(self, entry: Entry, refused: Refused) -> None:
+        self._storage.refund(self.room.row, self._visitor, disk_bytes(entry))
+        self._refused(entry, refused)
+
+    def _refusal(self, entry: Entry, receipt: bytes | None) -> Refusal | None:
+        if self.role != f.EDIT:
+            return Refusal.FORBIDDEN
+        if receipt is not None:
+            return None if self.room.log.is_receipt(receipt, entry.leaf) else Refusal.SITE
+        if isinstance(entry.operation.body, StandIn):
+            return Refusal.MALFORMED
+        return None if entry.operation.site in self.sites else Refusal.SITE
+
+    def _known(self, entry: Entry) -> None:
+        site = entry.operation.site
+        self.subscriber.control(f.encode_frame(f.Have(site, entry.operation.seq)))
+
+    def _refused(self, entry: Entry, refused: Refused) -> None:
+        operation = entry.operation
+        frame = f.Refused(operation.site, operation.seq, int(refused.reason), refused.detail)
+        self.subscriber.control(f.encode_frame(frame))
+
+    def _nodes(self, level: int, index: int) -> f.Nodes:
+        tree = self.room.log.board.tree
+        left = right = None
+        if 0 < level <= 64:
+            left, right = tree.node(level - 1, 2 * index), tree.node(level - 1, 2 * index + 1)
+        return f.Nodes(self.room.log.rev, tree.height, tree.root(), level, index, left or b"", right or b"")
+
+    async def _claim(self, site: bytes, token: bytes) -> None:
+        if len(self.sites) >= SITES_MAX:
+            raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed")
+        self.rooms.visitors.claims.take(self._socket.scope)
+        try:
+            is_ours = self.role == f.EDIT and await _claim_site(self.rooms, self.room, site, token, may_be_retired=True)
+        except DOWN:
+            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
+        if is_ours:
+            self.sites.add(site)
+        else:
+            frame = f.Refused(site, 0, int(Refusal.SITE), 0)
+            self.subscriber.control(f.encode_frame(frame))
+
+
+def _check_space(room: Room) -> None:
+    if len(room.fanout.subscribers) >= room.settings.clients_per_room_max:
+        raise Goodbye(f.ByeReason.FULL, "the room is full", 5000)
+
+
+def _wait_ms(problem: HttpProblem) -> int:
+    return int(problem.headers["Retry-After"]) * 1000
+
+
+async def _claim_site(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False) -> bool:
+    """Return whether the token's holder owns the site, claiming the site if it has no owner.
+
+    The room refuses new operations of a retired site as such, so that their client restamps them.
+    """
+    if site in SERVER_SITES:
+        return False
+    standing = await rooms.store.site_standing(room.id, site, hashlib.sha256(token).digest())
+    if standing == "retired":
+        room.retire({site})
+    return standing == "active" or (standing == "retired" and may_be_retired)
+
+
+async def _next_message(socket: WebSocket, bytes_max: int) -> bytes:
+    """The next binary message. Raises `Goodbye` for text or oversized ones, `WebSocketClosed` on close."""
+    data = await socket.receive()
+    if isinstance(data, str):
+        raise Goodbye(f.ByeReason.PROTOCOL, "frames are binary messages")
+    if len(data) > bytes_max:
+        raise Goodbye(f.ByeReason.PROTOCOL, f"a frame is longer than {bytes_max} bytes")
+    return data
+
+
+def _decode(data: bytes) -> Any:
+    """Decode a client's frame. Raises `Goodbye` if it is malformed."""
+    try:
+        return f.decode_client_frame(data)
+    except CodecError as error:
+        raise Goodbye(f.ByeReason.PROTOCOL, f"a frame is malformed: {error}"[:250]) from None

@@ -1,0 +1,49 @@
+"""Renames a board. Anybody who may edit it may rename it."""
+
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from host.api import Operation, OutcomeUnknown, Request, Response, ServiceUnavailable, json_response
+from plugins.liveboard.rooms.room import Room
+from plugins.liveboard.storage.store import Store
+
+
+class TitleRequest(BaseModel):
+    """A board's new name: text without NUL, which Postgres cannot keep."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    title: str = Field(min_length=1, max_length=96, pattern=r"^[^\x00]*$", description="The new title.")
+
+
+RENAME: Final = Operation(
+    "PATCH",
+    "/api/liveboard/rooms/{room}",
+    "Change a room's name. Clients see it when they next connect.",
+    request=TitleRequest,
+    responses={200: "The name.", 403: "This needs the key to draw, or the password.", 404: "There is no such room."},
+)
+
+
+async def refresh_title(room: Room, store: Store) -> None:
+    """Read the title again, because another host or worker may have changed it."""
+    with suppress(ServiceUnavailable, OutcomeUnknown):
+        title = await store.title(room.id)
+        room.row = replace(room.row, title=title or room.row.title)
+
+
+def renamer(enter: Callable[[Request], Awaitable[Room]], store: Store) -> Callable[[Request], Awaitable[Response]]:
+    """The handler. `enter` finds the room of a request that may draw there, or raises `HttpProblem`."""
+
+    async def rename(request: Request) -> Response:
+        room = await enter(request)
+        wish: TitleRequest = await request.json(TitleRequest)
+        await store.rename(room.id, wish.title)
+        room.row = replace(room.row, title=wish.title)
+        return json_response({"room": room.id, "title": wish.title})
+
+    return rename

@@ -1,0 +1,3 @@
+from quartet.aliases import former_names
+
+__getattr__ = former_names(__name__)

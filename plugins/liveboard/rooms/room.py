@@ -1,0 +1,349 @@
+"""A room on this host: its board, its clients, and the tasks that save, broadcast and compact."""
+
+import secrets
+from collections import Counter
+from collections.abc import Callable, Set
+from dataclasses import asdict, replace
+from typing import Any, Final
+
+import trio
+
+from host.api import OutcomeUnknown, ServiceUnavailable
+from plugins.liveboard.core.admission import Rules
+from plugins.liveboard.core.compaction import pruning
+from plugins.liveboard.core.frames import (
+    ByeReason,
+    Moves,
+    People,
+    Person,
+    PrunedFrame,
+    Reports,
+    decode_frame,
+    encode_frame,
+)
+from plugins.liveboard.core.ids import MOVER_SITE
+from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
+from plugins.liveboard.core.old_moves import OldMoves
+from plugins.liveboard.rooms.fanout import Fanout, Goodbye, Subscriber
+from plugins.liveboard.rooms.old_client_writer import OldClientWriter
+from plugins.liveboard.rooms.presence import PresenceBoard, Present, RemotePresence
+from plugins.liveboard.rooms.redactor import Redactor
+from plugins.liveboard.rooms.stand_in_writer import StandInWriter
+from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage.board_log import BoardLog, memory_bytes
+from plugins.liveboard.storage.committer import Committer, RevisionRegressed
+from plugins.liveboard.storage.store import RoomRow, Store
+from plugins.liveboard.time_slices import TimeSlices
+
+PERSON_NUMBERS: Final = 1 << 28
+"""Person numbers are random, so hosts need not coordinate. At four bytes, collisions are negligible."""
+CLOSE_BASE: Final = 4000
+LEAVES_HASHED: Final = 512
+"""Operations whose hashes are taken into the tree at a time: half a millisecond."""
+REV, MOVES, WHO = b"r", b"p", b"w"
+"""The kinds of message that hosts exchange about a room."""
+
+Publish = Callable[[str, bytes, bytes], None]
+
+
+class Room:
+    """One room. `run` is its task; everything else is called from the tasks of its clients and never waits."""
+
+    def __init__(
+        self,
+        row: RoomRow,
+        store: Store,
+        settings: Settings,
+        publish: Publish,
+        host: bytes,
+        logger: Any,
+        slices: TimeSlices,
+    ) -> None:
+        self.row = row
+        self.settings = settings
+        self.host = host
+        self.log = BoardLog(row.id, row.secret)
+        self.fanout = Fanout(self.log, slices, chunk_bytes=settings.chunk_bytes, frames_kept=settings.frames_kept)
+        self.presence = PresenceBoard()
+        self.redactor = Redactor()
+        self.fanout.latest["moves"].whole = self.presence.whole
+        self.fanout.latest["people"].whole = self.presence.whole_people
+        self.idle_since: float | None = None
+        self.is_closed = False
+        self.sessions: set[Any] = set()
+        self.counts = Counter(checks_passed=0, checks_failed=0, joined=0, resumed=0, resynced=0, presence_dropped=0)
+        self.scope = trio.CancelScope()
+        self._store = store
+        self._publish = publish
+        self._logger = logger
+        self._slices = slices
+        self._moved = trio.Event()
+        self.committer = Committer(
+            row.id, self.log, store, settings, self._on_saved, self._rules(), logger, self._interval_factor, slices
+        )
+
+        # Clients by their version of the protocol.
+        self._versions = versions = Counter[int]()
+        self.stand_in_writer = StandInWriter(self.committer, slices, lambda: versions[1] > 0)
+        self._mover = OldClientWriter(
+            self.committer, slices, lambda: versions[1] + versions[2] > 0, MOVER_SITE, OldMoves
+        )
+
+    @property
+    def id(self) -> str:
+        return self.row.id
+
+    @property
+    def memory_bytes(self) -> int:
+        """The board's approximate memory use."""
+        return memory_bytes(self.log.rev, self.log.board.bytes)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether the room is empty and has nothing left to save."""
+        return self.idle_since is not None and not self.committer.is_busy
+
+    async def load(self) -> None:
+        """Read the board from the database. Raises `ServiceUnavailable`."""
+        try:
+            await self.committer.catch_up()
+        except BaseException:
+            self._forget_the_board()
+            raise
+
+    async def run(self) -> None:
+        """Serve the room until it closes. An error ends only this room and asks its clients to reconnect."""
+        try:
+            with self.scope:
+                async with trio.open_nursery() as nursery:
+                    nursery.start_soon(self.committer.run)
+                    nursery.start_soon(self._tell_moves)
+                    nursery.start_soon(self._tell_people)
+                    nursery.start_soon(self._watch_sessions)
+                    nursery.start_soon(self._compact_regularly)
+                    nursery.start_soon(self.stand_in_writer.run)
+                    nursery.start_soon(self._mover.run)
+        except* RevisionRegressed as group:
+            self._logger.error("a board lost revisions in the database", room=self.id, error=str(group.exceptions[0]))
+            self.close(ByeReason.RESYNC, "the board has fewer revisions than before", retry_ms=100)
+        except* Exception:
+            self._logger.exception("a room failed", room=self.id)
+            self.close(ByeReason.UNAVAILABLE, "internal error in the room", retry_ms=2000)
+        finally:
+            self._forget_the_board()
+
+    def close(self, reason: int, text: str, *, retry_ms: int) -> None:
+        """Say goodbye to everybody here."""
+        self.is_closed = True
+        goodbye = Goodbye(reason, text, retry_ms)
+        for subscriber in self.fanout.subscribers:
+            subscriber.bye(goodbye)
+        self.scope.cancel(reason=text)
+
+    def crash(self) -> None:
+        """Drop the sockets without a goodbye, and forget the board and what waits to be saved."""
+        self.is_closed = True
+        for subscriber in self.fanout.subscribers:
+            subscriber.end()
+        self.scope.cancel(reason="the demo board was crashed")
+
+    def adopt(self, row: RoomRow) -> None:
+        """Take a newer copy of the room's row: obey its floor, and disconnect clients whose link was revoked."""
+        if row.version <= self.row.version:
+            return
+        if row.crashes > self.row.crashes:
+            self.crash()
+        self._take_row(row, self.row.floor)
+        for session in list(self.sessions):
+            session.check_access()
+
+    def retire(self, sites: Set[bytes]) -> None:
+        """Refuse new operations of these sites."""
+        self.committer.rules = replace(self.committer.rules, retired=frozenset({*self.committer.rules.retired, *sites}))
+
+    def _take_row(self, row: RoomRow, floor: int) -> None:
+        """The floor never sinks, although a row may have been read before this host's last compaction."""
+        self.row = replace(row, floor=max(row.floor, floor))
+        self.committer.rules = replace(self.committer.rules, floor=self.row.floor)
+
+    def _forget_the_board(self) -> None:
+        """Free its memory now. The room, its committer and tracebacks refer to one another in circles, and the garbage
+        collector would come to them much later."""
+        self.is_closed = True
+        self.log = self.committer.log = self.fanout.log = BoardLog(self.id, self.row.secret)
+        self.fanout.forget_frames()
+        self.redactor = Redactor()
+        self.committer.waiting.clear()
+
+    async def settle(self) -> None:
+        """Hash the board's new operations so that its root is available immediately."""
+        while not self.log.board.tree.settle(LEAVES_HASHED):
+            await self._slices.take()
+
+    def enter(self, subscriber: Subscriber, site: bytes, role: int, color: int, name: str, now: float) -> Present:
+        """Let a client in."""
+        number = secrets.randbelow(PERSON_NUMBERS) + 1
+        while number in self.presence.here:
+            number = secrets.randbelow(PERSON_NUMBERS) + 1
+        self.fanout.subscribers.add(subscriber)
+        self._versions[subscriber.version] += 1
+        self._write_for_old_clients()
+        self.idle_since = None
+        return self.presence.enter(Person(number, site, role, color, name), now)
+
+    def leave(self, subscriber: Subscriber, present: Present, now: float) -> None:
+        """Let a client out."""
+        self.fanout.subscribers.discard(subscriber)
+        self._versions[subscriber.version] -= 1
+        self._write_for_old_clients()
+        self.presence.leave(present.person.number)
+        if not self.fanout.subscribers:
+            self.idle_since = now
+
+    def moved(self) -> None:
+        """Somebody here or elsewhere has moved: tell it at the next tick."""
+        self._moved.set()
+
+    def check(self, rev: int, digest: bytes) -> None:
+        """Compare a client's digest with the board's at that revision."""
+        if rev <= self.log.rev:
+            if self.log.digest_at(rev) == digest:
+                self.counts["checks_passed"] += 1
+            else:
+                self.counts["checks_failed"] += 1
+                self._logger.error("a client's board differs", room=self.id, rev=rev)
+
+    def hear(self, sender: bytes, kind: bytes, payload: bytes, now: float) -> None:
+        """Handle another host's message about this room. Raises `CodecError` if it is invalid."""
+        if kind == MOVES:
+            frame = decode_frame(payload)
+            assert isinstance(frame, Moves)
+            for number, state, inks in frame.moves:
+                self.presence.arrived(sender, number, move_bytes(number, state, inks), state)
+            self.moved()
+        elif kind == WHO:
+            people, reports = (decode_frame(part) for part in _halves(payload))
+            before = self.presence.elsewhere.get(sender)
+            states = before.states if before else {}
+            numbers = {person.number for person in people.people}
+            kept = {number: state for number, state in states.items() if number in numbers}
+            self.presence.elsewhere[sender] = RemotePresence(now, people.people, reports.reports, kept)
+            if before is None or before.people != people.people:
+                self.presence.people_changed = True
+            if before is None or before.reports != reports.reports:
+                self.presence.reports_changed = True
+
+    async def compact(self) -> int:
+        """Retire sites long gone and prune what they removed; returns how many bodies were dropped."""
+        connected = {site for session in self.sessions for site in session.sites}
+        await self._store.touch_sites(self.id, list(connected))
+        # Other hosts mark their connected sites as seen only once per interval.
+        ttl_s = max(self.settings.site_ttl, 2 * self.settings.compact_interval)
+        retired = await self._store.retire_sites(self.id, ttl_s)
+        if not retired:
+            return 0
+        self.retire(retired)
+        # A site's last word, such as an undo of its clearing, may have been saved on another host.
+        await self.committer.catch_up()
+        datas = [self.log.data(rev) for rev in range(1, self.log.rev + 1)]
+        floor, entries = await trio.to_thread.run_sync(pruning, datas, self.row.floor, retired)
+        await self._store.prune(self.id, floor, entries)
+        self._take_row(self.row, floor)
+        self.log.replace(entries)
+        self.fanout.forget_frames()
+        if entries:
+            frame = encode_frame(PrunedFrame(self.row.floor, tuple(entry.data for entry in entries[:4096])))
+            for subscriber in self.fanout.subscribers:
+                subscriber.control(frame)
+            await self._store.trim_archive(self.id, self.settings.archive_bytes_max)
+        return len(entries)
+
+    def tally(self) -> Counter[str]:
+        """This room's counters on this host."""
+        return Counter(asdict(self.committer.counts) | asdict(self.fanout.deliveries) | self.counts)
+
+    def _rules(self) -> Rules:
+        settings = self.settings
+        return Rules(
+            settings.operations_max,
+            settings.board_bytes_max,
+            settings.sites_max,
+            settings.lamport_jump_max,
+            self.row.floor,
+        )
+
+    def _on_saved(self, first: int, is_ours: bool) -> None:
+        self.fanout.committed(first, is_ours)
+        if self._versions[1] or self._versions[2]:
+            self._write_for_old_clients()
+        if is_ours:
+            self._publish(self.id, REV, self.log.rev.to_bytes(8, "big"))
+
+    def _write_for_old_clients(self) -> None:
+        self.stand_in_writer.look()
+        self._mover.look()
+
+    async def _tell_moves(self) -> None:
+        settings = self.settings
+        while True:
+            await self._moved.wait()
+            self._moved = trio.Event()
+            here = self.presence.moved_here()
+            elsewhere = self.presence.take_arrived()
+            parts = [part for _, part in here]
+            if parts:
+                self._publish(self.id, MOVES, moves_bytes(parts))
+            if parts or elsewhere:
+                self.fanout.latest["moves"].tell(moves_bytes(parts + elsewhere))
+                self.fanout.wake_all()
+            await trio.sleep(settings.presence_interval * self._interval_factor())
+
+    async def _tell_people(self) -> None:
+        """Broadcast participants and their reports on change; also send them to other hosts periodically."""
+        settings, presence, latest = self.settings, self.presence, self.fanout.latest
+        told_at = -1.0
+        while True:
+            now = trio.current_time()
+            presence.forget_silent(now, settings.presence_ttl)
+            has_changed = presence.people_changed or presence.reports_changed
+            if presence.people_changed:
+                latest["people"].tell(presence.people_news())
+            if presence.reports_changed:
+                latest["reports"].tell(encode_frame(Reports(tuple(presence.reports()))))
+            presence.people_changed = presence.reports_changed = False
+            if has_changed:
+                self.fanout.wake_all()
+            if has_changed or now - told_at > settings.presence_ttl / 3:
+                told_at = now
+                self._publish(self.id, WHO, self._who())
+            await trio.sleep(settings.people_interval * self._interval_factor())
+
+    def _interval_factor(self) -> float:
+        """The broadcast interval relative to a small room's, which bounds each client's traffic per second."""
+        return max(1.0, len(self.fanout.subscribers) / self.settings.presence_people)
+
+    async def _watch_sessions(self) -> None:
+        settings = self.settings
+        interval_s = min(1.0, settings.silence_max / 4, settings.send_stall / 4, settings.presence_ttl / 2)
+        while True:
+            await trio.sleep(interval_s)
+            for session in self.sessions:
+                session.watch(trio.current_time())
+
+    def _who(self) -> bytes:
+        people = tuple(each.person for each in self.presence.here.values())
+        first = encode_frame(People(True, people, ()))
+        return len(first).to_bytes(4, "big") + first + encode_frame(Reports(tuple(self.presence.reports_here())))
+
+    async def _compact_regularly(self) -> None:
+        while True:
+            await trio.sleep(self.settings.compact_interval)
+            try:
+                await self.compact()
+            except (ServiceUnavailable, OutcomeUnknown) as error:
+                self._logger.warning("a board was not pruned", room=self.id, error=str(error))
+
+
+def _halves(payload: bytes) -> tuple[bytes, bytes]:
+    length = int.from_bytes(payload[:4], "big")
+    return payload[4 : 4 + length], payload[4 + length :]

@@ -1,0 +1,400 @@
+"""Stores boards in Postgres. Memory, hints and caches are only copies of these tables."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from host.api import Postgres
+from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES, Usage
+
+LOAD_ROWS: Final = 1000
+"""Operations read at a time while a board is loaded."""
+ARCHIVE_PAGE_BYTES: Final = 512 * 1024
+"""About how much of the archive is read at a time."""
+ENDED_ROOMS_MAX: Final = 1_000_000
+"""The names of so many deleted and expired rooms stay blocked, the latest ones."""
+LINKS: Final = ("owner", "edit", "view")
+LOBBY: Final = "lobby"
+"""The board behind /liveboard. Its name is never blocked."""
+
+
+@dataclass(frozen=True, slots=True)
+class RoomRow:
+    """A room as the table has it."""
+
+    id: str
+    title: str
+    access: str
+    others: bool
+    secret: bytes
+    password: bytes | None
+    rev: int
+    bytes: int
+    floor: int
+    owned_by: str | None = None
+    owner_renewals: int = 0
+    edit_renewals: int = 0
+    view_renewals: int = 0
+    kept: bool = False
+    version: int = 0
+    used_at: float = 0.0
+    chosen_owner_key: str | None = None
+    demo: bool = False
+    crashes: int = 0
+
+    def renewals(self, link: str) -> int:
+        """How often one of `LINKS` was renewed."""
+        return (self.owner_renewals, self.edit_renewals, self.view_renewals)[LINKS.index(link)]
+
+
+_ROOM_COLUMNS: Final = """id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
+    edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes"""
+
+
+class Store:
+    """One method for each use of the tables. Rooms are locked in the order of their names, against deadlocks."""
+
+    def __init__(self, postgres: Postgres) -> None:
+        self._postgres = postgres
+        self.usage = Usage(postgres)
+
+    async def room(self, room: str) -> RoomRow | None:
+        """A room, marked as used now; None when there is none."""
+        row = await self._postgres.fetch_one(
+            f"UPDATE liveboard.rooms SET used_at = now() WHERE id = %s RETURNING {_ROOM_COLUMNS}", (room,)
+        )
+        return None if row is None else _room_of(row)
+
+    async def create_room(
+        self,
+        room: str,
+        title: str,
+        access: str,
+        others: bool,
+        secret: bytes,
+        password: bytes | None,
+        rooms_max: int,
+        owned_by: str | None = None,
+        made_by: str = "",
+        demo: bool = False,
+    ) -> RoomRow | None:
+        """Make a room, or find the one of that name; None when there are too many."""
+        row = await self._postgres.fetch_one(
+            f"""INSERT INTO liveboard.rooms AS r (id, title, access, others, secret, password, owned_by, made_by, demo)
+                SELECT %s, %s, %s, %s, %s, %s, %s, liveboard.pseudonym(%s), %s
+                WHERE (SELECT count(*) FROM liveboard.rooms) < %s
+                ON CONFLICT (id) DO UPDATE SET used_at = now() RETURNING {_ROOM_COLUMNS}""",
+            (room, title, access, others, secret, password, owned_by, made_by, demo, rooms_max),
+        )
+        return None if row is None else _room_of(row)
+
+    async def rows(self, rooms: Sequence[str]) -> dict[str, RoomRow]:
+        """Those of these rooms that exist. This does not mark them as used."""
+        query = f"SELECT {_ROOM_COLUMNS} FROM liveboard.rooms WHERE id = ANY(%s)"
+        return {row[0]: _room_of(row) for row in await self._postgres.fetch_all(query, (list(rooms),))}
+
+    async def endings(self, rooms: Sequence[str]) -> dict[str, str]:
+        """For those of these rooms that have ended: "deleted" or "expired"."""
+        query = "SELECT id, ending FROM liveboard.ended_rooms WHERE id = ANY(%s)"
+        return {row[0]: row[1] for row in await self._postgres.fetch_all(query, (list(rooms),))}
+
+    async def delete_room(self, room: str) -> None:
+        """Delete a room with all that belongs to it, and block its name."""
+        await self._postgres.execute(
+            """WITH gone AS (DELETE FROM liveboard.rooms WHERE id = %s RETURNING id)
+               INSERT INTO liveboard.ended_rooms (id, ending) SELECT id, 'deleted' FROM gone WHERE id <> %s
+               ON CONFLICT DO NOTHING""",
+            (room, LOBBY),
+        )
+
+    async def count_crash(self, room: str) -> None:
+        """Ask every host that has the room open to drop it."""
+        query = "UPDATE liveboard.rooms SET crashes = crashes + 1, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (room,))
+
+    async def end_demo(self, room: str) -> None:
+        """Make a demo board a real one."""
+        query = "UPDATE liveboard.rooms SET demo = false, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (room,))
+
+    async def expire_demos(self, ttl_s: float, life_s: float) -> None:
+        """Delete the demo boards not used for `ttl_s`, and a lobby older than `life_s`. Their names are free again."""
+        await self._postgres.execute(
+            """DELETE FROM liveboard.rooms WHERE id IN (
+                   SELECT id FROM liveboard.rooms WHERE demo AND (used_at < now() - make_interval(secs => %s)
+                       OR id = %s AND created_at < now() - make_interval(secs => %s)) ORDER BY id FOR UPDATE)""",
+            (ttl_s, LOBBY, life_s),
+        )
+
+    async def renew_link(self, row: RoomRow, link: str, owner_key: str | None = None) -> RoomRow | None:
+        """Give one of `LINKS` a new key; None when the room's owner has changed since `row` was read.
+
+        Where the edit key owns the room, a new edit or owner key ends that: the owner key owns it from then on.
+        If the owner key changes, it becomes `owner_key`, or else a derived one.
+        """
+        found = await self._postgres.fetch_one(
+            f"""UPDATE liveboard.rooms SET version = version + 1,
+                    owner_renewals = owner_renewals + (%(link)s = 'owner')::int,
+                    edit_renewals = edit_renewals + (%(link)s = 'edit')::int,
+                    view_renewals = view_renewals + (%(link)s = 'view')::int,
+                    chosen_owner_key = CASE WHEN %(link)s IN ('owner', owned_by) THEN %(key)s ELSE chosen_owner_key END,
+                    owned_by = CASE WHEN %(link)s = 'view' THEN owned_by ELSE 'owner' END
+                WHERE id = %(room)s AND owned_by = %(owned_by)s AND owner_renewals = %(renewals)s
+                RETURNING {_ROOM_COLUMNS}""",
+            {"room": row.id, "link": link, "owned_by": row.owned_by, "renewals": row.owner_renewals, "key": owner_key},
+        )
+        return None if found is None else _room_of(found)
+
+    async def keep_room(
+        self, room: str, is_kept: bool, kept_max: int, visitor: str = "", share: int = 0
+    ) -> RoomRow | None:
+        """Keep a room from expiring, or end that; None when `kept_max` are kept, or `share` by this visitor."""
+        async with self._postgres.transaction() as connection:
+            # Two requests must not both count the last free place.
+            await connection.execute("SELECT pg_advisory_xact_lock(hashtext('liveboard.kept'))")
+            cursor = await connection.execute(
+                f"""UPDATE liveboard.rooms SET kept = %(kept)s, used_at = now(), version = version + 1,
+                        kept_by = CASE WHEN kept THEN kept_by ELSE liveboard.pseudonym(%(visitor)s) END
+                    WHERE id = %(room)s AND (kept OR NOT %(kept)s OR (
+                        SELECT count(*) < %(kept_max)s
+                            AND (%(visitor)s = ''
+                            OR count(*) FILTER (WHERE kept_by = liveboard.pseudonym(%(visitor)s)) < %(share)s)
+                        FROM liveboard.rooms WHERE kept))
+                    RETURNING {_ROOM_COLUMNS}""",
+                {"room": room, "kept": is_kept, "kept_max": kept_max, "visitor": visitor, "share": share},
+            )
+            row = await cursor.fetchone()
+        return None if row is None else _room_of(row)
+
+    async def title(self, room: str) -> str | None:
+        """The room's current title; None when the room does not exist."""
+        row = await self._postgres.fetch_one("SELECT title FROM liveboard.rooms WHERE id = %s", (room,))
+        return str(row[0]) if row else None
+
+    async def rename(self, room: str, title: str) -> None:
+        """Give a room another name. A named board is no demo board any more, unless it is the lobby."""
+        query = "UPDATE liveboard.rooms SET title = %s, demo = demo AND id = %s, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (title, LOBBY, room))
+
+    async def open_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
+        """The rooms that anybody may enter, the latest used first: id, title, operations, Unix seconds of the last
+        use."""
+        rows = await self._postgres.fetch_all(
+            """SELECT id, title, rev, extract(epoch FROM used_at)::float8 FROM liveboard.rooms
+               WHERE access = 'open' AND password IS NULL AND (NOT demo OR id = %s) ORDER BY used_at DESC LIMIT %s""",
+            (LOBBY, limit),
+        )
+        return [(row[0], row[1], row[2], row[3]) for row in rows]
+
+    async def revs(self, rooms: Sequence[str]) -> dict[str, int]:
+        """The latest revision of each of these rooms that is there."""
+        rows = await self._postgres.fetch_all("SELECT id, rev FROM liveboard.rooms WHERE id = ANY(%s)", (list(rooms),))
+        return {row[0]: row[1] for row in rows}
+
+    async def operations_after(self, room: str, rev: int) -> list[bytes]:
+        """The next operations from revision `rev` + 1 on, at most `LOAD_ROWS`."""
+        rows = await self._postgres.fetch_all(
+            "SELECT rev, data FROM liveboard.operations WHERE room = %s AND rev > %s ORDER BY rev LIMIT %s",
+            (room, rev, LOAD_ROWS),
+        )
+        assert all(row[0] == rev + 1 + at for at, row in enumerate(rows)), f"the revisions of {room} have a hole"
+        return [row[1] for row in rows]
+
+    async def append(self, room: str, rev: int, entries: Sequence[Entry]) -> bool:
+        """Save operations as revisions `rev` + 1 and following, in one statement; False when `rev` is not the latest.
+
+        Raises:
+            ServiceUnavailable: nothing was saved.
+            OutcomeUnknown: they may have been saved. Whoever asks for the revisions after `rev` learns it, or, while
+            the
+                statement is still under way, waits in the next `append` for the lock of the room's row.
+        """
+        saved = await self._postgres.fetch_value(
+            """WITH room AS (
+                   UPDATE liveboard.rooms SET rev = rev + %(count)s, bytes = bytes + %(bytes)s, used_at = now()
+                   WHERE id = %(room)s AND rev = %(rev)s RETURNING id
+               ), saved AS (
+                   INSERT INTO liveboard.operations (room, rev, site, seq, data)
+                   SELECT room.id, %(rev)s + o.at, o.site, o.seq, o.data
+                   FROM room, unnest(%(sites)s::bytea[], %(seqs)s::bigint[], %(datas)s::bytea[])
+                       WITH ORDINALITY AS o (site, seq, data, at)
+               )
+               SELECT count(*) FROM room""",
+            {
+                "room": room,
+                "rev": rev,
+                "count": len(entries),
+                "bytes": sum(len(entry.data) for entry in entries),
+                "sites": [entry.operation.site for entry in entries],
+                "seqs": [entry.operation.seq for entry in entries],
+                "datas": [entry.data for entry in entries],
+            },
+        )
+        return bool(saved)
+
+    async def claim_site(self, room: str, site: bytes, token: bytes) -> bool:
+        """Claim the site for a token, given as its SHA-256. Return False if it has another owner or is retired."""
+        return await self.site_standing(room, site, token) == "active"
+
+    async def site_standing(self, room: str, site: bytes, token: bytes) -> str:
+        """Claim a site that has no owner. Return "active" or "retired" if the token owns it, else "taken"."""
+        owner = await self._postgres.fetch_one(
+            """INSERT INTO liveboard.sites AS s (room, site, token)
+               SELECT id, %s, %s FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
+               ON CONFLICT (room, site) DO UPDATE SET seen_at = now() RETURNING token, retired""",
+            (site, token, room),
+        )
+        if owner is None or owner[0] != token:
+            return "taken"
+        return "retired" if owner[1] else "active"
+
+    async def sites_of_author(self, room: str, own: Sequence[bytes], asked: Sequence[bytes]) -> set[bytes]:
+        """Those of the `asked` sites, retired or not, that have the same token as one of `own`."""
+        rows = await self._postgres.fetch_all(
+            """SELECT site FROM liveboard.sites WHERE room = %(room)s AND site = ANY(%(asked)s)
+               AND token IN (SELECT token FROM liveboard.sites WHERE room = %(room)s AND site = ANY(%(own)s))""",
+            {"room": room, "own": list(own), "asked": list(asked)},
+        )
+        return {row[0] for row in rows}
+
+    async def touch_sites(self, room: str, sites: Sequence[bytes]) -> None:
+        """Mark sites as seen now."""
+        await self._postgres.execute(
+            "UPDATE liveboard.sites SET seen_at = now() WHERE room = %s AND site = ANY(%s)", (room, list(sites))
+        )
+
+    async def retire_sites(self, room: str, ttl_s: float) -> set[bytes]:
+        """Retire the sites not seen for so long; returns all that are retired."""
+        await self._postgres.execute(
+            """UPDATE liveboard.sites SET retired = true
+               WHERE room = %s AND NOT retired AND seen_at < now() - make_interval(secs => %s)""",
+            (room, ttl_s),
+        )
+        rows = await self._postgres.fetch_all("SELECT site FROM liveboard.sites WHERE room = %s AND retired", (room,))
+        return {row[0] for row in rows}
+
+    async def prune(self, room: str, floor: int, entries: Sequence[Entry]) -> None:
+        """Raise the floor, move whole operations to the archive, and put the pruned ones in their place.
+
+        Another host may have pruned the same operations, or raised the floor further. Its work stays as it is.
+        It is one statement, so a host that freezes cannot keep the room's row locked against the others.
+        """
+        await self._postgres.execute(
+            """WITH room AS (
+                   UPDATE liveboard.rooms SET floor = greatest(floor, %s), version = version + 1
+                   WHERE id = %s RETURNING id
+               ), whole AS (
+                   SELECT o.room, o.rev, o.data, p.data AS pruned FROM liveboard.operations AS o
+                   JOIN unnest(%s::bytea[], %s::bigint[], %s::bytea[]) AS p (site, seq, data) USING (site, seq)
+                   WHERE o.room = (SELECT id FROM room) AND o.data <> p.data
+               ), replaced AS (
+                   UPDATE liveboard.operations AS o SET data = whole.pruned FROM whole
+                   WHERE o.room = whole.room AND o.rev = whole.rev AND o.data = whole.data
+                   RETURNING whole.room, whole.rev, whole.data
+               )
+               INSERT INTO liveboard.archive SELECT room, rev, data FROM replaced ON CONFLICT DO NOTHING""",
+            (
+                floor,
+                room,
+                [entry.operation.site for entry in entries],
+                [entry.operation.seq for entry in entries],
+                [entry.data for entry in entries],
+            ),
+        )
+
+    async def trim_archive(self, room: str, bytes_max: int) -> None:
+        """Drop the oldest operations of a room's archive until the rest fits `bytes_max`."""
+        await self._postgres.execute(
+            """DELETE FROM liveboard.archive WHERE room = %(room)s AND rev <= (
+                   SELECT max(rev) FROM (
+                       SELECT rev, sum(octet_length(data)) OVER (ORDER BY rev DESC) AS bytes
+                       FROM liveboard.archive WHERE room = %(room)s
+                   ) AS newer WHERE bytes > %(bytes_max)s
+               )""",
+            {"room": room, "bytes_max": bytes_max},
+        )
+
+    async def archived_after(self, room: str, rev: int) -> list[tuple[int, bytes]]:
+        """The next archived operations after a revision, with their revisions; none at the archive's end."""
+        rows = await self._postgres.fetch_all(
+            """SELECT rev, data FROM (
+                   SELECT rev, data, sum(octet_length(data)) OVER (ORDER BY rev) AS bytes FROM liveboard.archive
+                   WHERE room = %s AND rev > %s ORDER BY rev LIMIT %s
+               ) AS page WHERE bytes <= %s ORDER BY rev""",
+            (room, rev, LOAD_ROWS, ARCHIVE_PAGE_BYTES),
+        )
+        return [(row[0], row[1]) for row in rows]
+
+    async def expire(self, ttl_s: float, but: Sequence[str]) -> list[str]:
+        """Mark the rooms in `but` as used. Delete the rooms not used for so long, unless kept; returns their names.
+
+        The name of a board that somebody made by typing its address is free again afterwards.
+        """
+        await self._postgres.execute(
+            """UPDATE liveboard.rooms SET used_at = now()
+               WHERE id IN (SELECT id FROM liveboard.rooms WHERE id = ANY(%s) ORDER BY id FOR NO KEY UPDATE)""",
+            (list(but),),
+        )
+        rows = await self._postgres.fetch_all(
+            """WITH gone AS (
+                   DELETE FROM liveboard.rooms WHERE id IN (
+                       SELECT id FROM liveboard.rooms WHERE used_at < now() - make_interval(secs => %s) AND NOT kept
+                       ORDER BY id FOR UPDATE)
+                   RETURNING id, owned_by, password
+               ), blocked AS (
+                   INSERT INTO liveboard.ended_rooms (id, ending)
+                   SELECT id, 'expired' FROM gone WHERE owned_by IS NOT NULL OR password IS NOT NULL
+                   ON CONFLICT DO NOTHING
+               ) SELECT id FROM gone""",
+            (ttl_s,),
+        )
+        await self._postgres.execute(
+            """DELETE FROM liveboard.ended_rooms
+               WHERE ended_at <= (SELECT ended_at FROM liveboard.ended_rooms ORDER BY 1 DESC OFFSET %s LIMIT 1)""",
+            (ENDED_ROOMS_MAX,),
+        )
+        return [row[0] for row in rows]
+
+    async def put_image(self, room: str, sha256: bytes, type: str, data: bytes, bytes_max: int) -> bool:
+        """Keep an image; False when the room's images would be more than `bytes_max` together."""
+        kept = await self._postgres.fetch_value(
+            f"""WITH kept AS (
+                   INSERT INTO liveboard.images (room, sha256, type, data)
+                   SELECT id, %(sha256)s, %(type)s, %(data)s FROM liveboard.rooms WHERE id = %(room)s
+                   AND %(size)s + (SELECT coalesce(sum(octet_length(data)), 0) FROM liveboard.images
+                                   WHERE room = %(room)s AND sha256 <> %(sha256)s) <= %(bytes_max)s FOR KEY SHARE
+                   ON CONFLICT DO NOTHING RETURNING 1
+               ) UPDATE liveboard.rooms SET image_bytes = image_bytes + %(size)s + {IMAGE_ROW_BYTES}
+               WHERE id = %(room)s AND EXISTS (SELECT FROM kept) RETURNING 1""",
+            {"room": room, "sha256": sha256, "type": type, "data": data, "size": len(data), "bytes_max": bytes_max},
+        )
+        return bool(kept) or await self.has_image(room, sha256)
+
+    async def has_image(self, room: str, sha256: bytes) -> bool:
+        query = "SELECT true FROM liveboard.images WHERE room = %s AND sha256 = %s"
+        return bool(await self._postgres.fetch_value(query, (room, sha256)))
+
+    async def image(self, room: str, sha256: bytes) -> tuple[str, bytes] | None:
+        """An image's type and file."""
+        row = await self._postgres.fetch_one(
+            "SELECT type, data FROM liveboard.images WHERE room = %s AND sha256 = %s", (room, sha256)
+        )
+        return None if row is None else (row[0], row[1])
+
+    async def add_totals(self, counts: Mapping[str, int]) -> dict[str, int]:
+        """Add to the counts that outlive the hosts; returns all of them."""
+        await self._postgres.execute(
+            """INSERT INTO liveboard.totals AS t (name, value) SELECT * FROM unnest(%s::text[], %s::bigint[])
+               ON CONFLICT (name) DO UPDATE SET value = t.value + excluded.value""",
+            (list(counts), list(counts.values())),
+        )
+        return {row[0]: row[1] for row in await self._postgres.fetch_all("SELECT name, value FROM liveboard.totals")}
+
+    async def ping(self) -> None:
+        """Raise when the database does not answer."""
+        await self._postgres.fetch_value("SELECT 1")
+
+
+def _room_of(row: Sequence[object]) -> RoomRow:
+    return RoomRow(*row)  # type: ignore[arg-type]

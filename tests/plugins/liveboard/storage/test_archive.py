@@ -1,0 +1,85 @@
+"""Compaction moves what it prunes to an archive, also when several hosts compact one board."""
+
+from plugins.liveboard.core import frames as f
+from plugins.liveboard.core import operations as o
+from plugins.liveboard.core.errors import Refusal
+from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.storage import store
+from tests.plugins.liveboard.api.test_owners import NEVER, ask, make, sql
+from tests.plugins.liveboard.conftest import Client, stroke
+from tests.plugins.liveboard.open_rooms import open_host, service_of
+
+LONG_AGO = "UPDATE liveboard.sites SET seen_at = to_timestamp(0)"
+
+
+async def draw_and_clear(host, made: dict[str, str], count: int) -> list[Entry]:
+    async with Client().connected(host.url, made["room"], key=made["edit_key"]) as client:
+        marks = await client.draw(*map(stroke, range(count)))
+        await client.draw(o.Clear(((client.site, count),)))
+        await client.saved()
+    return marks
+
+
+async def compact(host, room: str) -> int:
+    opened = service_of(host).rooms.open[room]
+    # A session may end a moment after its socket, and a connected site is not retired.
+    sessions, opened.sessions = opened.sessions, set()
+    try:
+        return await opened.compact()
+    finally:
+        opened.sessions = sessions
+
+
+async def archive(host, made: dict[str, str]) -> dict[int, bytes]:
+    found: dict[int, bytes] = {}
+    while True:
+        answer = await ask(host, "GET", made["room"], made["edit_key"], f"/archive/{max(found, default=0)}")
+        if not (page := answer.json()["operations"]):
+            return found
+        found |= {each["rev"]: bytes.fromhex(each["bytes"]) for each in page}
+
+
+async def test_editors_get_pruned_operations_whole_after_two_hosts_compacted(
+    postgres_url, redis_url, tmp_path, monkeypatch
+) -> None:
+    monkeypatch.setattr(store, "ARCHIVE_PAGE_BYTES", 100)
+    async with (
+        open_host(postgres_url, redis_url, tmp_path) as one,
+        open_host(postgres_url, redis_url, tmp_path, poll_interval=NEVER) as two,
+    ):
+        made = await make(one)
+        room = made["room"]
+        marks = await draw_and_clear(one, made, 20)
+        await ask(two, "GET", room, made["edit_key"])
+        sql(postgres_url, LONG_AGO)
+        assert [await compact(one, room), await compact(two, room)] == [20, 20]
+        assert await archive(two, made) == {rev: mark.data for rev, mark in enumerate(marks, 1)}
+        assert (await ask(two, "GET", room, made["view_key"], "/archive/0")).status_code == 403
+        assert (await ask(two, "GET", room, made["edit_key"], "/archive/x")).status_code == 404
+
+
+async def test_floor_of_one_host_holds_on_the_other_and_never_sinks(postgres_url, redis_url, tmp_path) -> None:
+    async with (
+        open_host(postgres_url, redis_url, tmp_path) as one,
+        open_host(postgres_url, redis_url, tmp_path) as two,
+    ):
+        made = await make(one)
+        room = made["room"]
+        await draw_and_clear(one, made, 3)
+        await ask(two, "GET", room, made["edit_key"])
+        sql(postgres_url, LONG_AGO)
+        await compact(one, room)
+        await service_of(two).store.prune(room, 1, [])
+        async with Client().connected(two.url, room, key=made["edit_key"]) as late:
+            await late.offer([late.make(stroke(), lamport=2)])
+            refused = await late.expect(f.Refused)
+            assert (late.welcome.floor, refused.reason, refused.detail) == (4, Refusal.FLOOR, 4)
+
+
+async def test_full_archive_drops_its_oldest_operations(postgres_url, redis_url, tmp_path) -> None:
+    async with open_host(postgres_url, redis_url, tmp_path, archive_bytes_max=100) as host:
+        made = await make(host)
+        marks = await draw_and_clear(host, made, 20)
+        sql(postgres_url, LONG_AGO)
+        await compact(host, made["room"])
+        assert list(await archive(host, made)) == list(range(21 - 100 // len(marks[-1].data), 21))
