@@ -2,7 +2,7 @@
 
 import sys
 
-_PACKAGES = (f"{__name__}.", f"{__name__.removesuffix('host')}plugins.")
+_PACKAGES = (f"{__name__}.", f"{__name__.removesuffix('host')}plugins.", "quartet_raft.")
 
 
 class _LastFinder:

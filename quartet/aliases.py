@@ -23,8 +23,14 @@ _HERE: Final = Path(__file__).parent
 # What stands before the short names in this installation.
 _PREFIX: Final = f"{__package__}." if (_HERE / "host").is_dir() else ""
 _SHORT: Final = ("host.", "plugins.")
-_MOVED: Final = {_PREFIX + old: _PREFIX + new if new.startswith(_SHORT) else new for old, new in MOVED.items()}
-_WATCHED: Final = (*_SHORT, *(_PREFIX + name for name in _SHORT))
+_WATCHED: Final = (*_SHORT, *(_PREFIX + name for name in _SHORT), "quartet_raft.")
+
+
+def _installed(name: str) -> str:
+    return _PREFIX + name if name.startswith(_SHORT) else name
+
+
+_MOVED: Final = {_installed(old): _installed(new) for old, new in MOVED.items()}
 
 
 class _Finder(MetaPathFinder):

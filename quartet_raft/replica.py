@@ -13,9 +13,9 @@ import trio
 
 from host.api import HostError, OutcomeUnknown
 from quartet_raft.clock import Clock
-from quartet_raft.core.base import Durable
 from quartet_raft.core.effects import Role
 from quartet_raft.core.identity import Wait
+from quartet_raft.core.node import Durable
 from quartet_raft.core.sessions import Machine
 from quartet_raft.health import Health
 from quartet_raft.machine import CheckedSessions

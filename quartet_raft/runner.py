@@ -15,7 +15,6 @@ from quartet_raft.callers import PROPOSALS_MAX as PROPOSALS_MAX
 from quartet_raft.callers import PROPOSE_ITEMS as PROPOSE_ITEMS
 from quartet_raft.callers import Callers
 from quartet_raft.clock import Clock
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Effects, Persist, Role, Status
 from quartet_raft.core.inputs import (
@@ -30,7 +29,7 @@ from quartet_raft.core.inputs import (
     Unreachable,
 )
 from quartet_raft.core.messages import COMMAND, Message
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Sessions

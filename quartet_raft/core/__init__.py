@@ -37,11 +37,8 @@ Everything that goes in or out is a frozen record with a canonical encoding (`co
 what a trace hash is built from, and what may go over TCP. The same durable state, seed and inputs give the same
 effects, on every Python.
 
-Files: `messages` `inputs` `effects` `codec` the records · `settings` limits and time-outs · `log` `quorum`
-`configuration` `progress` `rounds` `transfer` `prng` the parts · `base` state shared by the roles · `election` ·
-`follower` and `snapshots` take what a leader sends · `replication`, `reads`, `membership` and `leader` are the leader ·
-`node` and `responsive_node` put them together ·
-`sessions` `kv` `store` the replicated state machine.
+The replicated state machines are here too, under the same restrictions. `Sessions` applies each command once, on top of
+`KeyValue` or the etcd-like `Store`.
 
 Source: D. Ongaro, J. Ousterhout, "In Search of an Understandable Consensus Algorithm (extended version)", 2014, here
 "the paper"; D. Ongaro, "Consensus: Bridging Theory and Practice", 2014, here "the thesis".

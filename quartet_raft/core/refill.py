@@ -3,15 +3,15 @@
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from quartet_raft.core.base import LEADER, Base
 from quartet_raft.core.configuration import Configuration, number_of
+from quartet_raft.core.node import LEADER, Node
 from quartet_raft.core.progress import REPLICATE
 
 CAUGHT_UP: Final = 256
 """A learner that lacks no more entries is up to date: the rest arrives while the change is made."""
 
 
-def next_change(node: Base, member_at: Callable[[int], int]) -> Configuration | None:
+def next_change(node: Node, member_at: Callable[[int], int]) -> Configuration | None:
     """The members as they should be next; None when nothing is to be done, or not by this node, or not now.
 
     `member_at` gives the member that is connected under a number, or 0.

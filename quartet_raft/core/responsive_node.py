@@ -12,11 +12,10 @@ change of behaviour is here:
 
 from typing import ClassVar, NamedTuple
 
-from quartet_raft.core.base import LEADER, Durable
 from quartet_raft.core.effects import Effects
 from quartet_raft.core.inputs import ChangeMembership, Input, LeaveJoint, Propose, Read, TransferLeadership
 from quartet_raft.core.messages import AppendEntries, AppendResponse, InstallSnapshot, Message
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import LEADER, Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.progress import REPLICATE, SNAPSHOT, Progress
 from quartet_raft.core.settings import NEVER_US, Settings

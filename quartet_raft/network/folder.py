@@ -1,9 +1,9 @@
 """Opens a node's folder: its log and its directory, whichever version or command made them."""
 
 from host.api import HostError
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, decode_configuration
 from quartet_raft.core.messages import CONFIGURATION
+from quartet_raft.core.node import Durable
 from quartet_raft.network.directory import Directory, forget_founder, group_of, load_directory, numbers_in
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.storage import Storage

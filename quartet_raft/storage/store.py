@@ -8,9 +8,9 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import Snapshot
+from quartet_raft.core.node import Durable
 from quartet_raft.storage.errors import StorageFailed, StorageInUse
 from quartet_raft.storage.files import Files
 from quartet_raft.storage.frames import (

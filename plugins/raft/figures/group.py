@@ -2,10 +2,10 @@
 
 from plugins.raft.sim.plan import NODE_VERSION
 from plugins.raft.sim.rules import NODES
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.inputs import Input, Persisted, Tick
 from quartet_raft.core.messages import Message
+from quartet_raft.core.node import Durable
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 

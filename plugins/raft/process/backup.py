@@ -7,9 +7,9 @@ from zlib import crc32
 import trio
 
 from host.api import Request
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.messages import Snapshot
+from quartet_raft.core.node import Durable
 from quartet_raft.network.directory import Address, Directory, Peer, forget_founder, group_of, holds_a_log
 from quartet_raft.snapshot_task import Frozen
 from quartet_raft.storage import Storage, StorageError

@@ -3,10 +3,10 @@
 import re
 from pathlib import Path
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import CONFIGURATION, Entry
+from quartet_raft.core.node import Durable
 from quartet_raft.network.directory import Directory, group_of, holds_a_log, load_directory, new_id
 from quartet_raft.storage import Storage, StorageDamaged, StorageError
 

@@ -5,9 +5,9 @@ of the writes that were not fsynced may have reached the disk, and the next may 
 wrong, at the end of the log, and drops it. Damage to anything durable is found at start, and the node does not start.
 """
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import Entry, Snapshot
+from quartet_raft.core.node import Durable
 from quartet_raft.core.prng import Prng
 
 

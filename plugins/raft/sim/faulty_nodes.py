@@ -4,12 +4,11 @@ The rules are taken out by overriding methods in subclasses, here: the node that
 on. `rules.node_class` puts such a class in front of the shipped node, or of the released node that a link names.
 """
 
-from quartet_raft.core.base import CANDIDATE, LEADER, Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.inputs import Read
 from quartet_raft.core.messages import AppendEntries, AppendResponse, Entry, RequestVote, VoteResponse
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import CANDIDATE, LEADER, Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.progress import Progress
 from quartet_raft.core.rounds import Waiting

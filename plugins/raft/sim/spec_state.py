@@ -3,10 +3,10 @@
 from collections.abc import Iterable
 from typing import Final
 
-from quartet_raft.core.base import CANDIDATE as CANDIDATE_ROLE
-from quartet_raft.core.base import LEADER as LEADER_ROLE
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Role
+from quartet_raft.core.node import CANDIDATE as CANDIDATE_ROLE
+from quartet_raft.core.node import LEADER as LEADER_ROLE
 from quartet_raft.core.node import Node
 
 FOLLOWER: Final = "Follower"

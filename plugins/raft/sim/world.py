@@ -19,7 +19,6 @@ from plugins.raft.sim.plan import MS, Fault, FaultKind, Plan
 from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.spec import Spec
 from plugins.raft.sim.violation import Violation
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Answer, Changed, Effects, Persist, Role
 from quartet_raft.core.inputs import (
@@ -29,7 +28,7 @@ from quartet_raft.core.inputs import (
     Tick,
 )
 from quartet_raft.core.messages import Entry, Message, Snapshot
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import NEVER_US
 

@@ -28,12 +28,11 @@ from typing import Any, NamedTuple
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.spec import Spec
 from quartet_raft.core import inputs
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Accepted, Changed, Effects, ReadReady, Refused, Role
 from quartet_raft.core.inputs import Input
 from quartet_raft.core.messages import COMMAND, Entry, Message
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import NEVER_US, Settings

@@ -136,6 +136,14 @@ def test_earlier_names_are_the_same_modules() -> None:
     assert quartet_raft.core.node.__spec__.name == "quartet_raft.core.node"
 
 
+def test_released_parts_of_the_node_still_import() -> None:
+    program = (
+        "from quartet_raft.core.base import Base, Durable; from plugins.raft.core.election import Elections;"
+        "from quartet_raft.core.node import Node; assert Base is Elections is Node"
+    )
+    subprocess.run([sys.executable, "-c", program], check=True)
+
+
 def test_library_works_in_a_program_with_a_package_named_plugins(tmp_path: Path) -> None:
     (tmp_path / "plugins").mkdir()
     (tmp_path / "plugins" / "__init__.py").write_text("mine = True\n")

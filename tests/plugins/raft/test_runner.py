@@ -12,12 +12,11 @@ import trio.testing
 from host.api import OutcomeUnknown
 from plugins.raft.kv_client import command_of
 from quartet_raft.clock import Clock
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import KeyValue, Operation
-from quartet_raft.core.leader import DISK_PATIENCE
 from quartet_raft.core.messages import AppendResponse, Message, VoteResponse
+from quartet_raft.core.node import DISK_PATIENCE, Durable
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
 from quartet_raft.requests import NotTaken, Outcome

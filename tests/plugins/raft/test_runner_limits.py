@@ -10,9 +10,9 @@ import trio
 
 from quartet_raft import snapshot_task
 from quartet_raft.clock import Clock
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.messages import COMMAND, AppendEntries, Entry
+from quartet_raft.core.node import Durable
 from quartet_raft.core.sessions import Sessions, session_command
 from quartet_raft.inbox import INBOX_BYTES_MAX, Inbox
 from quartet_raft.requests import Call, Outcome

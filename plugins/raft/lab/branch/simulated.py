@@ -10,9 +10,8 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
-from plugins.raft.lab.links import Link, Links
-from plugins.raft.lab.live.network import LOST
-from plugins.raft.lab.recording import serialization as frozen
+from plugins.raft.lab.links import LOST, Link, Links
+from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.recording import (
     BOOT,
     INPUT,
@@ -31,13 +30,12 @@ from plugins.raft.lab.view.events import LabEvent
 from plugins.raft.lab.view.state_document import Look
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.machine import Machine
-from quartet_raft.core.base import Durable
 from quartet_raft.core.codec import encode
 from quartet_raft.core.effects import Answer, Effects
 from quartet_raft.core.inputs import Input, Persisted, SnapshotTaken, Tick
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.messages import Message
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import NEVER_US, Settings
@@ -75,7 +73,7 @@ class SimulatedLab:
         self._steps: list[Step] = []
         nodes = {
             number: RecordedNode(
-                frozen.copy(replay.cores.get(number)), frozen.copy(store), replay.is_up.get(number, False)
+                serialization.copy(replay.cores.get(number)), serialization.copy(store), replay.is_up.get(number, False)
             )
             for number, store in self._stores.items()
         }

@@ -26,12 +26,11 @@ from plugins.raft.lab.view.sentences import Before, sentence, started
 from plugins.raft.lab.view.state_document import Look, Picture, deadline_ms
 from plugins.raft.settings import Settings
 from plugins.raft.sim.plan import NODE_VERSION
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Effects, Role
 from quartet_raft.core.inputs import Input
 from quartet_raft.core.messages import Message
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings as CoreSettings
 from quartet_raft.runner import NodeRunner
@@ -299,7 +298,7 @@ class Cluster:
         self._record_if_due()
         self.recorder.add(Step(MARK, self.now_us(), 0, 0, to_json(document)), None)
 
-    # --- What a page sees (`picture.Scene`)
+    # --- What a page sees (`state_document.Scene`)
 
     def now_us(self) -> int:
         """Microseconds since the lab started, without its rests."""

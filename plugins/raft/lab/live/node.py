@@ -12,9 +12,8 @@ from plugins.raft.lab.view.sentences import Before
 from plugins.raft.sim.plan import NODE_VERSION
 from plugins.raft.sim.rules import NODES
 from quartet_raft.clock import Clock
-from quartet_raft.core.base import Durable
 from quartet_raft.core.kv import KeyValue
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
 from quartet_raft.runner import NodeRunner, Observer, Transport

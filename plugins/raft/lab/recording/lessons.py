@@ -12,12 +12,11 @@ from plugins.raft.lab.recording.recording import Recording
 from plugins.raft.lab.recording.writer import StepWriter
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.rules import node_class
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.inputs import Campaign, Input, Persisted, Propose, Tick
 from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.messages import Message
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.sessions import session_command
 from quartet_raft.core.settings import Settings

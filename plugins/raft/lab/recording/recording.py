@@ -16,14 +16,13 @@ from collections import deque
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 
-from plugins.raft.lab.recording import serialization as frozen
+from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.serialization import FORMAT, NotFrozen
 from plugins.raft.sim.rules import FIRST_NODE_VERSION
-from quartet_raft.core.base import Durable
 from quartet_raft.core.codec import encode, encode_entries, encode_persist
 from quartet_raft.core.effects import Accepted, Changed, Effects, ReadReady, Refused
 from quartet_raft.core.inputs import Input
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.sessions import Sessions
 
 MAGIC: Final = b"QRAFTREC1\n"
@@ -126,7 +125,7 @@ def effects_bytes(effects: Effects) -> bytes:
 
 def encode_boot(durable: Durable, seed: int, settings: tuple[Any, ...]) -> bytes:
     """The content of a BOOT step."""
-    return frozen.encode((durable, seed, settings))
+    return serialization.encode((durable, seed, settings))
 
 
 class Recorder:
@@ -141,7 +140,9 @@ class Recorder:
     def begin(self, at_us: int, nodes: dict[int, RecordedNode], scene: dict[str, Any]) -> None:
         """Begin a segment with the nodes as they are now. The copies are made here."""
         twins = {
-            number: RecordedNode(frozen.copy(lab_node.core), frozen.copy(lab_node.machine), lab_node.is_up)
+            number: RecordedNode(
+                serialization.copy(lab_node.core), serialization.copy(lab_node.machine), lab_node.is_up
+            )
             for number, lab_node in nodes.items()
         }
         self._segments.append(Segment(at_us, self.hash, twins, scene))
@@ -198,7 +199,7 @@ def encode_recording(recording: Recording) -> bytes:
         _plain(segment.scene),
         [tuple(step) for step in segment.steps],
     )
-    return MAGIC + zlib.compress(frozen.encode(document), 6)
+    return MAGIC + zlib.compress(serialization.encode(document), 6)
 
 
 def decode_recording(data: bytes) -> Recording:
@@ -213,9 +214,9 @@ def decode_recording(data: bytes) -> Recording:
     if not unpacker.eof:
         raise NotFrozen("the recording is cut short, or larger than any that is made here")
     format = plain[10:26].decode("latin-1")
-    if format not in frozen.FORMATS:
+    if format not in serialization.FORMATS:
         raise NotFrozen("the recording was made by another version of the lab")
-    document = frozen.decode(plain, format)
+    document = serialization.decode(plain, format)
     try:
         _, start_us, end_us, begin_hash, end_hash, nodes, scene, steps = document
         # Without the view, a number in place of a hash would become that many bytes.

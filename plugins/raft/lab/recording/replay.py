@@ -4,16 +4,15 @@ import struct
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from plugins.raft.lab.recording import serialization as frozen
+from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.recording import BOOT, INPUT, MARK, STOP, Recording, Step, chained
 from plugins.raft.lab.recording.serialization import NotFrozen
 from plugins.raft.sim.rules import node_class
-from quartet_raft.core.base import Durable
 from quartet_raft.core.codec import Malformed, decode
 from quartet_raft.core.effects import Effects
 from quartet_raft.core.inputs import Input
 from quartet_raft.core.kv import KeyValue
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
@@ -55,9 +54,9 @@ class Replay:
         self.machines: dict[int, Sessions] = {}
         self.is_up: dict[int, bool] = {}
         for number, lab_node in segment.nodes.items():
-            self.cores[number] = frozen.copy(lab_node.core)
+            self.cores[number] = serialization.copy(lab_node.core)
             self.machines[number] = (
-                frozen.copy(lab_node.machine) if lab_node.machine is not None else Sessions(KeyValue())
+                serialization.copy(lab_node.machine) if lab_node.machine is not None else Sessions(KeyValue())
             )
             self.is_up[number] = lab_node.is_up
 
@@ -110,7 +109,7 @@ class Replay:
         return Played(self.done, step, event, effects)
 
     def _boot(self, step: Step) -> None:
-        durable, seed, settings = frozen.decode(step.data)
+        durable, seed, settings = serialization.decode(step.data)
         if type(durable) is not Durable or type(settings) is not Settings:
             raise Malformed("a node starts from its disk and its settings")
         self.cores[step.node] = self.node_class(step.node, settings, durable, Prng(seed), step.clock_us)

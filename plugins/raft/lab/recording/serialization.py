@@ -12,12 +12,11 @@ from typing import Any, Final
 
 from plugins.raft.lab.recording import first_release
 from quartet_raft.core import effects, inputs, messages
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.log import Log
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.progress import Progress
 from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode

@@ -6,9 +6,9 @@ from plugins.raft.sim.plan import Fault, FaultKind, Plan
 from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.world import World
-from quartet_raft.core.base import Durable
 from quartet_raft.core.effects import Effects
 from quartet_raft.core.inputs import Input
+from quartet_raft.core.node import Durable
 
 HEALS = frozenset({FaultKind.HEAL, FaultKind.MEND, FaultKind.RESTART, FaultKind.DISK_FREE})
 SETS = frozenset({FaultKind.SPLIT, FaultKind.CHANGE, FaultKind.CHANGE_JOINT})

@@ -20,10 +20,10 @@ from plugins.raft.lab.recording.recording import (
 from plugins.raft.lab.view.events import LabEvent
 from plugins.raft.lab.view.state_document import Look
 from plugins.raft.sim.plan import NODE_VERSION
-from quartet_raft.core.base import Durable
 from quartet_raft.core.codec import encode
 from quartet_raft.core.effects import Effects
 from quartet_raft.core.inputs import Input
+from quartet_raft.core.node import Durable
 from quartet_raft.core.settings import Settings
 
 STEPS_MAX = 20_000

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS, Plan
 from plugins.raft.sim.violation import Violation
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.identity import (
     Founder,
@@ -25,6 +24,7 @@ from quartet_raft.core.identity import (
     is_same_group,
 )
 from quartet_raft.core.messages import Message
+from quartet_raft.core.node import Durable
 
 if TYPE_CHECKING:
     from plugins.raft.sim.wide.world import WideWorld

@@ -19,9 +19,9 @@ from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS
 from plugins.raft.sim.wide.groups import Folder
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Role
+from quartet_raft.core.node import Durable
 
 if TYPE_CHECKING:
     from plugins.raft.sim.wide.world import WideWorld

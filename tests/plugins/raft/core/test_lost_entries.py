@@ -2,12 +2,11 @@
 
 import pytest
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Refused, Role
 from quartet_raft.core.inputs import Campaign, Input, Persisted, Propose, Read, Tick
 from quartet_raft.core.messages import COMMAND, AppendEntries, AppendResponse, Entry, InstallSnapshot, Message, Snapshot
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode
 from quartet_raft.core.settings import Settings

@@ -7,7 +7,6 @@ from typing import TypeVar
 
 import pytest
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Accepted, Effects, Role
 from quartet_raft.core.inputs import Input, Persisted, Propose, Tick
@@ -20,7 +19,7 @@ from quartet_raft.core.messages import (
     RequestVote,
     VoteResponse,
 )
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 

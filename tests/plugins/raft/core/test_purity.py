@@ -6,11 +6,10 @@ from pathlib import Path
 import pytest
 
 from plugins.raft import core, sim
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Effects
 from quartet_raft.core.inputs import Tick
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 

@@ -1,9 +1,9 @@
 """Followers with busy disks keep their leader and its reads, and acknowledge only what is durable."""
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.inputs import Persisted
 from quartet_raft.core.messages import NOOP, AppendEntries, Entry
+from quartet_raft.core.node import Durable
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import Settings

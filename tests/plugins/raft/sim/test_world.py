@@ -10,8 +10,8 @@ from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.rules import RULES, node_class, rule_named
 from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.world import World
-from quartet_raft.core.base import Durable
 from quartet_raft.core.effects import Role
+from quartet_raft.core.node import Durable
 from quartet_raft.core.prng import Prng
 
 PINNED = {

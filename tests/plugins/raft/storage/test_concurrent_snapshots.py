@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import Snapshot
+from quartet_raft.core.node import Durable
 from quartet_raft.storage import Storage
 from quartet_raft.storage.files import Files
 

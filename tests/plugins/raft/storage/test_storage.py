@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import COMMAND, Entry, Snapshot
+from quartet_raft.core.node import Durable
 from quartet_raft.storage import Files, Storage, StorageDamaged, StorageFailed, StorageInUse
 from quartet_raft.storage.frames import FRAME_HEAD, SEGMENT_HEAD
 

@@ -6,12 +6,11 @@ from typing import Any
 import pytest
 
 from plugins.raft.lab.checks.watch import STATEMENTS, Watch
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Effects, Persist, Role, Status
 from quartet_raft.core.inputs import Tick
 from quartet_raft.core.messages import COMMAND, Entry, VoteResponse
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 

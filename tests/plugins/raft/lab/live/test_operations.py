@@ -13,16 +13,15 @@ import trio
 from host.api import HttpProblem
 from host.testing import RunningHost, running_host
 from plugins.raft.lab import actions
-from plugins.raft.lab.live import scenarios as topologies
+from plugins.raft.lab.live import scenarios
 from plugins.raft.lab.live.scenarios import Player
 from plugins.raft.lab.sameness import HASTY
 from plugins.raft.lab.view.events import told
 from plugins.raft.lab_commands import LAB, ON_NODE
-from quartet_raft.core.base import Durable
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.inputs import Persisted
 from quartet_raft.core.messages import AppendEntries
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 from tests.closed_port import CLOSED
@@ -173,12 +172,12 @@ async def test_recordings_are_made_told_and_branched(line: Line) -> None:
     assert branches[0]["verified"]
 
 
-@pytest.mark.parametrize("name", [topology.name for topology in topologies.TOPOLOGIES])
+@pytest.mark.parametrize("name", [topology.name for topology in scenarios.TOPOLOGIES])
 @pytest.mark.slow
 async def test_topology_is_played_to_its_end_and_measured(
     line: Line, name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(topologies, "WATCHED_S", 0.5)
+    monkeypatch.setattr(scenarios, "WATCHED_S", 0.5)
     assert name in [topology["name"] for topology in await line.done("topologies")]
     scenario = await line.done("topology", name, "--wait")
     assert scenario["name"] == name
