@@ -1,12 +1,9 @@
-"""The laboratory: a live cluster that everybody on the site shares, and may break.
+"""The Raft lab: a live cluster that all visitors of the site share, and may break.
 
-Its nodes are those of `runner`, with real logs on the host's disk and real time; only the network between them, the
-speed of their clocks and the health of their disks are played with.
+`live.cluster.Cluster` runs the library's nodes with real logs on disk and in real time. Only the network, the speed of
+the clocks and the health of the disks can be changed, by the models in `actions`. The cluster records every input, so
+any stretch of it replays bit for bit, and a branch can continue it with other faults. The same code checks and
+describes the steps of the live cluster, of a replay and of a branch.
 
-Files: `cluster` the nodes and what is noted of them · `lab_node` one node with its disk · `network` links that lose,
-delay, double and cut · `actions` what one may do, as records · `operate` does it · `topologies` faults with a name ·
-`clients` the store, and a client that never sleeps · `failover` the proof · `frozen` a node as a value,
-`first_release` as it was · `recording` every input, in a ring · `replay`, `replay_scene` the same again, bit for bit ·
-`archive` recordings as files · `watch` the invariants, live · `history` linearizability, live · `narrate` sentences ·
-`picture` what a page shows, and how it changed · `feed` to all pages at once · `routes` over HTTP.
+The folders are layers, and `pyproject.toml` checks their order. The lab must not contain any of Raft's algorithm.
 """

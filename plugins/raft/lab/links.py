@@ -2,9 +2,12 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, Final
 
 from quartet_raft.core.prng import Prng
+
+LOST: Final = -1
+"""The delay of a message that never arrives."""
 
 
 @dataclass(slots=True)

@@ -1,4 +1,4 @@
-"""The work on recordings that the lab gives to its `worker`. Bytes go in and out, so the host parses none of them."""
+"""The work on recordings that runs in a child process. Bytes go in and out, so the host parses no recording."""
 
 import hashlib
 from collections.abc import Callable, Iterator

@@ -1,4 +1,4 @@
-"""Runs operations on the lab's store and reports each to `history`. A probe client keeps the check current."""
+"""Runs operations on the lab's store and reports each to its `History`. A probe client keeps the check current."""
 
 import contextlib
 from collections.abc import Awaitable, Callable

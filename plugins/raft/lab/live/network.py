@@ -6,15 +6,13 @@ from typing import Final
 
 import trio
 
-from plugins.raft.lab.links import Link, Links
+from plugins.raft.lab.links import LOST, Link, Links
 from quartet_raft.clock import now_us
 from quartet_raft.core.messages import Message
 from quartet_raft.core.prng import Prng
 
 IN_FLIGHT_MAX: Final = 20_000
 """Messages under way; more are lost."""
-LOST: Final = -1
-"""How long a message takes that never arrives."""
 
 
 class Network(Links):

@@ -38,7 +38,7 @@ def of_any_file(function: "Shown[Arguments, Result]") -> "Shown[Arguments, Resul
 
 
 class ReplayScene:
-    """Plays a recording and can be looked at after each step (`picture.Scene`)."""
+    """Plays a recording and can be looked at after each step (`state_document.Scene`)."""
 
     def __init__(self, recording: Recording) -> None:
         self.replay = Replay(recording)

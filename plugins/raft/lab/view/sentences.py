@@ -1,4 +1,4 @@
-"""One plain sentence for every step of a node; `narrate` has those that are worth a line of the event list."""
+"""One plain sentence for every step of a node; `events` has those that are worth a line of the event list."""
 
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
@@ -18,7 +18,7 @@ class Before(NamedTuple):
 
 
 def sentence(node: Node, before: Before, event: Input, effects: Effects, lines: list[LabEvent]) -> str:
-    """Describe a step. `lines`, from `narrate.told` for the same step, take priority if present."""
+    """Describe a step. `lines`, from `events.told` for the same step, take priority if present."""
     text = "; ".join(line.text for line in lines) if lines else _PLAIN[type(event)](node, event, effects)
     if node.commit_index > before.commit and not any(line.kind == "commit" for line in lines):
         text += (

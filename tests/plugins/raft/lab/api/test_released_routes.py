@@ -13,7 +13,7 @@ from plugins.raft.lab.api import jobs
 from plugins.raft.lab.api.routes import API, LabRoutes
 from plugins.raft.lab.api.rule_routes import RuleRoutes
 from plugins.raft.lab.rate_limit import Bucket
-from plugins.raft.lab.recording import serialization as frozen
+from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.archive import Archive
 from plugins.raft.lab.recording.lessons import figure_8
 from plugins.raft.lab.recording.recording import MAGIC, decode_recording, encode_recording
@@ -21,7 +21,7 @@ from plugins.raft.service import RaftLab
 from tests.plugins.raft.lab.api.test_routes import lab
 from tests.plugins.raft.lab.visitors.test_visitors import BINARY, public_lab
 
-RELEASED = Path(__file__).parent / "released"
+RELEASED = Path(__file__).parents[1] / "released"
 
 
 async def test_handlers_built_as_in_the_release_use_its_archive_and_bucket(
@@ -61,8 +61,8 @@ async def test_visitor_opens_released_recordings_and_links(tmp_path: Path) -> No
 
 @pytest.mark.parametrize(("place", "value"), [(3, 1 << 80), (4, 1 << 20), (6, {"links": {"1>2": b"\xff"}})])
 def test_damaged_file_is_refused_and_is_no_error_of_the_host(place: int, value: Any) -> None:
-    document = list(frozen.decode(zlib.decompress(encode_recording(figure_8())[len(MAGIC) :])))
+    document = list(serialization.decode(zlib.decompress(encode_recording(figure_8())[len(MAGIC) :])))
     document[place] = document[place] | value if isinstance(value, dict) else value
     document[-1] = []
     with pytest.raises(HttpProblem, match="422"):
-        jobs.show(jobs.replay, MAGIC + zlib.compress(frozen.encode(document)), None)
+        jobs.show(jobs.replay, MAGIC + zlib.compress(serialization.encode(document)), None)

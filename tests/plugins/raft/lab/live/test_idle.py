@@ -13,7 +13,7 @@ from host.testing import RunningHost
 from plugins import raft
 from plugins.raft import service
 from plugins.raft.lab import actions
-from plugins.raft.lab.live import idle as rest
+from plugins.raft.lab.live import idle
 from plugins.raft.lab.live.clock import LabClock, LabTime
 from plugins.raft.lab.view import feed
 from plugins.raft.lab.visitors import keys as visitor_keys
@@ -37,7 +37,7 @@ def open_lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
         return made[-1]
 
     monkeypatch.setattr(raft, "RaftLab", make)
-    monkeypatch.setattr(rest, "RESTS_AFTER_S", 0.05)
+    monkeypatch.setattr(idle, "RESTS_AFTER_S", 0.05)
     monkeypatch.setattr(feed, "LINGER_S", 0.05)
     monkeypatch.setattr(service, "KEEP_INTERVAL_S", 0.013)
 

@@ -6,7 +6,7 @@ import pytest
 
 from plugins.raft.lab.branch.branch import branch_of
 from plugins.raft.lab.branch.request import BranchRequest
-from plugins.raft.lab.recording import serialization as frozen
+from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.lessons import LESSONS
 from plugins.raft.lab.recording.recording import BOOT, Recording, decode_recording, encode_recording
 from plugins.raft.lab.recording.replay import Replay
@@ -36,7 +36,7 @@ SLOW_DISK = BranchRequest.model_validate(
 
 
 def released(name: str) -> Recording:
-    return decode_recording((Path(__file__).parent / "released" / f"second-{name}.raft").read_bytes())
+    return decode_recording((Path(__file__).parents[1] / "released" / f"second-{name}.raft").read_bytes())
 
 
 def through_a_file(recording: Recording) -> Recording:
@@ -98,7 +98,9 @@ def test_copy_of_the_shipped_node_has_all_its_fields() -> None:
         assert core is not None
         assert not hasattr(core, "__dict__")
         assert not hasattr(core.log, "__dict__")
-        assert frozen.encode(frozen.decode(frozen.encode(frozen.copy(core)))) == frozen.encode(core)
+        assert serialization.encode(
+            serialization.decode(serialization.encode(serialization.copy(core)))
+        ) == serialization.encode(core)
 
 
 def test_lesson_branches_while_links_are_cut() -> None:
@@ -110,7 +112,7 @@ def test_lesson_branches_while_links_are_cut() -> None:
 def test_simulated_run_branches_with_a_restart_from_its_snapshot() -> None:
     run = recording_of(decode_link("s15"))
     place = next(
-        n for n, step in enumerate(run.steps) if step.kind == BOOT and frozen.decode(step.data)[0].snapshot.index
+        n for n, step in enumerate(run.steps) if step.kind == BOOT and serialization.decode(step.data)[0].snapshot.index
     )
     restart = {"action": "restart", "node": run.steps[place].node}
     branch = branch_of(run, BranchRequest.model_validate({"step": place + 2, "ms": 300, "actions": [restart]}))

@@ -11,7 +11,7 @@ import pytest
 import trio
 
 from plugins.raft.lab import actions
-from plugins.raft.lab.recording import serialization as frozen
+from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.archive import Archive
 from plugins.raft.lab.recording.recording import INPUT, Recorder, Recording, decode_recording, encode_recording
 from plugins.raft.lab.recording.replay import Replay
@@ -54,10 +54,10 @@ async def test_replay_ends_with_the_state_that_the_live_cluster_had(tmp_path: Pa
     async with running_lab(tmp_path) as lab:
         await lab.put(b"colour", b"red")
         recording = lab.cluster.recorder.export(lab.cluster.now_us(), 30)
-        live = {number: frozen.encode(lab_node.core) for number, lab_node in lab.cluster.nodes.items()}
+        live = {number: serialization.encode(lab_node.core) for number, lab_node in lab.cluster.nodes.items()}
     replay = Replay(decode_recording(encode_recording(recording)))
     assert replay.run()
-    assert {number: frozen.encode(core) for number, core in replay.cores.items()} == live
+    assert {number: serialization.encode(core) for number, core in replay.cores.items()} == live
 
 
 async def test_changed_step_comes_to_another_hash(tmp_path: Path, clock: SteadyClock) -> None:
@@ -173,7 +173,7 @@ def _votes(core: Node | None) -> bool:
 
 
 def test_recording_of_the_first_release_replays_to_its_hash() -> None:
-    recording = decode_recording((Path(__file__).parent / "released" / "lab.raft").read_bytes())
+    recording = decode_recording((Path(__file__).parents[1] / "released" / "lab.raft").read_bytes())
     assert Replay(recording).run()
 
 

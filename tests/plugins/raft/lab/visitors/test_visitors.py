@@ -14,7 +14,7 @@ import trio
 
 from host.api import ChildProcess, HttpProblem, JobLimits, OverLimit
 from host.testing import running_host
-from plugins.raft.lab.api import recording_service as workshop
+from plugins.raft.lab.api import recording_service
 from plugins.raft.lab.recording.lessons import figure_8
 from plugins.raft.lab.recording.recording import MARK, Recorder, Step, encode_recording
 from plugins.raft.lab.visitors import archive as visitor_archive
@@ -179,7 +179,7 @@ async def test_each_visitor_has_a_share_and_the_administrator_none(tmp_path: Pat
         for path in ("/failover", "/recordings", "/runs", f"{missing}/branch", "/rules/vote-once/search"):
             assert (await eager.post(path, json={})).status_code == 429, path
         assert (await eager.get("/kv/k")).status_code == 429
-        for _ in range(workshop.REPLAYS_OF_A_CLIENT.burst):
+        for _ in range(recording_service.REPLAYS_OF_A_CLIENT.burst):
             assert (await eager.get(f"{missing}/file")).status_code == 404
         with trio.fail_after(60):
             while (await eager.get(missing)).status_code != 429:
@@ -211,7 +211,7 @@ async def test_visitors_recordings_work_and_replace_nobodys(tmp_path: Path) -> N
 
 @pytest.mark.slow
 async def test_press_beyond_a_limit_needs_the_token(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(workshop, "VISITORS_LIMITS", JobLimits(processor_s=0.02))
+    monkeypatch.setattr(recording_service, "VISITORS_LIMITS", JobLimits(processor_s=0.02))
     file = with_marks(3000)
     async with public_lab(tmp_path) as (admin, visitor, _):
         for content, limit in ((file, "0.02 s of processor time"), (bytes(2 * 1024 * 1024 + 1), "2 MiB")):
