@@ -65,24 +65,24 @@ audit: setup
 MINUTES ?= 10
 SEED ?= 0
 
-## soak: FrontRow's judge with kills, then load on all plugins while things are broken at random, which writes docs/soak.md
+## soak: FrontRow's judge with kills, then load on all plugins while things are broken at random, which writes docs/reports/soak.md
 soak: soak-life
-	@$(BIN)/python -m tests.soak --minutes $(MINUTES) --seed $(SEED) --workers 2 --report docs/soak.md
+	@$(BIN)/python -m tests.soak --minutes $(MINUTES) --seed $(SEED) --workers 2 --report docs/reports/soak.md
 
 ## soak-life: the judge alone: random lives of performances on two workers, with kill -9 (needs libfaketime)
 soak-life: setup
 	@$(BIN)/python -m tests.plugins.frontrow.life --minutes $(MINUTES) --seed $(SEED) --workers 2 --kills
 
-## soak-cluster: five minutes of load on the deployment of deploy/cluster while each part fails once, which writes docs/soak-cluster.md (needs nginx and PgBouncer)
+## soak-cluster: five minutes of load on the deployment of deploy/cluster while each part fails once, which writes docs/reports/soak-cluster.md (needs nginx and PgBouncer)
 soak-cluster: MINUTES = 5
 soak-cluster: setup
-	@$(BIN)/python -m tests.soak.cluster --minutes $(MINUTES) --seed $(SEED) --report docs/soak-cluster.md
+	@$(BIN)/python -m tests.soak.cluster --minutes $(MINUTES) --seed $(SEED) --report docs/reports/soak-cluster.md
 
-## autobahn: Autobahn's WebSocket test suite against the native engine, summary in docs/autobahn.md (needs CPython 2.7)
+## autobahn: Autobahn's WebSocket test suite against the native engine, summary in docs/reports/autobahn.md (needs CPython 2.7)
 autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
-## bench: run every benchmark (about 40 minutes on an idle machine), report in docs/benchmarks.md and on /benchmarks
+## bench: run every benchmark (about 40 minutes on an idle machine), report in docs/reports/benchmarks.md and on /benchmarks
 bench: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd

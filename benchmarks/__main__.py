@@ -1,4 +1,4 @@
-"""Every benchmark in turn, and `docs/benchmarks.md` with `web/benchmarks/latest.json` from what they measured.
+"""Every benchmark in turn, and `docs/reports/benchmarks.md` with `web/benchmarks/latest.json` from what they measured.
 
     python -m benchmarks [--only NAME ...] [--quick | --reread]
 

@@ -26,7 +26,7 @@ PACKAGES: Final = (
 )
 """Ours first, then the peers that come with the development environment."""
 PROGRAMS: Final = ("wrk", "node", "chromium")
-REPORTS: Final = ("docs/benchmarks.md", "web/benchmarks/latest.json")
+REPORTS: Final = ("docs/reports/benchmarks.md", "web/benchmarks/latest.json")
 """What a run writes itself: they do not make the tree a changed one."""
 _WATCH_S: Final = 1.0
 

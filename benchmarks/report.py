@@ -1,4 +1,4 @@
-"""`docs/benchmarks.md`: the measurements as tables. Pure, so that a test can say when the file is stale."""
+"""`docs/reports/benchmarks.md`: the measurements as tables. Pure, so that a test can say when the file is stale."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -8,7 +8,7 @@ from host.site.measurements import SYSTEMS, Against, Benchmark, Measurements, Re
 _HEAD: Final = """# Benchmarks
 
 Written by `make bench`, which runs every benchmark in turn, each as a process of its own, and writes this page and
-[latest.json](../web/benchmarks/latest.json), with all that each has printed; `/benchmarks` on a running host shows the
+[latest.json](../../web/benchmarks/latest.json), with all that each has printed; `/benchmarks` on a running host shows the
 same. `make bench-peers` installs the other gateways (LiteLLM, Portkey), each in a folder of its own, and measures
 beside them. `python -m benchmarks --only NAME` measures one again, and leaves the others as they were.
 

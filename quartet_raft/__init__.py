@@ -15,7 +15,7 @@
     async with open_replica(1, peers, "data", Counter()) as replica:
         print(await replica.propose(b"1"), await replica.read(b""))
 
-docs/raft-library.md is the manual. `core` is the algorithm without I/O, `runner` runs it, `storage` keeps its
+docs/raft/library.md is the manual. `core` is the algorithm without I/O, `runner` runs it, `storage` keeps its
 log, `network` connects the nodes, `replica` puts them together.
 """
 

@@ -148,7 +148,7 @@ def _soak_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--no-spec", action="store_true", help="leave the TLA+ specification out, which is quicker")
     parser.add_argument("--report", type=Path, default=None, metavar="FILE", help="write a summary as Markdown")
     _add_rule(parser)
-    parser.epilog = "example: quartet raft soak --seeds 10000 --report docs/raft-soak.md"
+    parser.epilog = "example: quartet raft soak --seeds 10000 --report docs/reports/raft-soak.md"
 
 
 async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
@@ -212,7 +212,7 @@ def _rules_arguments(parser: ArgumentParser) -> None:
     )
     parser.add_argument("--write", type=Path, default=None, metavar="FILE", help="write the table as Markdown")
     _add_rule(parser)
-    parser.epilog = "example: quartet raft rules --write docs/raft-rules.md"
+    parser.epilog = "example: quartet raft rules --write docs/reports/raft-rules.md"
 
 
 async def _rules(ctx: PluginContext, arguments: Namespace) -> int:

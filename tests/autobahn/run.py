@@ -1,4 +1,4 @@
-"""Autobahn's fuzzing client against the native engine; writes `docs/autobahn.md`. `make autobahn` runs it.
+"""Autobahn's fuzzing client against the native engine; writes `docs/reports/autobahn.md`. `make autobahn` runs it.
 
 Autobahn's test suite needs CPython 2.7 (found as `PYTHON27`, `python2.7` or pyenv's 2.7.x). It is installed once, by
 virtualenv 20.15 (the last one that knows 2.7) and plain pip, into `.cache/autobahn`.
@@ -17,7 +17,7 @@ from typing import Any
 
 ROOT = Path(__file__).parents[2]
 CACHE = ROOT / ".cache" / "autobahn"
-SUMMARY = ROOT / "docs" / "autobahn.md"
+SUMMARY = ROOT / "docs/reports/autobahn.md"
 # What each round asks, and whether its echo route compresses.
 ROUNDS = {
     "frames, fragmentation, UTF-8, closes, limits": (

@@ -100,7 +100,7 @@ def test_a_failure_hides_no_other_and_both_files_are_written(
     found = parse_measurements(path.read_text(), path)
     assert [each.name for each in found.benchmarks] == [each.name for each in entries]
     assert [bool(each.error) for each in found.benchmarks] == [True, False, False]
-    assert "**FAILED**: it broke" in (tmp_path / "docs/benchmarks.md").read_text()
+    assert "**FAILED**: it broke" in (tmp_path / "docs/reports/benchmarks.md").read_text()
 
 
 def test_what_is_not_measured_again_stays_unless_the_machine_is_another(

@@ -1,9 +1,9 @@
-"""Takes the pictures of the docs: every stop of the tour, after its proof, wide and on a phone, light and dark.
+"""Takes the pictures that the README and the manual show, each after its page's proof.
 
     python -m tests.browser.pictures            all of them, into docs/pictures
-    python -m tests.browser.pictures overview   those of one stop
+    python -m tests.browser.pictures overview   one of them
 
-They are WebP, which Chromium encodes by itself; `docs/pages.md` shows them.
+They are WebP, which Chromium encodes by itself.
 """
 
 import base64
@@ -12,21 +12,18 @@ import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
-from random import Random
 
-import httpx
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 from host.testing import host_process
 from tests.browser.conftest import ARGUMENTS, find_chromium
 from tests.browser.liveboard import draw
-from tests.browser.tour import ARENA, STOPS, Stop, event, prove, ready, stampede
+from tests.browser.tour import STOPS, Stop, prove, ready, stampede
 
 FOLDER = Path(__file__).parents[2] / "docs" / "pictures"
-WINDOWS = {"wide": (1280, 800), "phone": (360, 740)}
-SCHEMES = ("light", "dark")
+PICTURES = ("overview", "frontrow", "frontrow-theatre", "raft-lab", "liveboard-room", "gateway", "gateway-spend")
+"""The stops of the tour that have a picture."""
 QUALITY = 80
-BUYERS = 400
 SETTLE_MS = 600
 PATIENCE_MS = 60_000
 CALM = ("plugins.raft.election_timeout=0.6",)
@@ -35,7 +32,7 @@ CALM = ("plugins.raft.election_timeout=0.6",)
 
 def main() -> None:
     """Take the pictures that are asked for."""
-    wanted = set(sys.argv[1:])
+    names = sys.argv[1:] or PICTURES
     FOLDER.mkdir(exist_ok=True)
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -43,10 +40,9 @@ def main() -> None:
         sync_playwright() as playwright,
     ):
         expect.set_options(timeout=PATIENCE_MS)
-        sell_some(host.url)
         browser = playwright.chromium.launch(executable_path=find_chromium(), args=ARGUMENTS)
         for stop in STOPS:
-            if not wanted or stop.name in wanted:
+            if stop.name in names:
                 take(browser, host.url, stop)
         browser.close()
     files = sorted(FOLDER.glob("*.webp"))
@@ -54,21 +50,16 @@ def main() -> None:
 
 
 def take(browser: Browser, url: str, stop: Stop) -> None:
-    """Take the four pictures of a stop, in one visit."""
-    context = browser.new_context(base_url=url)
+    """Take the picture of one stop."""
+    context = browser.new_context(base_url=url, viewport={"width": 1280, "height": 800}, color_scheme="light")
     page = context.new_page()
     page.goto(stop.at(url))
     ready(page)
     SCENES.get(stop.name, stop.use)(page)
-    session = context.new_cdp_session(page)
-    for window, (width, height) in WINDOWS.items():
-        page.set_viewport_size({"width": width, "height": height})
-        for scheme in SCHEMES:
-            page.emulate_media(color_scheme=scheme)
-            show(page, stop.name)
-            page.wait_for_timeout(SETTLE_MS)
-            shot = session.send("Page.captureScreenshot", {"format": "webp", "quality": QUALITY})
-            (FOLDER / f"{stop.name}-{window}-{scheme}.webp").write_bytes(base64.b64decode(shot["data"]))
+    show(page, stop.name)
+    page.wait_for_timeout(SETTLE_MS)
+    shot = context.new_cdp_session(page).send("Page.captureScreenshot", {"format": "webp", "quality": QUALITY})
+    (FOLDER / f"{stop.name}.webp").write_bytes(base64.b64decode(shot["data"]))
     context.close()
 
 
@@ -80,39 +71,6 @@ def show(page: Page, name: str) -> None:
         page.evaluate("scrollTo(0, 0)")
     else:
         page.locator(anchor).evaluate("each => scrollTo(0, each.getBoundingClientRect().top + scrollY - 16)")
-
-
-def sell_some(url: str) -> None:
-    """Let a part of the arena be sold and held, so that its map has something to tell."""
-    arena = event(url, ARENA)["id"]
-    letters = httpx.get(f"{url}/api/frontrow/events/{arena}/state", timeout=60).json()["seats"]
-    ids = seat_ids(url, arena)
-    lot = Random(7)
-    with httpx.Client(base_url=url, timeout=60) as client:
-        for buyer in range(BUYERS):
-            # Who comes early sits near to the stage, which is where the positions begin.
-            first = int(min(lot.expovariate(1 / 2500), len(letters) - 8))
-            seats = ids[first : first + lot.randint(2, 6)]
-            wish = {"event_id": arena, "seats": seats, "buyer": f"buyer-{buyer}"}
-            held = client.post("/api/frontrow/holds", json=wish)
-            if held.status_code == 201 and lot.random() < 0.75:
-                order = client.post(
-                    "/api/frontrow/orders", json={"token": held.json()["token"], "buyer": wish["buyer"]}
-                ).json()
-                client.post(f"{order['url']}/payment", json={"card": "ok"})
-
-
-def seat_ids(url: str, event_id: int) -> list[int]:
-    """The ids of an event's seats, in the order of their positions."""
-    document = httpx.get(f"{url}/api/frontrow/events/{event_id}/map", timeout=60).json()
-    ids: list[int] = []
-    for section in document["sections"]:
-        for row in section["rows"]:
-            before = 0
-            for step in row["ids"]:
-                before += step
-                ids.append(before)
-    return ids
 
 
 def see_the_replay_out(page: Page) -> None:
@@ -184,17 +142,9 @@ def draw_together(page: Page) -> None:
     expect(page.locator(".person")).to_have_count(2)
 
 
-def draw_on_one_screen(page: Page) -> None:
-    """Draw on the first of the lobby's two screens."""
-    expect(page.locator(".person")).to_have_count(2)
-    draw(page, (200, 480), (280, 300), (360, 470), (440, 320), (520, 450))
-    expect(page.locator("[data-light=local]").first).to_have_text("0")
-
-
 SCENES: dict[str, Callable[[Page], None]] = {
     "gateway": kill_the_primary,
     "raft-lab": kill_the_leader,
-    "liveboard": draw_on_one_screen,
     "liveboard-room": draw_together,
     "frontrow": see_the_replay_out,
 }

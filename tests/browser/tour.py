@@ -1,6 +1,6 @@
 """A tour of the site: every page that it has, where to find it, and what a visitor does there first.
 
-`test_pages.py` visits the stops; `pictures.py` takes their pictures.
+`test_pages.py` visits the stops; `pictures.py` takes pictures of some.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""One visitor presses everything for a minute, on a site that is configured as `docs/public-site.md` says.
+"""One visitor presses everything for a minute, on a site that is configured as `docs/operating/public-site.md` says.
 
 Meanwhile a second visitor's buttons work, and real orders, boards and keys stay as they were. Disk and memory stay
 bounded.
@@ -25,7 +25,7 @@ from tests.plugins.liveboard.conftest import Client
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
-MANUAL = Path(__file__).parents[2] / "docs" / "public-site.md"
+MANUAL = Path(__file__).parents[2] / "docs/operating/public-site.md"
 TOKEN = "an-admin-token-that-nobody-guesses"
 EAGER, SECOND, CUSTOMER = "203.0.113.1", "203.0.113.2", "203.0.113.3"
 PRESSING_S = 60

@@ -33,7 +33,7 @@ def test_every_metric_of_the_dashboard_and_the_alerts_is_exported(host_url: str)
 def test_a_host_that_is_down_raises_an_alert() -> None:
     # `up` is Prometheus's own, so the host does not export it.
     assert 'expr: up{job="quartet"} == 0' in (DEPLOY / "alerts.yml").read_text()
-    assert "job_name: quartet\n" in (ROOT / "docs" / "operations.md").read_text()
+    assert "job_name: quartet\n" in (ROOT / "docs/operating/monitoring.md").read_text()
 
 
 def test_dashboard_has_panels_that_do_not_cover_each_other() -> None:

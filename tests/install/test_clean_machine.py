@@ -40,7 +40,7 @@ def assert_four_proofs_pass(client):
 
 def manual_commands(heading):
     """The first block of commands in that section of the operator's manual."""
-    section = (CHECKOUT / "docs" / "operations.md").read_text().partition(f"\n## {heading}\n")[2]
+    section = (CHECKOUT / "docs/operating/install.md").read_text().partition(f"\n## {heading}\n")[2]
     return [line.strip() for line in re.search(r"(?:^    .*\n)+", section, re.MULTILINE)[0].splitlines()]
 
 

@@ -11,7 +11,7 @@ from plugins.raft.sim.rules import RULES
 from plugins.raft.sim.world import World
 from tests.recordings import Recording
 
-REPORT = Path(__file__).parents[2] / "docs" / "raft-rules.md"
+REPORT = Path(__file__).parents[2] / "docs/reports/raft-rules.md"
 
 
 async def vote() -> Any:

@@ -1,6 +1,6 @@
 """Soak all four plugins of one host: load, faults at random, and every promise checked at the end.
 
-    python -m tests.soak [--minutes 10] [--workers 1] [--seed 0] [--report docs/soak.md]
+    python -m tests.soak [--minutes 10] [--workers 1] [--seed 0] [--report docs/reports/soak.md]
 
 Prints the outcome as JSON; the exit code is 1 when a promise was broken.
 """

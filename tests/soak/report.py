@@ -66,7 +66,7 @@ def page_of(outcome: Outcome) -> str:
     struck = {"the host killed with SIGKILL": outcome.kills, **dict(sorted(outcome.struck.items()))}
     head = HEAD.format(
         command=f"python -m tests.soak --minutes {outcome.seconds / 60:g} --workers {outcome.workers}"
-        f" --seed {outcome.seed} --report docs/soak.md",
+        f" --seed {outcome.seed} --report docs/reports/soak.md",
         date=time.strftime("%Y-%m-%d"),
         cores=os.cpu_count(),
         system=platform.system(),

@@ -170,7 +170,9 @@ class Api:
             return
         if is_models or exchange.endpoint:
             raise ApiError(405, "method_not_allowed", f"{path} does not take {method}")
-        raise ApiError(404, "unknown_url", f"Unknown request URL: {method} {path}. See /v1/models and docs/gateway.md")
+        raise ApiError(
+            404, "unknown_url", f"Unknown request URL: {method} {path}. See /v1/models and docs/gateway/api.md"
+        )
 
     async def _serve(self, exchange: Exchange) -> None:
         headers = exchange.headers

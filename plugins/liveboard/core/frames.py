@@ -1,4 +1,4 @@
-"""The messages between a client and the server, one binary WebSocket message each; see docs/liveboard-protocol.md.
+"""The messages between a client and the server, one binary WebSocket message each; see docs/liveboard/protocol.md.
 
 A frame is a byte that says its type, then its fields in the order of its class, in the grammar of `octets`. What a
 client sends has a type below 128. `web/liveboard/client/frames.js` is the same in JavaScript.

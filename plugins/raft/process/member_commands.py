@@ -149,7 +149,7 @@ def _recover_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--id", type=number, required=True, help="the surviving node")
     parser.add_argument("--data-dir", type=Path, required=True, help="its folder; the node must not run")
     parser.add_argument("--yes", action="store_true", help="confirm; writes that only the lost nodes had are gone")
-    parser.epilog = "docs/raft-node.md says when, and what comes after."
+    parser.epilog = "docs/raft/node.md says when, and what comes after."
 
 
 async def _recover(ctx: PluginContext, given: Namespace) -> int:

@@ -70,7 +70,7 @@ def soak_page(run: SoakRun) -> str:
     lines = [
         "# Soak of the Raft simulation",
         "",
-        f"Written by `{command} --report docs/raft-soak.md`; the same seeds give the same runs anywhere.",
+        f"Written by `{command} --report docs/reports/raft-soak.md`; the same seeds give the same runs anywhere.",
         "",
         "| what | how many |",
         "| --- | --- |",
@@ -128,7 +128,7 @@ def rules_page(rows: Sequence[tuple[Found, Found]], seeds_max: int) -> str:
     lines = [
         "# What each rule of Raft is good for",
         "",
-        "Written by `quartet raft rules --write docs/raft-rules.md`. For each rule, nodes that lack it run through",
+        "Written by `quartet raft rules --write docs/reports/raft-rules.md`. For each rule, nodes that lack it run through",
         "the simulation, seed after seed, until a promise breaks: that many seeds it takes. The specification,",
         f"which looks at each step, often objects earlier. At most {seeds_max:,} seeds are tried. A link runs again",
         "with `quartet raft sim --link …`, and `quartet raft shrink --link …` makes it short.",

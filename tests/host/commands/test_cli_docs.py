@@ -7,7 +7,7 @@ import pytest
 from host.commands import NAMES, Exit
 from host.config.settings import PluginSettings
 
-DOCS = Path(__file__).parents[3] / "docs"
+DOCS = Path(__file__).parents[3] / "docs/operating"
 
 
 @pytest.mark.parametrize("name", NAMES)

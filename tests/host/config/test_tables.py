@@ -11,8 +11,8 @@ from host.config.loading import load_settings, shipped_config
 from host.config.tables import markdown
 from host.loader.inventory import take_inventory
 
-PAGE = Path(__file__).parents[3] / "docs" / "configuration-keys.md"
-REGENERATE = "quartet schema --markdown --safe-mode > docs/configuration-keys.md"
+PAGE = Path(__file__).parents[3] / "docs/operating/configuration-keys.md"
+REGENERATE = "quartet schema --markdown --safe-mode > docs/operating/configuration-keys.md"
 
 
 @pytest.fixture(scope="module")

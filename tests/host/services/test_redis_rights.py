@@ -172,7 +172,7 @@ def use_all_plugins(http):
 
 
 def test_manual_and_cluster_file_have_these_rules():
-    manual = (ROOT / "docs/postgres-and-redis.md").read_text()
+    manual = (ROOT / "docs/operating/postgres-and-redis.md").read_text()
     assert f">PASSWORD {user_rules()}\n" in manual
     for rule in set(user_rules(is_cluster=True).split()) - set(user_rules().split()):
         assert rule.replace("|", r"\|") in manual

@@ -163,7 +163,9 @@ def test_note_follows_its_text_and_is_lost_when_the_text_is_gone_or_ambiguous() 
     assert [listing.notes_on(at) for at in range(5)] == [[], [1], [1], [], []]
 
 
-@pytest.mark.parametrize("path", ["plugins/frontrow/seats/claims.py", "web/writing/writing.js", "docs/autobahn.md"])
+@pytest.mark.parametrize(
+    "path", ["plugins/frontrow/seats/claims.py", "web/writing/writing.js", "docs/reports/autobahn.md"]
+)
 def test_colouring_keeps_every_character(path: str) -> None:
     text = "\n\n" + (ROOT / path).read_text(encoding="utf-8") + '"<b>&amp;"\n'
     html = "\n".join(line.html for line in coloured(text, language_of(path)))

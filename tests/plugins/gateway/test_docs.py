@@ -1,4 +1,4 @@
-"""What docs/gateway.md says to copy is tried as it stands there."""
+"""The examples in docs/gateway/ work as they are written."""
 
 import os
 import re
@@ -15,19 +15,19 @@ from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.recorded import open_recorded
 from tests.web.test_node import ROOT, find_node
 
-PAGE = (ROOT / "docs" / "gateway.md").read_text()
+PAGES = "".join(page.read_text() for page in sorted((ROOT / "docs/gateway").glob("*.md")))
+GUIDE = (ROOT / "docs/gateway/guide.md").read_text()
 HOST = "http://127.0.0.1:8000"
 TIMEOUT_S = 100
 
 
-def blocks(language: str) -> list[str]:
-    return re.findall(rf"^```{language}\n(.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
+def blocks(language: str, text: str = PAGES) -> list[str]:
+    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
 
 
-START = PAGE[PAGE.index("## Start") : PAGE.index("## Real providers")]
-PYTHON = [block for block in blocks("python") if block in START]
-CURL = [block for block in blocks("sh") if block in START]
-NODE = [block for block in blocks("js") if block in START]
+PYTHON = blocks("python", GUIDE)
+CURL = blocks("sh", GUIDE)
+NODE = blocks("js", GUIDE)
 
 
 def test_there_are_five_clients_to_copy() -> None:
@@ -36,7 +36,7 @@ def test_there_are_five_clients_to_copy() -> None:
 
 @pytest.mark.parametrize("block", PYTHON, ids=lambda block: block.split()[1])
 def test_the_start_in_python(url: str, block: str, capsys: pytest.CaptureFixture[str]) -> None:
-    exec(compile(block.replace(HOST, url), "docs/gateway.md", "exec"), {})
+    exec(compile(block.replace(HOST, url), "docs/gateway/guide.md", "exec"), {})
     assert capsys.readouterr().out == "Hello\n"
 
 
@@ -64,8 +64,8 @@ def test_every_configuration_is_one(block: str, monkeypatch: pytest.MonkeyPatch)
 
 def test_all_known_providers_and_their_variables_are_named() -> None:
     for name, known in KNOWN.items():
-        assert not known.key_variable or f"| `{name}` | `{known.key_variable}`" in PAGE
-        assert f"`{known.other_variable}`" in PAGE or not known.other_variable
+        assert not known.key_variable or f"| `{name}` | `{known.key_variable}`" in PAGES
+        assert f"`{known.other_variable}`" in PAGES or not known.other_variable
 
 
 REAL: dict[str, tuple[str, str, str, tuple[str, str]]] = {

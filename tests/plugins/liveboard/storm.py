@@ -1,6 +1,6 @@
 """Two hosts, Postgres and Redis killed with SIGKILL at random points while several draw; what the tests of it share.
 
-    python -m tests.plugins.liveboard.storm [--seconds 60] [--seed 0] [--report docs/liveboard-storm.md]
+    python -m tests.plugins.liveboard.storm [--seconds 60] [--seed 0] [--report docs/reports/liveboard-storm.md]
 
 Everything acknowledged must be in the database at the end, the revisions without a hole, and every board the same.
 """
@@ -203,7 +203,7 @@ def page_of(result: dict, seconds: float, seed: int) -> str:
     killed = ", ".join(f"{name} {count} times" for name, count in sorted(result["killed"].items()))
     return (
         "# Liveboard under SIGKILL\n\n"
-        f"Written by `{command} --report docs/liveboard-storm.md`:\n"
+        f"Written by `{command} --report docs/reports/liveboard-storm.md`:\n"
         f"{CLIENTS} clients draw on two hosts while hosts, Postgres and Redis are killed with SIGKILL one after "
         "another,\n"
         "each as soon as a few more strokes were acknowledged. At the end every board has the database's root.\n\n"

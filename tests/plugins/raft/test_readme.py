@@ -1,9 +1,7 @@
-"""The map from paper to file to test leads to files that are there."""
+"""The README's map from paper to file to test names files that exist, and covers every folder."""
 
 import re
 from pathlib import Path
-
-import pytest
 
 TESTS = Path(__file__).parent
 PLUGIN = TESTS.parents[2] / "plugins" / "raft"
@@ -11,12 +9,11 @@ TABLE = [line for line in (PLUGIN / "README.md").read_text().splitlines() if lin
 NAMED = sorted({name for line in TABLE for name in re.findall(r"`([\w/.]+/[\w.]*)`", line)})
 
 
-@pytest.mark.parametrize("name", NAMED)
-def test_file_that_the_readme_names_is_there(name: str) -> None:
-    path = name.removeprefix("tests/plugins/raft/")
-    assert any((folder / path).exists() for folder in (PLUGIN, TESTS, PLUGIN.parents[1]))
+def test_files_that_the_readme_names_exist() -> None:
+    folders = (PLUGIN, TESTS, PLUGIN.parents[1])
+    assert [name for name in NAMED if not any((folder / name).exists() for folder in folders)] == []
 
 
-@pytest.mark.parametrize("folder", ["quartet_raft/core", "quartet_raft/storage", "sim", "lab", "process"])
-def test_every_folder_of_the_plugin_is_on_the_map(folder: str) -> None:
-    assert any(name.startswith(f"{folder}/") for name in NAMED)
+def test_every_folder_of_the_plugin_is_on_the_map() -> None:
+    folders = ("quartet_raft/core/", "quartet_raft/storage/", "sim/", "lab/", "process/")
+    assert [folder for folder in folders if not any(name.startswith(folder) for name in NAMED)] == []

@@ -1,6 +1,6 @@
 """Soak the manual's deployment: load on all plugins while each part is killed or frozen once.
 
-    python -m tests.soak.cluster [--minutes 5] [--seed 0] [--report docs/soak-cluster.md]
+    python -m tests.soak.cluster [--minutes 5] [--seed 0] [--report docs/reports/soak-cluster.md]
 
 Prints the outcome as JSON. The exit code is 1 when a recount finds something, when a host answers 500 or logs a
 traceback, or when a part is not served again in time. `--faults asynchronous` loses commits on purpose.

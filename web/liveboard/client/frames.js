@@ -1,4 +1,4 @@
-// The messages between a client and the server; docs/liveboard-protocol.md has what each means.
+// The messages between a client and the server; docs/liveboard/protocol.md has what each means.
 
 import { CodecError, fromHex, HASH_BYTES, INTEGER_MAX, Reader, SITE_BYTES, toHex, Writer } from "../core/bytes.js";
 import { readVersions, writeVersions } from "../core/fields.js";

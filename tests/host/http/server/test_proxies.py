@@ -1,4 +1,4 @@
-"""Caddy and nginx as `docs/serving.md` configures them, in front of both engines, by TCP and by a unix socket."""
+"""Caddy and nginx as `docs/operating/proxies.md` configures them, in front of both engines, by TCP and by a unix socket."""
 
 import os
 import re
@@ -24,7 +24,7 @@ from host.http.guards.security import Policy
 from tests.host.http.serving import CERTIFICATE, read_all, serving
 from tests.needs import needed
 
-SERVING = Path(__file__).parents[4].joinpath("docs/serving.md").read_text(encoding="utf-8")
+SERVING = Path(__file__).parents[4].joinpath("docs/operating/proxies.md").read_text(encoding="utf-8")
 START_TIMEOUT_S = 60
 BODY = os.urandom(300_000)
 

@@ -1,4 +1,4 @@
-"""`docs/serving.md` links to the table of all limits, and names every key of `[server]`."""
+"""The pages on serving link to the table of all limits, and name every key of `[server]`."""
 
 import re
 from dataclasses import fields
@@ -7,12 +7,13 @@ from pathlib import Path
 from host.config.settings import ServerSettings
 from host.http.server.limits import Limits
 
-TEXT = Path(__file__).parents[4].joinpath("docs/serving.md").read_text(encoding="utf-8")
+DOCS = Path(__file__).parents[4] / "docs/operating"
+TEXT = "".join((DOCS / name).read_text(encoding="utf-8") for name in ("serving.md", "proxies.md"))
 
 
 def test_every_limit_is_in_the_linked_table() -> None:
     assert "(configuration-keys.md#serverlimits)" in TEXT
-    keys = Path(__file__).parents[4].joinpath("docs/configuration-keys.md").read_text(encoding="utf-8")
+    keys = (DOCS / "configuration-keys.md").read_text(encoding="utf-8")
     table = keys.partition("## `[server.limits]`\n")[2].partition("\n## ")[0]
     assert re.findall(r"^\| `(\w+)` \|", table, re.MULTILINE) == [field.name for field in fields(Limits)]
 

@@ -1,6 +1,6 @@
 """What becomes of each field of a request that is translated: found out by translating it, and written into the manual.
 
-`python -m tests.plugins.gateway.core.fields` writes the tables of docs/gateway.md anew.
+`python -m tests.plugins.gateway.core.fields` writes the tables of docs/gateway/translation.md anew.
 """
 
 import json
@@ -13,7 +13,7 @@ from plugins.gateway.core.reading import make_request
 from plugins.gateway.core.translation.codec import TranslatingCodec
 from plugins.gateway.core.translation.conversation import Api
 
-PAGE: Final = Path(__file__).parents[4] / "docs" / "gateway.md"
+PAGE: Final = Path(__file__).parents[4] / "docs/gateway/translation.md"
 BEGIN: Final = (
     "<!-- The tables up to the next comment are written by `python -m tests.plugins.gateway.core.fields`. -->\n"
 )

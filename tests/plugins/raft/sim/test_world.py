@@ -124,7 +124,7 @@ QUICK = {
     "followers-ask-to-read",
     "sessions",
 }
-"""Rules whose absence a few seeds show; docs/raft-rules.md has them all."""
+"""Rules whose absence a few seeds show; docs/reports/raft-rules.md has them all."""
 
 
 @pytest.mark.parametrize("name", sorted(QUICK))

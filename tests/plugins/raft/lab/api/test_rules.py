@@ -12,7 +12,7 @@ from plugins.raft.sim.rules import RULES, rule_named
 from plugins.raft.sim.world import World
 from tests.plugins.raft.lab.api.test_routes import API, lab
 
-DOCUMENT = Path(__file__).parents[5] / "docs" / "raft-rules.md"
+DOCUMENT = Path(__file__).parents[5] / "docs/reports/raft-rules.md"
 
 
 async def test_the_rules_are_listed_with_who_paid_for_them(tmp_path: Path) -> None:
