@@ -1,7 +1,9 @@
 """Liveboard: a shared whiteboard on which every screen ends with the same picture.
 
-A board is a grow-only set of operations, ordered by (Lamport clock, site, sequence number). `core` implements that set,
-`room` shares one board, and `session` serves one client. README.md lists the guarantees and their tests.
+A board is a grow-only set of operations, ordered by (Lamport clock, site, sequence number). An operation passes from
+a client's session (`api`) to the room's committer (`storage`), and then to the room's fan-out (`rooms`). No client
+receives an operation before Postgres has committed it. Each folder imports only those below it: `api`, `rooms`,
+`access`, `storage`, `core`. README.md lists the guarantees and their tests.
 """
 
 from collections.abc import Iterable
@@ -22,10 +24,7 @@ from host.api import (
     hookimpl,
 )
 from plugins.liveboard import commands
-from plugins.liveboard.api import admin_routes as administration
-from plugins.liveboard.api import fault_routes as faults
-from plugins.liveboard.api import owner_routes as owners
-from plugins.liveboard.api import room_routes
+from plugins.liveboard.api import admin_routes, fault_routes, owner_routes, room_routes
 from plugins.liveboard.api.pages import pages
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.service import Liveboard
@@ -94,7 +93,7 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
     yield Mount(
         "/api/liveboard",
         state.router,
-        (*room_routes.OPERATIONS, *owners.OPERATIONS, *faults.OPERATIONS, *administration.OPERATIONS),
+        (*room_routes.OPERATIONS, *owner_routes.OPERATIONS, *fault_routes.OPERATIONS, *admin_routes.OPERATIONS),
         content_types=("application/json", *IMAGE_TYPES),
         body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max),
         request_timeout_s=PROOF_TIMEOUT_S,

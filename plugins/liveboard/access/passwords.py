@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from host.api import ClientLimiter, GuessLimiter, HttpProblem, Request, Scope
-from plugins.liveboard.access import permissions as access
+from plugins.liveboard.access import permissions
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.frames import EDIT
 from plugins.liveboard.storage.store import RoomRow
@@ -57,7 +57,7 @@ class Passwords:
         scope = scope or {"type": "http", "headers": []}
         async with self._visitors.line(scope, "hash"):
             self._check_room(scope)
-            return await trio.to_thread.run_sync(access.hash_password, password, limiter=self._hashing)
+            return await trio.to_thread.run_sync(permissions.hash_password, password, limiter=self._hashing)
 
     async def opens(self, row: RoomRow, shown: str, key: str, request: Request) -> bool:
         """Whether the client of a request, which shows this password and this key, may enter.
@@ -70,7 +70,7 @@ class Passwords:
             return True
         if not shown:
             return False
-        thing = f"{row.id} {access.is_link_key(row, EDIT, key)}"
+        thing = f"{row.id} {permissions.is_link_key(row, EDIT, key)}"
         is_right = partial(self._is_right, shown, row.password, request.scope)
         return await self._guesses.attempt(request.scope, thing, is_right)
 
@@ -81,7 +81,7 @@ class Passwords:
             return True
         async with self._visitors.line(scope, "hash"):
             self._check_room(scope)
-            if not await trio.to_thread.run_sync(access.is_password, shown, kept, limiter=self._hashing):
+            if not await trio.to_thread.run_sync(permissions.is_password, shown, kept, limiter=self._hashing):
                 return False
         self._right[digest] = None
         if len(self._right) > REMEMBERED_MAX:

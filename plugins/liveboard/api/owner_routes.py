@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
 from host.api import HttpProblem, Operation, Request, Response, Router, json_response
-from plugins.liveboard.access import permissions as access
+from plugins.liveboard.access import permissions
 from plugins.liveboard.api.models import LookupRequest
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.settings import Settings
@@ -88,7 +88,7 @@ class OwnerRoutes:
         if renewed is None:
             raise HttpProblem(409, "somebody has just renewed a link of this board; look at its links again")
         await self._rooms.changed(row.id)
-        return json_response(access.links_for(renewed, "owner"))
+        return json_response(permissions.links_for(renewed, "owner"))
 
     async def keep(self, request: Request) -> Response:
         row = await self._owned(request)
@@ -115,7 +115,7 @@ class OwnerRoutes:
         return json_response({"rooms": answers})
 
     def _standing(self, row: RoomRow, key: str) -> dict[str, Any]:
-        role = access.role_name(row, key)
+        role = permissions.role_name(row, key)
         if role is None:
             return {"room": row.id, "state": "refused"}
         # The title is behind the password.
@@ -126,14 +126,14 @@ class OwnerRoutes:
         row = await self._admit(request)
         if row.owned_by is None:
             raise HttpProblem(403, "this board has no owner")
-        if access.role_name(row, request.headers.get("x-liveboard-key", "")) != "owner":
+        if permissions.role_name(row, request.headers.get("x-liveboard-key", "")) != "owner":
             raise HttpProblem(403, "this needs the owner key in the header x-liveboard-key")
         return row
 
 
 async def delete_room(rooms: Rooms, name: str) -> Response:
     """Delete a room for a caller who may. Raises `HttpProblem` 404."""
-    if not access.ROOM_NAME.fullmatch(name) or not await rooms.store.rows([name]):
+    if not permissions.ROOM_NAME.fullmatch(name) or not await rooms.store.rows([name]):
         raise HttpProblem(404, "there is no such room")
     await rooms.store.delete_room(name)
     await rooms.changed(name)

@@ -20,7 +20,7 @@ from host.api import (
     Turns,
     json_response,
 )
-from plugins.liveboard.access import permissions as access
+from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import is_demo, require_demo
 from plugins.liveboard.access.passwords import Passwords
 from plugins.liveboard.api.images import image_type
@@ -169,7 +169,7 @@ class RoomRoutes:
 
     async def create(self, request: Request) -> Response:
         wish: RoomRequest = await request.json(RoomRequest)
-        name = access.new_room_name()
+        name = permissions.new_room_name()
         async with self.rooms.visitors.line(request.scope, "open"):
             visitor = await self.rooms.admit_maker(request.scope)
             password = await self.passwords.hash(wish.password, request.scope) if wish.password else None
@@ -186,8 +186,8 @@ class RoomRoutes:
             )
         if row is None:
             raise HttpProblem(503, "the host has reached its limit of rooms")
-        keys = {f"{link}_key": access.key_of(row, link) for link in LINKS}
-        answer = {"room": name, "title": row.title, "access": row.access, **keys, **access.links_for(row, "owner")}
+        keys = {f"{link}_key": permissions.key_of(row, link) for link in LINKS}
+        answer = {"room": name, "title": row.title, "access": row.access, **keys, **permissions.links_for(row, "owner")}
         return json_response(answer, status=201)
 
     async def show(self, request: Request) -> Response:
@@ -195,14 +195,14 @@ class RoomRoutes:
         room = await self._open(request)
         await room.settle()
         log = room.log
-        role = access.role_name(row, request.headers.get("x-liveboard-key", ""))
+        role = permissions.role_name(row, request.headers.get("x-liveboard-key", ""))
         demo = is_demo(row, self.rooms.settings)
         return json_response(
             {
                 "demo": demo,
                 "may_crash": demo and role != "view" and self.rooms.settings.crash_interval > 0,
                 # Who may draw may let others draw, or look.
-                **access.links_for(row, role),
+                **permissions.links_for(row, role),
                 **expiry_of(row, self.rooms.settings),
                 "role": role,
                 "owned_by": row.owned_by,
@@ -242,7 +242,7 @@ class RoomRoutes:
         log = room.log
         # All in one step: the board may grow while its operations are written out.
         head = signed(room.row.secret, room.id, log.rev, log.digest_at(log.rev), log.board.tree.root())
-        is_viewer = access.role_of(row, request.headers.get("x-liveboard-key", "")) == VIEW
+        is_viewer = permissions.role_of(row, request.headers.get("x-liveboard-key", "")) == VIEW
         redaction = await room.redactor.redaction(log) if is_viewer else None
         headers = [(b"content-type", b"application/json")]
         await request.send({"type": "http.response.start", "status": 200, "headers": headers})
@@ -350,16 +350,16 @@ class RoomRoutes:
     async def _admit(self, request: Request, role: int = VIEW) -> RoomRow:
         """The current row of the request's room, if its key and password grant this role."""
         name, key = request.params["room"], request.headers.get("x-liveboard-key", "")
-        if not access.ROOM_NAME.fullmatch(name):
+        if not permissions.ROOM_NAME.fullmatch(name):
             raise HttpProblem(404, "there is no such room")
         row = await self.rooms.current_row(name)
         if row is None:
             ending = (await self.rooms.store.endings([name])).get(name)
             raise HttpProblem(404, str(RoomEnded(ending)) if ending else "there is no such room")
-        has = access.role_of(row, key)
+        has = permissions.role_of(row, key)
         if has is None:
             missing = "this needs the room's key in the header x-liveboard-key"
-            raise HttpProblem(403, access.why_refused(row, key) if key else missing)
+            raise HttpProblem(403, permissions.why_refused(row, key) if key else missing)
         if has < role:
             raise HttpProblem(403, "this needs the room's edit key in the header x-liveboard-key, not its view key")
         if not await self.passwords.opens(row, request.headers.get("x-liveboard-password", ""), key, request):

@@ -13,7 +13,7 @@ from host.api import (
     WebSocket,
     WebSocketClosed,
 )
-from plugins.liveboard.access import permissions as access
+from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import wants_demo
 from plugins.liveboard.access.passwords import Passwords
 from plugins.liveboard.api.authorship import Author
@@ -89,7 +89,7 @@ class WebSocketHandler:
 
     async def _hello(self, socket: WebSocket) -> f.Hello:
         with trio.move_on_after(self.settings.hello_timeout):
-            hello = _decode(await _next_message(socket, self.settings.frame_bytes_max))
+            hello = read(await next_message(socket, self.settings.frame_bytes_max))
             if not isinstance(hello, f.Hello):
                 raise Goodbye(f.ByeReason.PROTOCOL, "the first frame is not a hello")
             if hello.version not in f.VERSIONS:
@@ -103,9 +103,9 @@ class WebSocketHandler:
             raise Goodbye(f.ByeReason.RESTART, "the server restarts", 1000)
         try:
             room = await self._open(request, hello)
-            role = access.role_of(room.row, hello.key)
+            role = permissions.role_of(room.row, hello.key)
             if role is None:
-                raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
+                raise Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(room.row, hello.key))
             await self._check_password(room, request, hello)
             _check_space(room)
             self.rooms.visitors.claims.take(request.scope)
@@ -113,7 +113,7 @@ class WebSocketHandler:
                 # Somebody takes it for a real board, so it must not expire early or be crashed.
                 await self.rooms.store.end_demo(room.id)
                 await self.rooms.changed(room.id)
-            if role == f.EDIT and not await _claim_site(self.rooms, room, hello.site, hello.token):
+            if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token):
                 raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
         except DOWN as error:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
@@ -164,7 +164,7 @@ class Session:
         )
         self.sites = {hello.site}
         self._author = Author(room, rooms.store, self.sites)
-        self._may_change_others = access.may_change_others(room.row, hello.key)
+        self._may_change_others = permissions.may_change_others(room.row, hello.key)
         self._socket = socket
         self._operations = Bucket(settings.operations_per_s, settings.operations_burst, now)
         self._presence = Bucket(settings.presence_per_s, settings.presence_per_s, now)
@@ -186,8 +186,8 @@ class Session:
             raise Goodbye(f.ByeReason.RESTART, "the room has just closed", 100)
         # The room may have filled, or the link been renewed, while this client waited to enter.
         _check_space(room)
-        if access.role_of(room.row, hello.key) is None:
-            raise Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(room.row, hello.key))
+        if permissions.role_of(room.row, hello.key) is None:
+            raise Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(room.row, hello.key))
         for other in [each for each in room.sessions if hello.site in each.sites and each.role <= self.role]:
             # A page that lost its connection comes back before the old one is found dead; or a tab was duplicated,
             # and then the older draws a new site.
@@ -213,8 +213,8 @@ class Session:
 
     def check_access(self) -> None:
         """Send this client away if its link was revoked."""
-        if access.role_of(self.room.row, self.hello.key) is None:
-            self.bye(Goodbye(f.ByeReason.NO_ACCESS, access.why_refused(self.room.row, self.hello.key)))
+        if permissions.role_of(self.room.row, self.hello.key) is None:
+            self.bye(Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(self.room.row, self.hello.key)))
 
     def watch(self, now: float) -> None:
         """Find out whether the client says or takes nothing any more; called now and then."""
@@ -277,12 +277,12 @@ class Session:
         """Handle the client's messages until it disconnects."""
         while True:
             try:
-                data = await _next_message(self._socket, self.settings.frame_bytes_max)
+                data = await next_message(self._socket, self.settings.frame_bytes_max)
             except WebSocketClosed:
                 return
             self.room.presence.hear(self._present, trio.current_time())
             await self.rooms.slices.take(self._visitor)
-            await self._take(_decode(data))
+            await self._take(read(data))
 
     async def _take(self, frame: Any) -> None:
         match frame:
@@ -404,7 +404,7 @@ class Session:
             raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed")
         self.rooms.visitors.claims.take(self._socket.scope)
         try:
-            is_ours = self.role == f.EDIT and await _claim_site(self.rooms, self.room, site, token, may_be_retired=True)
+            is_ours = self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True)
         except DOWN:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         if is_ours:
@@ -423,7 +423,7 @@ def _wait_ms(problem: HttpProblem) -> int:
     return int(problem.headers["Retry-After"]) * 1000
 
 
-async def _claim_site(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False) -> bool:
+async def claim(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False) -> bool:
     """Return whether the token's holder owns the site, claiming the site if it has no owner.
 
     The room refuses new operations of a retired site as such, so that their client restamps them.
@@ -432,11 +432,11 @@ async def _claim_site(rooms: Rooms, room: Room, site: bytes, token: bytes, *, ma
         return False
     standing = await rooms.store.site_standing(room.id, site, hashlib.sha256(token).digest())
     if standing == "retired":
-        room.retire({site})
+        room.committer.retire({site})
     return standing == "active" or (standing == "retired" and may_be_retired)
 
 
-async def _next_message(socket: WebSocket, bytes_max: int) -> bytes:
+async def next_message(socket: WebSocket, bytes_max: int) -> bytes:
     """The next binary message. Raises `Goodbye` for text or oversized ones, `WebSocketClosed` on close."""
     data = await socket.receive()
     if isinstance(data, str):
@@ -446,7 +446,7 @@ async def _next_message(socket: WebSocket, bytes_max: int) -> bytes:
     return data
 
 
-def _decode(data: bytes) -> Any:
+def read(data: bytes) -> Any:
     """Decode a client's frame. Raises `Goodbye` if it is malformed."""
     try:
         return f.decode_client_frame(data)

@@ -1,5 +1,6 @@
-"""The board as data: operations, their one encoding, the set they form, its digests and the picture it shows.
+"""The board as data: operations, their encoding, the set that they form, its digests and its picture.
 
-Everything here is a function of bytes and integers. `web/liveboard/core` is the same in JavaScript; the vectors in
-`tests/plugins/liveboard/vectors` hold both to one another.
+An `OperationSet` merges by union, and a `Picture` folds the operations in any order. `admit` decides whether a board
+accepts an operation. This package must not use I/O, a clock or randomness. `web/liveboard/core` is the same in
+JavaScript, and the vectors in `tests/plugins/liveboard/vectors` test both.
 """

@@ -2,7 +2,7 @@
 
 import secrets
 from collections import Counter
-from collections.abc import Callable, Set
+from collections.abc import Callable, Sequence
 from dataclasses import asdict, replace
 from typing import Any, Final
 
@@ -10,7 +10,6 @@ import trio
 
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.liveboard.core.admission import Rules
-from plugins.liveboard.core.compaction import pruning
 from plugins.liveboard.core.frames import (
     ByeReason,
     Moves,
@@ -24,12 +23,14 @@ from plugins.liveboard.core.frames import (
 from plugins.liveboard.core.ids import MOVER_SITE
 from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
 from plugins.liveboard.core.old_moves import OldMoves
+from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.rooms.fanout import Fanout, Goodbye, Subscriber
 from plugins.liveboard.rooms.old_client_writer import OldClientWriter
 from plugins.liveboard.rooms.presence import PresenceBoard, Present, RemotePresence
 from plugins.liveboard.rooms.redactor import Redactor
 from plugins.liveboard.rooms.stand_in_writer import StandInWriter
 from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage import compactor
 from plugins.liveboard.storage.board_log import BoardLog, memory_bytes
 from plugins.liveboard.storage.committer import Committer, RevisionRegressed
 from plugins.liveboard.storage.store import RoomRow, Store
@@ -157,10 +158,6 @@ class Room:
         for session in list(self.sessions):
             session.check_access()
 
-    def retire(self, sites: Set[bytes]) -> None:
-        """Refuse new operations of these sites."""
-        self.committer.rules = replace(self.committer.rules, retired=frozenset({*self.committer.rules.retired, *sites}))
-
     def _take_row(self, row: RoomRow, floor: int) -> None:
         """The floor never sinks, although a row may have been read before this host's last compaction."""
         self.row = replace(row, floor=max(row.floor, floor))
@@ -234,29 +231,9 @@ class Room:
                 self.presence.reports_changed = True
 
     async def compact(self) -> int:
-        """Retire sites long gone and prune what they removed; returns how many bodies were dropped."""
+        """Compact the board now, and return the number of pruned operations."""
         connected = {site for session in self.sessions for site in session.sites}
-        await self._store.touch_sites(self.id, list(connected))
-        # Other hosts mark their connected sites as seen only once per interval.
-        ttl_s = max(self.settings.site_ttl, 2 * self.settings.compact_interval)
-        retired = await self._store.retire_sites(self.id, ttl_s)
-        if not retired:
-            return 0
-        self.retire(retired)
-        # A site's last word, such as an undo of its clearing, may have been saved on another host.
-        await self.committer.catch_up()
-        datas = [self.log.data(rev) for rev in range(1, self.log.rev + 1)]
-        floor, entries = await trio.to_thread.run_sync(pruning, datas, self.row.floor, retired)
-        await self._store.prune(self.id, floor, entries)
-        self._take_row(self.row, floor)
-        self.log.replace(entries)
-        self.fanout.forget_frames()
-        if entries:
-            frame = encode_frame(PrunedFrame(self.row.floor, tuple(entry.data for entry in entries[:4096])))
-            for subscriber in self.fanout.subscribers:
-                subscriber.control(frame)
-            await self._store.trim_archive(self.id, self.settings.archive_bytes_max)
-        return len(entries)
+        return await compactor.compact(self.committer, connected, self._on_pruned)
 
     def tally(self) -> Counter[str]:
         """This room's counters on this host."""
@@ -278,6 +255,14 @@ class Room:
             self._write_for_old_clients()
         if is_ours:
             self._publish(self.id, REV, self.log.rev.to_bytes(8, "big"))
+
+    def _on_pruned(self, floor: int, entries: Sequence[Entry]) -> None:
+        self._take_row(self.row, floor)
+        self.fanout.forget_frames()
+        if entries:
+            frame = encode_frame(PrunedFrame(self.row.floor, tuple(entry.data for entry in entries[:4096])))
+            for subscriber in self.fanout.subscribers:
+                subscriber.control(frame)
 
     def _write_for_old_clients(self) -> None:
         self.stand_in_writer.look()

@@ -6,8 +6,8 @@ operation only after the commit. If the database's answer is lost, the task look
 """
 
 from collections import deque
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Sequence, Set
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
@@ -96,6 +96,10 @@ class Committer:
                 await self._room_made.wait()
             self.waiting.append(each)
         self._wanted.set()
+
+    def retire(self, sites: Set[bytes]) -> None:
+        """Refuse new operations of these sites."""
+        self.rules = replace(self.rules, retired=frozenset({*self.rules.retired, *sites}))
 
     async def run(self) -> None:
         """Save queued offers forever. Raises `RevisionRegressed`."""

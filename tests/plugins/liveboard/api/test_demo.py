@@ -82,7 +82,7 @@ async def test_host_without_demo_has_no_proof_no_faults_and_a_real_lobby(public_
     async with public_host(demo=False) as host, Client().connected(host.url, "lobby"):
         for path in ("proof", "faults/crash", "rooms/lobby/crash"):
             answer = await host.http.post(f"{API}/{path}", json={}, headers=ADMIN)
-            assert (answer.status_code, "plugins.liveboard.access.demo_boards" in answer.json()["detail"]) == (
+            assert (answer.status_code, "plugins.liveboard.demo" in answer.json()["detail"]) == (
                 404,
                 True,
             )

@@ -14,7 +14,7 @@ from host.testing import running_host
 from tests.needs import missing, needed
 from tests.plugins.liveboard.foreign.stranger import Stranger
 
-FOREIGN = Path(__file__).with_name("foreign")
+FOREIGN = Path(__file__).parents[1] / "foreign"
 ROOT = Path(__file__).parents[4]
 STROKES = 20
 
