@@ -503,7 +503,7 @@ class Node:
         self._send_when_durable(VoteResponse(self.term, self.id, candidate, grants, False))
 
     def _grants(self, message: RequestVote) -> bool:
-        """One vote per term, first come first served, and only for a log that lacks nothing committed (§5.2, §5.4.1)."""
+        """Grant one vote per term, to the first candidate whose log lacks nothing committed (§5.2, §5.4.1)."""
         if message.pre and message.term > self.term:
             is_free = True
         else:

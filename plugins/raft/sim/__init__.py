@@ -6,11 +6,14 @@
     outcome = World(plan_of(seed=7)).run()
     outcome.violation, outcome.trace_hash
 
-`plan` says what happens in a run and is all that a run depends on, `days` draws one; `world` makes it happen, event by
-event, from the heap in `loop`; `network`, `disk` and `clients` are its parts, `faults` breaks them.
-After each event `invariants` looks at what changed, and `spec` at whether the published TLA+ specification allows it;
-at the end `recovery` asks whether the group has recovered, and `linearizability` judges what the clients saw.
-`rules` names the rules of Raft, and `faulty_nodes` lack one each; `shrink` makes a run that fails short; `link` writes
-a run as a link. `wide` adds the store, watchers, leases and identities; `soak.world_of` runs either kind of plan.
-Nothing here knows Trio, the clock of the machine, or an order that differs between two Pythons.
+A run depends only on its `Plan`, which a seed generates and a link stores. A `World` carries the plan out, one event at
+a time. Clients, faults and the final checks reach it through `Environment`. After each event, `Invariants` checks the
+paper's guarantees, and `Spec` checks that the published TLA+ specification allows the step. At the end the group must
+have recovered, and the clients' history must be linearizable. A failed check ends the run with a `Violation`.
+
+A plan can remove one `Rule` of Raft, to show that the checks notice. The `wide` package adds the store, watchers,
+leases and identities, and `soak.world_of` runs either kind of plan.
+
+Nothing here may use Trio, a real clock, or an order that differs between two Pythons. Released links must keep
+giving the same trace.
 """

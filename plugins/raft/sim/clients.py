@@ -2,8 +2,9 @@
 
 import struct
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from plugins.raft.sim.environment import Environment
 from plugins.raft.sim.history import OPEN_US, Seen
 from plugins.raft.sim.plan import MS
 from plugins.raft.sim.violation import Violation
@@ -14,9 +15,6 @@ from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.sessions import EXPIRED, REGISTERED, register_command, session_command
 
-if TYPE_CHECKING:
-    from plugins.raft.sim.world import World
-
 PATIENCE_US: Final = 300 * MS
 """A request that has no answer by then is made again, somewhere else."""
 
@@ -24,7 +22,7 @@ PATIENCE_US: Final = 300 * MS
 class Caller(ABC):
     """How a client reaches the group. `attempt` numbers its requests: it waits only for the answer to the latest."""
 
-    def __init__(self, number: int, world: "World", prng: Prng) -> None:
+    def __init__(self, number: int, world: Environment, prng: Prng) -> None:
         self.number = number
         self.world = world
         self.prng = prng

@@ -1,14 +1,12 @@
 """The effect of each fault in a plan on the simulated world."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from plugins.raft.sim.environment import Environment
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS, FaultKind
 from quartet_raft.core.inputs import AUTO, JOINT, Campaign, ChangeMembership, Propose, TransferLeadership
 from quartet_raft.core.sessions import session_command
-
-if TYPE_CHECKING:
-    from plugins.raft.sim.world import World
 
 ON_A_NODE: Final = frozenset(
     {
@@ -30,7 +28,7 @@ ON_A_NODE: Final = frozenset(
 """Faults of one node."""
 
 
-def do_fault(world: "World", kind: FaultKind, a: int, b: int) -> None:
+def do_fault(world: Environment, kind: FaultKind, a: int, b: int) -> None:
     """Inject a fault. `kind` defines `a` and `b`; if `a` is a node, 0 means the current leader."""
     network = world.network
     if kind in ON_A_NODE:
@@ -53,7 +51,7 @@ def do_fault(world: "World", kind: FaultKind, a: int, b: int) -> None:
             _change(world, leader, kind, a)
 
 
-def _change(world: "World", leader: Machine, kind: FaultKind, a: int) -> None:
+def _change(world: Environment, leader: Machine, kind: FaultKind, a: int) -> None:
     """Ask the leader for other members."""
     if leader.node is None:
         return
@@ -71,7 +69,7 @@ def _change(world: "World", leader: Machine, kind: FaultKind, a: int) -> None:
     world.feed(leader, ChangeMembership(-1, transition, voters, learners))
 
 
-def _do_to_machine(world: "World", machine: Machine, kind: FaultKind, b: int) -> None:
+def _do_to_machine(world: Environment, machine: Machine, kind: FaultKind, b: int) -> None:
     disk = machine.disk
     if kind == FaultKind.CRASH or (kind == FaultKind.CRASH_FOLLOWER and machine.id != world.leader()):
         world.stop(machine)

@@ -1,18 +1,24 @@
 """The final checks of a run: the group has recovered, and the clients' history is linearizable."""
 
-from typing import TYPE_CHECKING
+from collections.abc import Sequence
+from typing import Protocol
 
 from plugins.raft.sim import rules
+from plugins.raft.sim.clients import Caller
+from plugins.raft.sim.environment import Environment
 from plugins.raft.sim.linearizability import check_history
 from plugins.raft.sim.plan import Plan
 from plugins.raft.sim.violation import Violation
 from quartet_raft.core.configuration import number_of
 
-if TYPE_CHECKING:
-    from plugins.raft.sim.world import World
+
+class WithClients(Environment, Protocol):
+    """A world and its clients."""
+
+    clients: Sequence[Caller]
 
 
-def check_end(world: "World") -> None:
+def check_end(world: WithClients) -> None:
     """The group must have recovered: one leader whom all members follow, all logs equal, all operations done."""
     if must_recover(world.plan):
         check_recovery(world)
@@ -29,7 +35,7 @@ def must_recover(plan: Plan) -> bool:
     return plan.settle_ms >= 2000 and plan.pre_vote and plan.check_quorum and is_whole
 
 
-def check_recovery(world: "World") -> None:
+def check_recovery(world: WithClients) -> None:
     """Raises Violation unless the group is healthy now."""
     leader = world.machines[world.leader()].node
     if leader is None:

@@ -1,14 +1,8 @@
-"""The wide simulation: the world of `sim`, in which every machine also runs what stands around the algorithm.
+"""The wide simulation, in which every machine also runs the shipped store, its leases and the founding of a group.
 
-| file | job |
-| --- | --- |
-| `days` | draws a plan from a seed |
-| `world` | runs the shipped store on every machine, and ends the run |
-| `server` | one process: its store, its snapshots, and a leader's upkeep |
-| `clients`, `watchers` | send requests and follow changes |
-| `model` | the store's semantics, written apart from the store |
-| `judge` | compares every node's results with the model |
-| `lease_time` | measures the true time that counts against a lease |
-| `storage` | disks that are lost or go back to an older copy |
-| `groups` | founding, joining, and nodes of another group |
+`WideWorld` extends `World`. Each run of a machine is a `Server` with a real `Store`. Clients and watchers use the
+stores, and a `Judge` compares every result with a model. `Groups` gives the machines their identities, and `Storage`
+loses disks or puts older copies back. These parts reach their world only through `WideEnvironment`.
+
+The model must not use the store's logic, because it would then share the store's faults.
 """

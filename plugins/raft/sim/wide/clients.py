@@ -1,19 +1,17 @@
 """Clients of the store. `judge` checks their results, and `Caller` that no read misses an earlier answer."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import Final, TypeVar
 
 from plugins.raft.sim.clients import Caller
 from plugins.raft.sim.plan import MS
+from plugins.raft.sim.wide.environment import WideEnvironment
 from plugins.raft.sim.wide.model import State, Timed
 from quartet_raft.core import kv
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.sessions import session_command
 from quartet_raft.core.store import TIMED_CHANGES, Changes, Write, encode_changes, encode_command, is_read
 from quartet_raft.core.store import records as r
-
-if TYPE_CHECKING:
-    from plugins.raft.sim.wide.world import WideWorld
 
 T = TypeVar("T")
 Wish = r.Request | kv.Operation | Changes | Timed
@@ -41,7 +39,7 @@ def _pick(prng: Prng, choices: Sequence[T]) -> T:
 class StoreCaller(Caller):
     """Sends any request. It peeks at the model, so that its comparisons and revisions are often near the truth."""
 
-    world: "WideWorld"
+    world: WideEnvironment
     _query: r.Request | kv.Operation = r.ListLeases()
 
     def _begin(self) -> bytes | None:
@@ -59,7 +57,7 @@ class StoreCaller(Caller):
         return command
 
     def _read(self, node: int, index: int) -> None:
-        self.world.judge.read(node, index, self._query, self.world.servers[node].store)
+        self.world.judge.read(node, index, self._query, self.world.store_at(node))
         self._done(index)
 
     def _written(self, index: int, result: bytes, command: bytes) -> None:

@@ -6,12 +6,14 @@
 | GroupIdentity | a node neither joins another group with the same name and numbers, nor takes its messages |
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS, Plan
 from plugins.raft.sim.violation import Violation
+from plugins.raft.sim.wide.environment import WideEnvironment
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.identity import (
     Founder,
@@ -25,9 +27,6 @@ from quartet_raft.core.identity import (
 )
 from quartet_raft.core.messages import Message
 from quartet_raft.core.node import Durable
-
-if TYPE_CHECKING:
-    from plugins.raft.sim.wide.world import WideWorld
 
 ORIGIN: Final = "one name and the same numbers"
 PATIENCE_PROBES: Final = 15
@@ -54,12 +53,14 @@ class Folder:
 class Groups:
     """The identities of one world's machines. All checks raise Violation."""
 
-    def __init__(self, world: "WideWorld") -> None:
+    def __init__(self, world: WideEnvironment, make_other: Callable[[Plan], "Groups"]) -> None:
+        """`make_other` starts a second world from a plan, and returns its `Groups`."""
         self.group: Group | None = None
         self.folders = [self.new_folder(world) for _ in world.machines]
         self.is_founding_disturbed = False
         """Whether a disk was lost during the founding. The machines may then found two groups, or get stuck."""
         self._world = world
+        self._make_other = make_other
         self._numbers = tuple(range(1, world.plan.voters + 1))
         self._probing: dict[int, int] = {}
         """By number, the incarnation of a process that looks for its group."""
@@ -68,7 +69,7 @@ class Groups:
         """The number at whose address each group finds the other group's node; 0 if there is none."""
 
     @staticmethod
-    def new_folder(world: "WideWorld") -> Folder:
+    def new_folder(world: WideEnvironment) -> Folder:
         """The folder of an empty disk."""
         return Folder(Founder(f"{world.prng.next():016x}"))
 
@@ -181,7 +182,7 @@ class Groups:
     def _become(self, machine: Machine, member: int, durable: Durable) -> None:
         machine.member = member
         machine.disk.load(durable)
-        self._world.storage.belongs_to(machine)
+        self._world.assign_disk(machine)
 
     def _run(self, machine: Machine) -> None:
         self.folders[machine.id].starts += 1
@@ -201,7 +202,7 @@ class Groups:
         if self._other is None:
             size = world.plan.voters
             plan = Plan(world.prng.next() >> 2, size, size, duration_ms=60_000, clients=0, is_wide=True)
-            self._other = type(world)(plan, spec=False).groups
+            self._other = self._make_other(plan)
             self._other._other = self
             self._other._advance(OTHER_AHEAD_US)
         if number <= world.plan.voters:

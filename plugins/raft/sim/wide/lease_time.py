@@ -7,14 +7,12 @@
 - While a leader's monotonic clock is more than 1 % fast, time counts faster by as much. Wall clocks play no part.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from plugins.raft.sim.environment import Environment
 from plugins.raft.sim.machine import Machine
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.store import TICK_US
-
-if TYPE_CHECKING:
-    from plugins.raft.sim.world import World
 
 TOLERATED_PERMILLE: Final = 1010
 
@@ -22,7 +20,7 @@ TOLERATED_PERMILLE: Final = 1010
 class LeaseTime:
     """A clock that stands still during outages. Call `update` after each change of leaders, links, pauses or clocks."""
 
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: Environment) -> None:
         self._world = world
         self._counted_us = 0
         self._at_us = 0

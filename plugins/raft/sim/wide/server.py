@@ -1,12 +1,14 @@
 """One process on a machine: its store, its snapshots, and what it does for the group while it leads."""
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS
 from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.wide.clients import TICKET
+from plugins.raft.sim.wide.environment import WideEnvironment
+from plugins.raft.sim.wide.groups import Groups
 from plugins.raft.sim.wide.judge import Applied, Meaning, Tick
 from quartet_raft.core.effects import Answer, ReadReady
 from quartet_raft.core.inputs import AUTO, ChangeMembership, Propose, Read, SnapshotTaken
@@ -16,9 +18,6 @@ from quartet_raft.core.sessions import Sessions, session_command
 from quartet_raft.core.store import TICK_US, Changes, Configure, StoreError, encode_changes, encode_command
 from quartet_raft.core.store.records import Result
 
-if TYPE_CHECKING:
-    from plugins.raft.sim.wide.world import WideWorld
-
 SNAPSHOT_MS_MAX: Final = 40
 """The longest time between freezing a store and reading its parts."""
 
@@ -26,7 +25,7 @@ SNAPSHOT_MS_MAX: Final = 40
 class Server:
     """The store of one run of a machine. A restart makes a new one."""
 
-    def __init__(self, world: "WideWorld", machine: Machine) -> None:
+    def __init__(self, world: WideEnvironment, machine: Machine, groups: Groups) -> None:
         self.machine = machine
         self.store = world.store_class(self)
         self.sessions = Sessions(self.store)
@@ -34,6 +33,7 @@ class Server:
         self.store.waiting[TICKET] = self._tell
         self.restores = 0
         self._world = world
+        self._groups = groups
         self._incarnation = machine.incarnation
         self._keeper = world.keeper_class(self.store, world.settings.election_timeout_us)
         self._told: list[Result | str] = []
@@ -117,7 +117,7 @@ class Server:
         if machine.node is None or machine.led_term != term:
             return
         self._later(TICK_US * 1000 // machine.clock_permille, lambda: self._upkeep(term))
-        change = next_change(machine.node, lambda number: world.groups.member_at(machine, number))
+        change = next_change(machine.node, lambda number: self._groups.member_at(machine, number))
         if change is not None:
             world.feed(machine, ChangeMembership(-1, AUTO, change.voters, change.learners))
         wall_ms = world.wall_ms(machine.id)

@@ -13,18 +13,16 @@ against that in general. It is safe, and is injected, when all of this holds:
 """
 
 from copy import copy
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS
-from plugins.raft.sim.wide.groups import Folder
+from plugins.raft.sim.wide.environment import WideEnvironment
+from plugins.raft.sim.wide.groups import Folder, Groups
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.node import Durable
-
-if TYPE_CHECKING:
-    from plugins.raft.sim.wide.world import WideWorld
 
 RETRY_US: Final = 15 * MS
 
@@ -40,19 +38,12 @@ class Copy(NamedTuple):
 class Storage:
     """The faults of the disks of one world."""
 
-    def __init__(self, world: "WideWorld") -> None:
+    def __init__(self, world: WideEnvironment, groups: Groups) -> None:
         self.stood: dict[int, int] = {}
         """By number, the latest term in which a machine was a candidate."""
         self._world = world
+        self._groups = groups
         self._copies: dict[int, Copy] = {}
-
-    def belongs_to(self, machine: Machine) -> None:
-        """Note that a machine's disk now belongs to its present member."""
-        world = self._world
-        world.disks[machine.member] = machine.disk
-        world.invariants.disk_replaced(machine.member)
-        if world.spec is not None:
-            world.spec.disk_replaced(machine.member)
 
     def _take_out(self, machine: Machine) -> None:
         """Stop a machine. A leader may still count the acknowledgements of its disk."""
@@ -62,7 +53,7 @@ class Storage:
 
     def lose(self, number: int, down_ms: int) -> None:
         """Empty a machine's disk, and start the machine again after a while."""
-        world, groups = self._world, self._world.groups
+        world, groups = self._world, self._groups
         machine = world.machines[number]
         if world.now >= world.heal_us:
             return
@@ -80,14 +71,14 @@ class Storage:
 
     def make_copy(self, machine: Machine) -> None:
         """Copy a machine's disk."""
-        folder = copy(self._world.groups.folders[machine.id])
+        folder = copy(self._groups.folders[machine.id])
         folder.met = dict(folder.met)
         if folder.group is not None:
             self._copies[machine.id] = Copy(machine.member, machine.disk.recover(), folder)
 
     def restore(self, number: int, _: None = None) -> None:
         """Start a machine from the latest copy of its disk."""
-        world, groups = self._world, self._world.groups
+        world, groups = self._world, self._groups
         machine, older = world.machines[number], self._copies.get(number)
         if older is None or older.member != machine.member or world.now >= world.heal_us:
             return
@@ -106,7 +97,7 @@ class Storage:
         machine.disk.load(older.durable)
         groups.folders[number] = self._copies.pop(number).folder
         if is_latest_run:
-            self.belongs_to(machine)
+            world.assign_disk(machine)
         world.restart(machine)
 
     def _other_voters(self, machine: Machine) -> tuple[list[Machine], int]:
@@ -117,7 +108,7 @@ class Storage:
             return [], 1
         voters = leader.configuration.voters
         others = [world.machines[number_of(voter)] for voter in voters if number_of(voter) != machine.id]
-        kept = [one for one in others if one.member in voters and world.groups.folders[one.id].group is not None]
+        kept = [one for one in others if one.member in voters and self._groups.folders[one.id].group is not None]
         return kept, len(voters) // 2 + 1
 
     def _has_majority_without(self, machine: Machine) -> bool:

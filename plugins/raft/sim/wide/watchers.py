@@ -1,11 +1,12 @@
 """Watchers that move between nodes. Each gets every change after its place once and in order, or is told why not."""
 
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from plugins.raft.sim.plan import MS
 from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.wide.clients import any_range
+from plugins.raft.sim.wide.environment import WideEnvironment
 from plugins.raft.sim.wide.model import State, is_within
 from plugins.raft.sim.wide.server import Server
 from quartet_raft.core.prng import Prng
@@ -13,17 +14,15 @@ from quartet_raft.core.store import StoreError
 from quartet_raft.core.store.history import event_of
 from quartet_raft.core.store.records import Event
 
-if TYPE_CHECKING:
-    from plugins.raft.sim.wide.world import WideWorld
-
 PAUSE_MS_MAX: Final = 120
 
 
 class Watch(ABC):
     """Looks at one node from time to time, and moves on when that node stops, or by chance."""
 
-    def __init__(self, world: "WideWorld", prng: Prng) -> None:
+    def __init__(self, world: WideEnvironment, servers: dict[int, Server], prng: Prng) -> None:
         self._world = world
+        self._servers = servers
         self._prng = prng
         self._server: Server | None = None
         self._restores = 0
@@ -34,7 +33,7 @@ class Watch(ABC):
         world.put(world.now + 1 + prng.below(PAUSE_MS_MAX * MS), self._wake, 0)
         server = self._server
         if server is None or not server.is_running or prng.chance(150):
-            server = world.servers.get(1 + prng.below(world.plan.nodes))
+            server = self._servers.get(1 + prng.below(world.plan.nodes))
             if server is None or not server.is_running:
                 return
             world.counts["watchers moved to another process"] += self._server not in (None, server)
@@ -61,8 +60,8 @@ class Watch(ABC):
 class RevisionWatch(Watch):
     """A watch of etcd's API."""
 
-    def __init__(self, world: "WideWorld", prng: Prng) -> None:
-        super().__init__(world, prng)
+    def __init__(self, world: WideEnvironment, servers: dict[int, Server], prng: Prng) -> None:
+        super().__init__(world, servers, prng)
         self._range = any_range(prng, world.plan.keys)
         self._next = 1
 

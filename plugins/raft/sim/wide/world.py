@@ -1,7 +1,6 @@
 """The world in which every machine runs the shipped store and has an identity."""
 
 from collections import Counter
-from functools import cache
 from typing import Final
 
 from plugins.raft.sim.machine import Machine
@@ -30,7 +29,6 @@ CALM_US: Final = 200 * MS
 """How often the world looks whether the healed group is healthy and its leases have ended. Then the run is over."""
 
 
-@cache
 def _with_log_limits(node_class: type[Node], size: int) -> type[Node]:
     limits = dict.fromkeys(("inflight_bytes_max", "trailing_bytes_max", "refill_bytes_max"), size)
     return type(node_class.__name__, (node_class,), limits)
@@ -66,15 +64,15 @@ class WideWorld(World):
         self.lease_time = LeaseTime(self)
         self.judge = Judge(self.lease_time, self.counts)
         self.servers: dict[int, Server] = {}
-        self.groups = Groups(self)
-        self.storage = Storage(self)
+        self.groups: Groups = Groups(self, lambda other: type(self)(other, spec=False).groups)
+        self.storage = Storage(self, self.groups)
         self._wall_offsets_ms = [0] * len(self.machines)
         self._hung_until_us = [0] * len(self.machines)
         self._is_recovered = False
         kinds = [StoreCaller] * plan.clients + [Holder] * plan.holders
         self.clients = [kind(n, self, self._prng.split()) for n, kind in enumerate(kinds)]
         for n in range(plan.watchers):
-            (IndexWatch if n % 2 else RevisionWatch)(self, self._prng.split())
+            (IndexWatch if n % 2 else RevisionWatch)(self, self.servers, self._prng.split())
         for machine in self.machines[1:]:
             self.start(machine)
 
@@ -91,9 +89,16 @@ class WideWorld(World):
     def start_node(self, machine: Machine) -> None:
         """Start the node of a machine that knows its group. Its monotonic clock begins anywhere, as after a boot."""
         machine.set_us, machine.clock_base_us = self.now, self.prng.below(1 << 32)
-        self.servers[machine.id] = Server(self, machine)
+        self.servers[machine.id] = Server(self, machine, self.groups)
         super().start(machine)
         self.lease_time.update()
+
+    def assign_disk(self, machine: Machine) -> None:
+        """Tell the checks that a machine's disk now belongs to its present member."""
+        self.disks[machine.member] = machine.disk
+        self.invariants.disk_replaced(machine.member)
+        if self.spec is not None:
+            self.spec.disk_replaced(machine.member)
 
     def _prepare(self, machine: Machine, node: Node) -> None:
         if isinstance(node, ResponsiveNode):
@@ -126,6 +131,10 @@ class WideWorld(World):
                 node.losses.clear()
 
     # --- Stores
+
+    def store_at(self, number: int) -> Store:
+        """The store of a machine's latest process."""
+        return self.servers[number].store
 
     def _apply(self, machine: Machine, entry: Entry) -> bytes:
         self.oracle.is_new(entry, machine.id)
