@@ -8,8 +8,8 @@ from host.site.measurements import SYSTEMS, Against, Benchmark, Measurements, Re
 _HEAD: Final = """# Benchmarks
 
 Written by `make bench`, which runs every benchmark in turn, each as a process of its own, and writes this page and
-[latest.json](../../web/benchmarks/latest.json), with all that each has printed; `/benchmarks` on a running host shows the
-same. `make bench-peers` installs the other gateways (LiteLLM, Portkey), each in a folder of its own, and measures
+[latest.json](../../web/benchmarks/latest.json), with all that each has printed; `/benchmarks` on a running host shows
+the same. `make bench-peers` installs the other gateways (LiteLLM, Portkey), each in a folder of its own, and measures
 beside them. `python -m benchmarks --only NAME` measures one again, and leaves the others as they were.
 
 - A peer is another program that does the same work, or our last release. The ratio says how many times better ours is,

@@ -1,7 +1,8 @@
 """WebSocket frames (RFC 6455 §5) to messages and back. Pure: no socket, no clock.
 
-Framing is our own: the parser of `websockets` costs several times as much for each frame (docs/development/measuring.md has the
-figures). The mask is that of `websockets`, in C where its wheel has it. Compression (RFC 7692) is that of `websockets`.
+Framing is our own: the parser of `websockets` costs several times as much for each frame
+(docs/development/measuring.md has the figures). Masking and compression (RFC 7692) come from `websockets`, which masks
+in C where its wheel has that.
 """
 
 import struct

@@ -30,8 +30,8 @@ HEAD = """\
 Written by `{command}` on {date}:
 {cores} cores, {system}, Python {python}, embedded Postgres and Redis; {verdict}.
 
-Buyers, users of the Raft lab, people who draw, clients of the gateway, watchers and rude connections come and go on one
-host, while a seeded deck of faults breaks servers, plugins, providers and nodes. In the first quarter the host itself
+Buyers, clients of the Raft lab, Liveboard and the gateway, readers of pages and malformed connections load one host.
+Meanwhile a seeded sequence of faults breaks servers, plugins, providers and nodes. In the first quarter the host itself
 is killed and started again; its last process is then watched to the end. With several workers, workers are killed
 throughout, and the watched process is their last leader. The tests include a short run.
 """
@@ -39,6 +39,21 @@ IDLE = """\
 Without clients: {before.tasks} tasks and {before.files} open files before, {after.tasks} and {after.files} after.
 More tasks fail, and so do more than {slack} more files (connections that pools keep).
 """
+CLIENTS = {
+    "budgets": "gateway clients with a budget",
+    "spenders": "gateway clients with a budget",
+    "chatters": "gateway clients",
+    "gateway": "gateway clients",
+    "crowds": "stampedes",
+    "drawers": "Liveboard clients",
+    "faults": "requests that start a fault",
+    "lab": "Raft lab clients",
+    "labusers": "Raft lab clients",
+    "rudes": "malformed connections",
+    "rude connections": "malformed connections",
+    "watchers": "readers of pages and event streams",
+}
+"""The report's words for the names under which the clients count."""
 
 
 def page_of(outcome: Outcome) -> str:
@@ -98,10 +113,15 @@ def page_of(outcome: Outcome) -> str:
             "",
             "| what | times |",
             "| --- | --- |",
-            *(f"| {name} | {count:,} |" for name, count in counts.items()),
+            *sorted(f"| {_label(name)} | {count:,} |" for name, count in counts.items()),
             "",
         ]
     )
+
+
+def _label(name: str) -> str:
+    clients, colon, event = name.partition(":")
+    return CLIENTS.get(clients, clients) + colon + event
 
 
 def _verdict(outcome: Outcome, *sources: str) -> str:

@@ -81,7 +81,6 @@ def soak_page(run: SoakRun) -> str:
         f"| elections won | {total.elections:,} |",
         f"| entries committed | {total.committed:,} |",
         f"| client operations, judged for linearizability | {total.operations:,} |",
-        f"| events in a second of processor time | {total.events / max(run.seconds, 0.001):,.0f} |",
         "",
         f"CPython {run.python}; {spec}.",
     ]
@@ -128,8 +127,8 @@ def rules_page(rows: Sequence[tuple[Found, Found]], seeds_max: int) -> str:
     lines = [
         "# What each rule of Raft is good for",
         "",
-        "Written by `quartet raft rules --write docs/reports/raft-rules.md`. For each rule, nodes that lack it run through",
-        "the simulation, seed after seed, until a promise breaks: that many seeds it takes. The specification,",
+        "Written by `quartet raft rules --write docs/reports/raft-rules.md`. For each rule, nodes that lack it run",
+        "through the simulation, seed after seed, until a promise breaks: that many seeds it takes. The specification,",
         f"which looks at each step, often objects earlier. At most {seeds_max:,} seeds are tried. A link runs again",
         "with `quartet raft sim --link …`, and `quartet raft shrink --link …` makes it short.",
         "",

@@ -17,8 +17,8 @@ PAGE: Final = """\
 Written by `make soak-cluster MINUTES={minutes:g} SEED={seed}` on {date}:
 {cores} cores, {system}, Python {python}, all servers on loopback; {verdict}.
 {misses}
-The soak starts the deployment in [deploy/cluster](../../deploy/cluster) and loads all plugins through nginx. It kills or
-freezes each part once, and then acts as the operator. A frozen part keeps its sockets open and says nothing.
+The soak starts the deployment in [deploy/cluster](../../deploy/cluster) and loads all plugins through nginx. It kills
+or freezes each part once, and then acts as the operator. A frozen part keeps its sockets open and says nothing.
 
 It replaces the files' addresses, paths and secrets. For its load it adds stand-ins for Stripe and a model provider,
 shortens holds to 10 s, slows the Raft lab's timers, and turns off the rate limit by address and the proofs at the

@@ -1,4 +1,4 @@
-"""Caddy and nginx as `docs/operating/proxies.md` configures them, in front of both engines, by TCP and by a unix socket."""
+"""Caddy and nginx run as `docs/operating/proxies.md` says, in front of both engines, by TCP and by a unix socket."""
 
 import os
 import re
