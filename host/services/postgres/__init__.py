@@ -1,10 +1,10 @@
-"""Postgres on Trio.
+"""Postgres on Trio, through libpq's non-blocking calls and psycopg's adapters.
 
-    Postgres         what the host lends to a plugin: a pool, and the shortest ways to use it
-    TrioConnection   one connection, with the methods of psycopg's `AsyncConnection`
+A plugin gets a `Postgres`, which has a pool of connections and short methods for single statements. A `TrioConnection`
+has the methods of psycopg's `AsyncConnection`. It has three levels: `Exchange` waits for the server and handles
+cancellation, `Session` runs statements for cursors and transactions, and `TrioConnection` creates these.
 
-`exchange` says what a cancellation, a time-out and a lost connection leave behind; `unavailable` which answers of
-the server mean that it cannot work at the moment.
+A cancellation must never leave a connection busy, or hide a commit. `exchange` has the exact rules.
 """
 
 from host.services.postgres.client import Postgres

@@ -25,11 +25,9 @@ from psycopg.rows import Row, TupleRow, tuple_row
 
 from host.services.postgres import connecting
 from host.services.postgres.cursor import Cursor, RowFactory
-from host.services.postgres.pipeline import Pipeline
 from host.services.postgres.server_cursor import ServerCursor
-from host.services.postgres.session import Session
+from host.services.postgres.session import Session, to_notify
 from host.services.postgres.session_needs import LISTEN
-from host.services.postgres.sockets import ConnectionLock
 from host.services.postgres.transaction_mode import TransactionMode
 from host.services.postgres.transactions import Transaction
 
@@ -43,18 +41,13 @@ class TrioConnection(Session, Generic[Row]):
 
     Attributes:
         row_factory: makes the rows of new cursors, one of `psycopg.rows` for example.
-        lock: held while a task uses the connection.
-        blocks: the transaction blocks that are open, the innermost last.
     """
 
     def __init__(self, pgconn: pq.abc.PGconn, row_factory: RowFactory[Row] = cast(Any, tuple_row)) -> None:  # noqa: B008
         super().__init__(pgconn)
         self.row_factory = row_factory
-        self.lock = ConnectionLock()
-        self.blocks: list[Transaction] = []
         self._own_cursor: Cursor[TupleRow] | None = None
         self._notice_handlers: list[Callable[[Diagnostic], None]] = []
-        self._notify_handlers: list[Callable[[Notify], None]] = []
 
     @classmethod
     async def connect(
@@ -244,10 +237,6 @@ class TrioConnection(Session, Generic[Row]):
         """A transaction block, or a savepoint inside one. See `Transaction` for cancellation behaviour."""
         return Transaction(self, savepoint_name, force_rollback)
 
-    def pipeline(self) -> Pipeline:
-        """A block whose statements are sent without waiting for answers."""
-        return self.pipeline_block or Pipeline(self)
-
     async def notifies(
         self, *, timeout: float | None = None, stop_after: int | None = None
     ) -> AsyncGenerator[Notify, None]:
@@ -260,7 +249,7 @@ class TrioConnection(Session, Generic[Row]):
                 self.require_open()
                 if (found := self.pgconn.notifies()) is not None:
                     received += 1
-                    yield _to_notify(found)
+                    yield to_notify(found)
                     await self._socket.take_turns()
                 elif not await self._wait_for_news(deadline):
                     return
@@ -273,20 +262,6 @@ class TrioConnection(Session, Generic[Row]):
     def remove_notice_handler(self, callback: Callable[[Diagnostic], None]) -> None:
         """Undo `add_notice_handler`."""
         self._notice_handlers.remove(callback)
-
-    def add_notify_handler(self, callback: Callable[[Notify], None]) -> None:
-        """Call `callback` with each notification that arrives with the answer to a statement."""
-        self._notify_handlers.append(callback)
-
-    def remove_notify_handler(self, callback: Callable[[Notify], None]) -> None:
-        """Undo `add_notify_handler`."""
-        self._notify_handlers.remove(callback)
-
-    def hand_out_notifications(self) -> None:
-        """Pass received notifications to the handlers. With no handlers, they stay queued for `notifies`."""
-        while self._notify_handlers and (found := self.pgconn.notifies()) is not None:
-            for callback in self._notify_handlers:
-                callback(_to_notify(found))
 
     def forget_listeners(self) -> None:
         """Drop the handlers and any unread notifications."""
@@ -322,7 +297,3 @@ class TrioConnection(Session, Generic[Row]):
             if self.pgconn.transaction_status != _IDLE:
                 raise psycopg.ProgrammingError(f"{', '.join(changes)} cannot be changed within a transaction")
             self.mode = replace(self.mode, **changes)
-
-
-def _to_notify(found: pq.PGnotify) -> Notify:
-    return Notify(found.relname.decode(), found.extra.decode(), found.be_pid)

@@ -2,22 +2,20 @@
 
 from collections.abc import AsyncIterator, Sequence
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Final, Self, cast
+from typing import Any, Final, Protocol, Self, cast
 
 import psycopg
 import trio
 from psycopg import pq
 from psycopg.abc import Buffer, Params, Query
-from psycopg.adapt import Transformer
+from psycopg.adapt import AdaptersMap, Transformer
 from psycopg.copy import AsyncLibpqWriter, AsyncWriter
 
 from host.services.postgres.copy_format import BinaryFormat, TextFormat
 from host.services.postgres.exchange import PGresult, ResponseTimeout, check
 from host.services.postgres.queries import Statement, with_literals
+from host.services.postgres.session import Session
 from host.services.postgres.session_needs import session_need
-
-if TYPE_CHECKING:
-    from host.services.postgres.cursor import Cursor
 
 ROWS_BYTES_MAX: Final = 32 * 1024
 """Rows are gathered up to this size, then sent as one message."""
@@ -32,12 +30,21 @@ _ACTIVE = pq.TransactionStatus.ACTIVE
 _COPY_IN, _COPY_OUT = pq.ExecStatus.COPY_IN, pq.ExecStatus.COPY_OUT
 
 
+class _Cursor(Protocol):
+    """The cursor that starts a COPY and receives its result."""
+
+    connection: Session
+
+    @property
+    def adapters(self) -> AdaptersMap: ...
+    def take(self, results: list[PGresult]) -> None: ...
+    def set_rowcount(self, count: int) -> None: ...
+
+
 class Copy:
     """A COPY under way, as a block. Left by an error or a cancellation, nothing was copied in."""
 
-    def __init__(
-        self, cursor: "Cursor[Any]", statement: Query, params: Params | None, writer: AsyncWriter | None
-    ) -> None:
+    def __init__(self, cursor: _Cursor, statement: Query, params: Params | None, writer: AsyncWriter | None) -> None:
         if isinstance(writer, AsyncLibpqWriter):
             if type(writer) is not AsyncLibpqWriter:
                 raise psycopg.NotSupportedError(

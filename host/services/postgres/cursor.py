@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable
 from types import SimpleNamespace, TracebackType
-from typing import TYPE_CHECKING, Any, Generic, Self
+from typing import Any, Generic, Self
 
 import psycopg
 from psycopg import pq
@@ -15,10 +15,8 @@ from host.services.postgres.adaptation import Adaptation
 from host.services.postgres.copying import Copy
 from host.services.postgres.exchange import PGresult, check, row_count
 from host.services.postgres.queries import Statement, to_statement
+from host.services.postgres.session import Session
 from host.services.postgres.session_needs import session_need
-
-if TYPE_CHECKING:
-    from host.services.postgres.connection import TrioConnection
 
 RowFactory = Callable[[Any], RowMaker[Row]]
 """Makes, for a cursor with a result, the function that makes its rows: `psycopg.rows` has the usual ones."""
@@ -41,7 +39,7 @@ class Cursor(Generic[Row]):
     # The name by which psycopg's row factories ask for it.
     _encoding = "utf-8"
 
-    def __init__(self, connection: "TrioConnection[Any]", *, row_factory: RowFactory[Row]) -> None:
+    def __init__(self, connection: Session, *, row_factory: RowFactory[Row]) -> None:
         self.connection = connection
         self.arraysize = 1
         self.format = _TEXT

@@ -1,6 +1,6 @@
 """Cursors on the server: a result that is larger than memory, fetched in parts."""
 
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import Final, Self
 
 import psycopg
 from psycopg import pq, sql
@@ -10,10 +10,8 @@ from psycopg.rows import Row
 from host.services.postgres.cursor import Cursor, RowFactory
 from host.services.postgres.exchange import PGresult
 from host.services.postgres.queries import Statement
+from host.services.postgres.session import Session
 from host.services.postgres.session_needs import HELD_CURSOR
-
-if TYPE_CHECKING:
-    from host.services.postgres.connection import TrioConnection
 
 ROWS_PER_FETCH: Final = 100
 """How many rows iteration fetches at once, unless `itersize` says."""
@@ -27,7 +25,7 @@ class ServerCursor(Cursor[Row]):
 
     def __init__(
         self,
-        connection: "TrioConnection[Any]",
+        connection: Session,
         name: str,
         *,
         row_factory: RowFactory[Row],

@@ -1,10 +1,13 @@
-"""Runs statements for a connection's holder, in transactions and pipelines; prepares repeated ones."""
+"""Runs statements on one connection, one by one or in a pipeline, and prepares those that repeat."""
 
-from typing import TYPE_CHECKING
+from collections import deque
+from collections.abc import Callable
+from types import TracebackType
+from typing import Self
 
 import psycopg
 import trio
-from psycopg import pq
+from psycopg import Notify, pq
 from psycopg.abc import Params, Query
 
 from host.services.postgres.adaptation import Adaptation
@@ -12,10 +15,10 @@ from host.services.postgres.exchange import Exchange, PGresult, check
 from host.services.postgres.prepared import STALE, Key, PreparedStatements
 from host.services.postgres.queries import Statement, to_statement
 from host.services.postgres.session_needs import Need, SessionNeeded, Span, session_need
+from host.services.postgres.sockets import ConnectionLock
 from host.services.postgres.transaction_mode import TransactionMode
 
-if TYPE_CHECKING:
-    from host.services.postgres.pipeline import Pipeline
+Receiver = Callable[[list[PGresult]], None]
 
 _OK = pq.ConnStatus.OK
 _IDLE = pq.TransactionStatus.IDLE
@@ -26,12 +29,16 @@ _COMMAND_OK, _TUPLES_OK = pq.ExecStatus.COMMAND_OK, pq.ExecStatus.TUPLES_OK
 
 
 class Session(Exchange):
-    """Building blocks for connection and cursor methods, which call them with the connection's lock held.
+    """The part of a connection that cursors, transaction blocks and COPY use. They call it with `lock` held.
+
+    `TrioConnection` adds psycopg's methods, which create these objects. So they need not import it.
 
     Attributes:
+        lock: held while a task uses the connection.
+        blocks: the transaction blocks that are open, the innermost last.
         mode: how transactions begin.
         adaptation: how values are converted.
-        prepared: the books on prepared statements.
+        prepared: the statements that the server has prepared.
         pipeline_block: the pipeline that the connection is in.
         is_shared: a pooler gives the server connection to other clients between two transactions.
         is_lent_for_transaction: the borrower gives the connection back when its transaction ends.
@@ -46,10 +53,31 @@ class Session(Exchange):
 
     def __init__(self, pgconn: pq.abc.PGconn) -> None:
         super().__init__(pgconn)
+        self.lock = ConnectionLock()
+        self.blocks: list[object] = []
         self.mode = TransactionMode()
         self.adaptation = Adaptation(pgconn)
         self.prepared = PreparedStatements()
         self.pipeline_block: Pipeline | None = None
+        self._notify_handlers: list[Callable[[Notify], None]] = []
+
+    def pipeline(self) -> "Pipeline":
+        """A block whose statements are sent without waiting for answers."""
+        return self.pipeline_block or Pipeline(self)
+
+    def add_notify_handler(self, callback: Callable[[Notify], None]) -> None:
+        """Call `callback` with each notification that arrives with the answer to a statement."""
+        self._notify_handlers.append(callback)
+
+    def remove_notify_handler(self, callback: Callable[[Notify], None]) -> None:
+        """Undo `add_notify_handler`."""
+        self._notify_handlers.remove(callback)
+
+    def hand_out_notifications(self) -> None:
+        """Pass received notifications to the handlers. With no handlers, they stay queued for `notifies`."""
+        while self._notify_handlers and (found := self.pgconn.notifies()) is not None:
+            for callback in self._notify_handlers:
+                callback(to_notify(found))
 
     def require_open(self) -> None:
         """Raise `psycopg.OperationalError` if the connection is closed."""
@@ -242,3 +270,172 @@ class Session(Exchange):
             else:
                 self.pgconn.send_query(b"DEALLOCATE " + name)
             check(await self.receive(self.next_results))
+
+
+class Pipeline:
+    """A block in which the connection is in pipeline mode. Blocks within it are a part of it.
+
+    A cursor gets its result when one asks for it, at `sync()`, or at the end of the block. The first error is raised
+    there, too; what was sent after the statement that failed is not carried out.
+    """
+
+    def __init__(self, connection: Session) -> None:
+        self.connection = connection
+        self._level = 0
+        # The receivers of the next results, in order. None stands for a result that nobody reads.
+        self._due: deque[Receiver | None] = deque()
+        # After an error the server ignores everything up to the next Sync.
+        self._is_synced = True
+
+    @property
+    def status(self) -> pq.PipelineStatus:
+        """The pipeline's status in libpq."""
+        return pq.PipelineStatus(self.connection.pgconn.pipeline_status)
+
+    async def __aenter__(self) -> Self:
+        async with self.connection.lock:
+            await self.enter()
+        return self
+
+    async def __aexit__(
+        self, exc_type: type[BaseException] | None, exc: BaseException | None, tb: TracebackType | None
+    ) -> None:
+        async with self.connection.lock:
+            await self.leave(exc)
+
+    async def sync(self) -> None:
+        """Wait for the answers to all that was sent.
+
+        Raises:
+            psycopg.Error: a statement failed.
+        """
+        async with self.connection.lock:
+            await self.settle_all()
+
+    async def enter(self) -> None:
+        """Enter pipeline mode, or a nested block. This method and the following ones need the connection's lock."""
+        connection = self.connection
+        connection.require_open()
+        if self._level == 0:
+            if connection.has_streamed:
+                # Any statement outside a pipeline ends libpq's single-row mode, but a pipeline's first one inherits it.
+                await connection.command(b"")
+                connection.has_streamed = False
+            connection.pgconn.enter_pipeline_mode()
+            connection.pipeline_block = self
+        self._level += 1
+
+    async def leave(self, exc: BaseException | None) -> None:
+        """Wait for pending results, and exit pipeline mode at the outermost level."""
+        connection = self.connection
+        self._level -= 1
+        try:
+            if not isinstance(exc, trio.Cancelled):
+                await self.settle_all()
+        except psycopg.Error:
+            if exc is None:
+                raise
+        finally:
+            await self.drop()
+            if self._level == 0:
+                connection.pipeline_block = None
+                if not connection.closed:
+                    try:
+                        connection.pgconn.exit_pipeline_mode()
+                    except psycopg.Error:
+                        # Pipelines do not support COPY. After one, only closing the connection ends the pipeline.
+                        connection.shut()
+
+    async def drop(self) -> None:
+        """Cancel pending statements and discard their results, shielded. Close the connection if no reply."""
+        if (self._due or not self._is_synced) and not self.connection.closed:
+            self._send_sync()
+            await self.connection.clean_up(self._skip_all)
+
+    async def send(self, receiver: Receiver | None, statement: Statement, *, prepare: bool, binary: bool) -> None:
+        """Send a statement; `receiver` is called with its results."""
+        connection = self.connection
+        pgconn, prepared = connection.pgconn, connection.prepared
+        key = (statement.text, statement.types)
+        name = prepared.find(key) if prepare else None
+        if prepare and name is None and prepared.is_due(key):
+            name = prepared.add(key)
+            pgconn.send_prepare(name, prepared.text_of(key), param_types=statement.types)
+            self._due.append(None)
+        result_format = pq.Format.BINARY if binary else pq.Format.TEXT
+        if name is not None:
+            pgconn.send_query_prepared(
+                name, statement.values, param_formats=statement.formats, result_format=result_format
+            )
+        else:
+            pgconn.send_query_params(
+                statement.text,
+                statement.values,
+                param_types=statement.types,
+                param_formats=statement.formats,
+                result_format=result_format,
+            )
+        self._due.append(receiver)
+        self._is_synced = False
+        await connection.send_all()
+
+    async def deliver(self, receiver: Receiver) -> None:
+        """Wait for the results that are due to one receiver.
+
+        Raises:
+            psycopg.Error: its statement failed, or one before it.
+        """
+        if receiver in self._due:
+            self.connection.pgconn.send_flush_request()
+            await self._receive_until(receiver)
+
+    async def settle_all(self) -> None:
+        """Wait for the answers to all that was sent."""
+        if self._due or not self._is_synced:
+            self._send_sync()
+            await self._receive_until(None)
+
+    async def _receive_until(self, last: Receiver | None) -> None:
+        """Hand out results up to those for `last`, or all; then raise the first error."""
+        failed: psycopg.Error | None = None
+        while self._due:
+            # `receive` reads these results to the end even if it is interrupted.
+            receiver = self._due.popleft()
+            results = await self.connection.receive(self.connection.next_results)
+            try:
+                self._hand_out(receiver, results)
+            except psycopg.Error as error:
+                failed = failed or error
+            if last is not None and receiver == last:
+                break
+        if failed is not None:
+            raise failed
+
+    def _hand_out(self, receiver: Receiver | None, results: list[PGresult]) -> None:
+        connection = self.connection
+        try:
+            check(results)
+        except psycopg.Error as error:
+            connection.prepared.note_refusal(error.sqlstate)
+            # The server has skipped the statements that were to be prepared after this one.
+            connection.prepared.clear()
+            raise
+        connection.note(results)
+        if receiver is not None:
+            receiver(results)
+
+    def _send_sync(self) -> None:
+        self.connection.pgconn.pipeline_sync()
+        self._is_synced = True
+        self._due.append(None)
+
+    async def _skip_all(self, found: list[PGresult]) -> None:
+        """Read and skip all pending results. A step for `clean_up`."""
+        while self._due:
+            await self.connection.next_results(found)
+            self._due.popleft()
+
+
+def to_notify(found: pq.PGnotify) -> Notify:
+    """Convert libpq's notification to psycopg's."""
+    return Notify(found.relname.decode(), found.extra.decode(), found.be_pid)

@@ -2,14 +2,13 @@
 
 from functools import partial
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Self, cast
+from typing import Any, Self, cast
 
 import psycopg
 import trio
 from psycopg import pq, sql
 
-if TYPE_CHECKING:
-    from host.services.postgres.connection import TrioConnection
+from host.services.postgres.session import Session
 
 _IDLE = pq.TransactionStatus.IDLE
 _INERROR = pq.TransactionStatus.INERROR
@@ -26,7 +25,7 @@ class Transaction:
 
     Status = psycopg.AsyncTransaction.Status
 
-    def __init__(self, connection: "TrioConnection[Any]", savepoint_name: str | None, force_rollback: bool) -> None:
+    def __init__(self, connection: Session, savepoint_name: str | None, force_rollback: bool) -> None:
         self.connection = connection
         self.savepoint_name = savepoint_name
         self.force_rollback = force_rollback
