@@ -1,14 +1,9 @@
-"""Private real servers as children of the host: `postgres = "embedded"` and `redis = "embedded"`.
+"""Real Postgres and Redis servers as child processes of the host, for the setting `"embedded"`.
 
-    run_embedded_postgres, run_embedded_redis   start one and keep it up, in a task
-    Endpoint                                    where it is: URL, pid, version, restarts
-    python -m host.services.embedded            the same for a process without Trio (tests, benchmarks)
-
-A file each: `binaries` finds the programs, which `conda_forge` installs with `download`, `installing` says how to get
-one that is missing, `directories` decides where and as whom they run, `launch` and `child` run them, `leftovers` ends
-what an earlier host left, `wire` asks whether they answer, `supervise` restarts them. `redis` is one server;
-`postgres` is `postgres_server` on the folders of `cluster`, which `upgrade` and `sql_copy` move to a newer major
-version.
+`run_embedded_postgres` and `run_embedded_redis` each start a server in a task, and restart it when it dies. Its
+`Endpoint` has the URL, the process id and the version. Programs that are missing are installed from conda-forge, and a
+data folder of an older Postgres is upgraded. `python -m host.services.embedded` starts the servers for a program that
+does not use Trio. A server must not be reachable from other machines.
 """
 
 from host.services.embedded.directories import TakenByAnotherHost

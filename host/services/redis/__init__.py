@@ -1,4 +1,9 @@
-"""Redis as the host lends it: `client.Redis` and what its methods hand out."""
+"""Redis on Trio, for one server, Sentinel or a cluster.
+
+A plugin gets a `Redis`. Commands of all its tasks share one connection, and their replies are matched by order.
+Blocking commands and subscriptions get connections of their own. A command that may have reached the server must not be
+sent again silently: its caller gets `OutcomeUnknown`.
+"""
 
 from host.services.redis.client import Redis as Redis
 from host.services.redis.client import RedisStatistics as RedisStatistics

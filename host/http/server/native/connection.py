@@ -1,4 +1,7 @@
-"""The base of a connection: its socket, its request parser, refusals and the lingering close."""
+"""The part of a connection that answers and HTTP/2 use: its socket, its parser, refusals and the lingering close.
+
+`HttpConnection` adds the loop that creates these users. So they need not import it.
+"""
 
 import math
 import socket
