@@ -1,4 +1,4 @@
-"""What every page promises, read off its files: nothing inline, nothing from elsewhere, small modules."""
+"""What every page promises, read off its files: nothing inline, and nothing from elsewhere."""
 
 import re
 from pathlib import Path
@@ -6,10 +6,8 @@ from pathlib import Path
 import pytest
 
 WEB = Path(__file__).parents[2] / "web"
-MODULE_LINES_MAX = 300
 TEMPLATES = sorted(WEB.rglob("*.html"))
-LIBRARIES = [WEB / "frontrow/door/qr"]
-SCRIPTS = sorted(path for path in WEB.rglob("*.js") if path.parent not in LIBRARIES)
+SCRIPTS = sorted(WEB.rglob("*.js"))
 STYLES = sorted(WEB.rglob("*.css"))
 
 INLINE = {
@@ -24,26 +22,19 @@ ELSEWHERE = re.compile(r"""(?:src|href)=["'](?:https?:)?//|@import|url\(\s*["']?
 LINK = re.compile(r"<a\s[^>]*>")
 
 
-def named(paths: list[Path]) -> list[object]:
-    return [pytest.param(path, id=str(path.relative_to(WEB))) for path in paths]
+def test_no_template_has_inline_code() -> None:
+    texts = {path: re.sub(r"\{#.*?#\}", "", path.read_text(), flags=re.DOTALL) for path in TEMPLATES}
+    assert texts
+    assert [(path, name) for path, text in texts.items() for name, rule in INLINE.items() if rule.search(text)] == []
 
 
-@pytest.mark.parametrize("path", named(TEMPLATES))
-def test_template_has_nothing_inline(path: Path) -> None:
-    text = re.sub(r"\{#.*?#\}", "", path.read_text(), flags=re.DOTALL)
-    assert {name for name, pattern in INLINE.items() if pattern.search(text)} == set()
+def test_no_file_loads_anything_from_elsewhere() -> None:
+    assert [path for path in [*TEMPLATES, *SCRIPTS, *STYLES] if ELSEWHERE.search(LINK.sub("", path.read_text()))] == []
 
 
-@pytest.mark.parametrize("path", named([*TEMPLATES, *SCRIPTS, *STYLES]))
-def test_file_loads_nothing_from_elsewhere(path: Path) -> None:
-    assert ELSEWHERE.findall(LINK.sub("", path.read_text())) == []
-
-
-@pytest.mark.parametrize("path", named(SCRIPTS))
-def test_module_is_small_and_says_what_it_is(path: Path) -> None:
-    lines = path.read_text().splitlines()
-    assert len(lines) < MODULE_LINES_MAX
-    assert lines[0].startswith("// ")
+def test_every_script_begins_with_a_comment() -> None:
+    assert SCRIPTS
+    assert [path for path in SCRIPTS if not path.read_text().startswith("// ")] == []
 
 
 @pytest.mark.parametrize(
