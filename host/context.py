@@ -34,6 +34,38 @@ class Lent:
     http_transport: "TrioTransport | None" = None
 
 
+MetricValues = Mapping[str, float] | Mapping[tuple[str, ...], float] | Mapping[str | tuple[str, ...], float]
+"""Values by the metric's name. For a metric with labels, the key is the name followed by the labels' values."""
+
+
+class Metrics(dict[str, Any]):
+    """The Prometheus objects of one run of a plugin, by the names that `quartet_metrics` declared."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._readers: list[Callable[[], MetricValues]] = []
+        self._totals: dict[str | tuple[str, ...], float] = {}
+
+    def read_at_scrape(self, read: Callable[[], MetricValues]) -> None:
+        """Call `read` at each scrape for the current values of gauges and the totals of counters.
+
+        The plugin's hot path then only adds to its own integers. If a total falls, its counter stays where it is and
+        follows the later increases.
+        """
+        self._readers.append(read)
+
+    def refresh(self) -> None:
+        """Update the metrics from their readers. The host calls this at each scrape."""
+        for read in self._readers:
+            for key, value in read().items():
+                metric = self[key] if isinstance(key, str) else self[key[0]].labels(*key[1:])
+                if hasattr(metric, "set"):
+                    metric.set(value)
+                else:
+                    metric.inc(max(0, value - self._totals.get(key, 0)))
+                    self._totals[key] = value
+
+
 def _no_host_beside(**options: Any) -> NoReturn:
     raise HostError("only a command asks the host from outside")
 
@@ -59,7 +91,7 @@ class PluginContext:
     name: str
     config: Any
     log: "structlog.stdlib.BoundLogger"
-    metrics: Mapping[str, Any]
+    metrics: Metrics
     data_dir: Path
     threads: trio.CapacityLimiter
     draining: trio.Event

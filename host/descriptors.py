@@ -8,7 +8,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from pydantic import BaseModel
 
@@ -63,12 +63,16 @@ class PluginInfo:
     starts_without_postgres: Callable[[Any], bool] | None = None
 
 
+AnyFunction = TypeVar("AnyFunction", bound=Callable[..., Any])
 Answer = str | type[BaseModel] | tuple[str, type[BaseModel]]
 
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One operation of a mount for `/openapi.json` and `quartet routes`.
+    """One route of a mount, as `/openapi.json` and `quartet routes` describe it.
+
+    As a decorator, it declares the route of a handler. `Router.include` then registers the handler, and
+    `operations_of` returns the description. A handler can have several.
 
     `path` is complete (`/api/frontrow/holds/{token}`); `responses` maps a status code to a description, to a model of
     its body, or to both; `request` is the model of the JSON body. `admin` says that it is for administrators. Statuses
@@ -82,6 +86,16 @@ class Operation:
     responses: Mapping[int, Answer] = field(default_factory=dict)
     parameters: tuple[Mapping[str, Any], ...] = ()
     admin: bool = False
+
+    def __call__(self, handler: AnyFunction) -> AnyFunction:
+        """Declare that the function or method handles this operation, and return it."""
+        handler.__dict__["quartet_operations"] = (self, *self.declared_on(handler))
+        return handler
+
+    @staticmethod
+    def declared_on(handler: object) -> "tuple[Operation, ...]":
+        """The operations that decorate a handler, from the top down. Any other object has none."""
+        return getattr(handler, "quartet_operations", ())
 
 
 @dataclass(frozen=True, slots=True)

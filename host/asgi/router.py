@@ -1,10 +1,12 @@
-"""Routes inside one app: method and path template to handler.
+"""Maps the method and path of a request to its handler, and reads the routes that handlers declare.
 
-A literal segment wins over a parameter; among routes, the order of their adding does not matter.
+A literal segment wins over a parameter. The order in which routes are added does not matter.
 """
 
-from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import replace
+from inspect import isroutine
+from typing import Any, TypeVar
 from urllib.parse import unquote
 
 from host.asgi.answers import Response, empty_response, problem_from, problem_response, send_problem
@@ -12,9 +14,45 @@ from host.asgi.body import ClientDisconnected
 from host.asgi.request import Request
 from host.base.asgi_types import Message, Receive, Scope, Send
 from host.base.errors import HttpProblem
+from host.descriptors import Operation
 
 Handler = Callable[[Request], Awaitable[Response | None]]
 AnyHandler = TypeVar("AnyHandler", bound=Handler)
+
+
+def routes_of(*sources: object, prefix: str = "") -> list[tuple[Operation, Any]]:
+    """Each operation that the sources declare, with its handler, in the order of definition.
+
+    A source is a handler, or an object or class whose methods are handlers. A method that overrides a handler keeps
+    its routes unless it declares others. `prefix` is put before each path.
+
+    Raises:
+        ValueError: a source declares no route.
+    """
+    routes = []
+    for source in sources:
+        declared = [(source, Operation.declared_on(source))] if isroutine(source) else _methods_of(source)
+        found = [(replace(each, path=prefix + each.path), handler) for handler, own in declared for each in own]
+        if not found:
+            raise ValueError(f"{source!r} declares no route: decorate its handlers with Operation(…)")
+        routes += found
+    return routes
+
+
+def operations_of(
+    *sources: object, prefix: str = "", below: str = "", without: Iterable[str] = ()
+) -> tuple[Operation, ...]:
+    """The operations of `routes_of`, for a `Mount`. A class is enough, so its object need not exist yet.
+
+    Where several mounts share the sources, `below` keeps only the operations at and below one path, and `without`
+    leaves out those at and below other paths.
+    """
+    left_out = tuple(f"{path}/" for path in without)
+    return tuple(
+        operation
+        for operation, _ in routes_of(*sources, prefix=prefix)
+        if f"{operation.path}/".startswith(f"{below}/") and not f"{operation.path}/".startswith(left_out)
+    )
 
 
 class Router:
@@ -24,11 +62,20 @@ class Router:
     that follows. GET handlers serve HEAD too, OPTIONS is answered, an unknown path is 404 and a wrong method 405 with
     Allow, all as problem+json. What `problem_from` knows is answered; any other exception passes on to the host. A
     handler returns a `Response`, or None when it sent its answer by `request.send`.
+
+    `Router(*sources)` starts with the routes that the sources declare, as `include` adds them.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *sources: object) -> None:
         self._root = _Node()
         self._static: dict[str, dict[str, Handler]] = {}
+        self.include(*sources)
+
+    def include(self, *sources: object, prefix: str = "") -> None:
+        """Add the routes that functions, or the methods of objects, declare with `Operation`."""
+        assert not any(isinstance(source, type) for source in sources), "a router needs objects, not their classes"
+        for operation, handler in routes_of(*sources, prefix=prefix):
+            self.add(operation.method, operation.path, handler)
 
     def add(self, method: str, template: str, handler: Handler) -> None:
         """Add a route. Raises ValueError when the template is malformed or the route is taken."""
@@ -129,6 +176,17 @@ class Router:
             return
         # A close before the accept is a refused handshake (ASGI websocket spec).
         await send({"type": "websocket.close", "code": 1000})
+
+
+def _methods_of(source: object) -> list[tuple[Any, tuple[Operation, ...]]]:
+    """The methods of an object or class that declare routes, each with its operations."""
+    declared = {
+        name: operations
+        for base in reversed((source if isinstance(source, type) else type(source)).__mro__)
+        for name, member in vars(base).items()
+        if (operations := Operation.declared_on(member) or Operation.declared_on(getattr(member, "__func__", None)))
+    }
+    return [(getattr(source, name), operations) for name, operations in declared.items()]
 
 
 def _without_handler(method: str, path: str, methods: frozenset[str]) -> Response:

@@ -34,14 +34,21 @@ class PluginError(HostError):
         self.hint = hint
 
 
-class ServiceUnavailable(HostError):
+class ServiceError(HostError):
+    """A call to a service (Postgres, Redis, another plugin) got no answer.
+
+    Catch it where it does not matter whether the call had an effect. Raise only its two subclasses, which tell.
+    """
+
+
+class ServiceUnavailable(ServiceError):
     """A service that the host lends (Postgres, Redis) cannot be reached, or cannot do it now: nothing was done.
 
     Try again later.
     """
 
 
-class OutcomeUnknown(HostError):
+class OutcomeUnknown(ServiceError):
     """The connection was lost after the request was sent: it may have been carried out, or not.
 
     Never report this as a failure: ask the service what became of it, or answer "unknown".

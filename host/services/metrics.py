@@ -5,9 +5,8 @@ timeseries", and that those of a stopped one vanish from `/metrics`. A plugin's 
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import accumulate
-from typing import Any
 
 import structlog
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
@@ -16,6 +15,7 @@ from prometheus_client.exposition import generate_latest
 from prometheus_client.registry import Collector
 
 from host.base.crashes import crash_in, first_line
+from host.context import Metrics
 from host.descriptors import Metric
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.metrics")
@@ -51,14 +51,26 @@ class CountedHistogram(Collector):
         yield family
 
 
-def plugin_metrics(plugin: str, metrics: Iterable[Metric]) -> tuple[CollectorRegistry, Mapping[str, Any]]:
+class _Refresh(Collector):
+    """Runs a plugin's readers. It is the first collector of its registry, so the others show the new values."""
+
+    def __init__(self, metrics: Metrics) -> None:
+        self._metrics = metrics
+
+    def collect(self) -> tuple[()]:
+        self._metrics.refresh()
+        return ()
+
+
+def plugin_metrics(plugin: str, metrics: Iterable[Metric]) -> tuple[CollectorRegistry, Metrics]:
     """Make the Prometheus objects of a plugin's metrics, by the names it declared.
 
     Raises:
         ValueError: a name is not snake case or is declared twice.
     """
     registry = CollectorRegistry(auto_describe=True)
-    made: dict[str, Any] = {}
+    made = Metrics()
+    registry.register(_Refresh(made))
     for metric in metrics:
         if not _NAME.fullmatch(metric.name):
             raise ValueError(f"metric name {metric.name!r} is not lower snake case")
