@@ -25,7 +25,7 @@ from host.api import (
 )
 from plugins.liveboard import commands
 from plugins.liveboard.api import admin_routes, fault_routes, owner_routes, room_routes
-from plugins.liveboard.api.pages import pages
+from plugins.liveboard.api.pages import pages as board_pages
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.service import Liveboard
 from plugins.liveboard.settings import Settings
@@ -99,7 +99,7 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
         request_timeout_s=PROOF_TIMEOUT_S,
         websocket=WebSocketPolicy(high_water_bytes=settings.send_bytes_max),
     )
-    yield from pages(settings)
+    yield from board_pages(settings)
 
 
 @hookimpl

@@ -33,6 +33,7 @@ from plugins.liveboard.rooms.registry import DOWN, NoRoom, RoomEnded, Rooms, Roo
 from plugins.liveboard.rooms.room import CLOSE_BASE, Room
 from plugins.liveboard.storage.committer import Offered, disk_bytes
 from plugins.liveboard.storage.quotas import Full
+from plugins.liveboard.storage.usage import OPERATION_ROW_BYTES
 
 SUBPROTOCOL: Final = "liveboard.v1"
 BYE_S: Final = 5.0
@@ -327,44 +328,47 @@ class Session:
                 continue
             may_change = None if self._may_change_others or receipt is not None else self._author.may_change
             offered.append(Offered(entry, self._known, self._refused, may_change))
-        try:
-            await self._author.look_up(each.entry.operation for each in offered if each.may_change)
-        except DOWN:
-            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
+        if not self._may_change_others:
+            try:
+                await self._author.look_up(each.entry.operation for each in offered if each.may_change)
+            except DOWN:
+                raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         wait_s = self._operations.take(len(operations), trio.current_time())
         await self.room.committer.offer(await self._with_space(offered, is_restore=is_restore))
         if wait_s:
             await trio.sleep(wait_s)
 
     async def _with_space(self, offered: list[Offered], *, is_restore: bool) -> list[Offered]:
-        """Those that have space in memory and on disk. The client keeps the others, and offers them again."""
+        """Return the operations that have space in memory and on disk. The client offers the others again later."""
         saved = self.room.log.board.versions
         fresh: list[Offered] = []
         old: list[Offered] = []
+        size = 0
         for each in offered:
-            (fresh if each.entry.operation.seq > saved.get(each.entry.operation.site, 0) else old).append(each)
+            operation = each.entry.operation
+            if operation.seq <= saved.get(operation.site, 0):
+                old.append(each)
+                continue
+            fresh.append(each)
+            size += len(each.entry.data)
+            if not is_restore:
+                each.known, each.refused = self._refund_known, self._refund_refused
         if not fresh:
             return offered
-        site, seq = fresh[0].entry.operation.id
-        first, full = self._postponed.get(site, (seq, Full.MEMORY))
-        # What the server once acknowledged is taken back even when the disk limit is reached.
-        why = full if saved.get(site, 0) < first < seq else await self._take_space(fresh, counts=not is_restore)
-        if why is None:
+        site, seq = fresh[0].entry.operation.site, fresh[0].entry.operation.seq
+        first, full = self._postponed.get(site, (seq, None))
+        if not saved.get(site, 0) < first < seq:
+            full = None if self.rooms.memory.grow(len(fresh), size, self._visitor) else Full.MEMORY
+            # The server takes back what it once acknowledged, even when the disk limit is reached.
+            if full is None and not is_restore:
+                full = await self._storage.take(self.room.row, self._visitor, size + len(fresh) * OPERATION_ROW_BYTES)
+        if full is None:
             self._postponed.pop(site, None)
             return offered
-        self._postponed[site] = (min(first, seq), why)
+        self._postponed[site] = (min(first, seq), full)
         for each in fresh:
-            self._refused(each.entry, Refused(Refusal.RATE, int(why)))
+            self._refused(each.entry, Refused(Refusal.RATE, int(full)))
         return old
-
-    async def _take_space(self, fresh: list[Offered], *, counts: bool) -> Full | None:
-        if not self.rooms.memory.grow(len(fresh), sum(len(each.entry.data) for each in fresh), self._visitor):
-            return Full.MEMORY
-        if not counts:
-            return None
-        for each in fresh:
-            each.known, each.refused = self._refund_known, self._refund_refused
-        return await self._storage.take(self.room.row, self._visitor, sum(disk_bytes(each.entry) for each in fresh))
 
     def _refund_known(self, entry: Entry) -> None:
         self._storage.refund(self.room.row, self._visitor, disk_bytes(entry))

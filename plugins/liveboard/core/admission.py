@@ -4,7 +4,6 @@ The server and the simulation both use these rules. They never rewrite an operat
 would make replicas differ.
 """
 
-from collections import ChainMap
 from collections.abc import Callable, Set
 from dataclasses import dataclass
 from typing import Final, Protocol
@@ -59,7 +58,7 @@ class Draft:
         self._new: dict[o.OpId, Entry] = {}
         self.bytes = board_bytes
         self.lamport_max = board.lamport_max
-        self.versions: ChainMap[bytes, int] = ChainMap({}, board.versions)
+        self.versions = dict(board.versions)
         self.entries: list[Entry] = []
 
     def __len__(self) -> int:
@@ -68,8 +67,7 @@ class Draft:
     @property
     def sites(self) -> int:
         """How many sites have written."""
-        new, old = self.versions.maps
-        return len(old) + sum(site not in old for site in new)
+        return len(self.versions)
 
     def get(self, id: o.OpId) -> Entry | None:
         return self._new.get(id) or self._board.get(id)

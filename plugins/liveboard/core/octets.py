@@ -74,6 +74,10 @@ class Reader:
 
     def varint(self, low: int = 0, high: int = INTEGER_MAX, name: str = "a number") -> int:
         start = self.at
+        # Most numbers have one byte.
+        if start < self.end and (value := self.data[start]) < 0x80 and low <= value <= high:
+            self.at += 1
+            return value
         value = shift = 0
         while True:
             byte = self.byte()

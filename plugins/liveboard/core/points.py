@@ -81,4 +81,4 @@ def _read_signed_run(reader: Reader, count: int) -> list[int]:
 
 def _second_sums(changes: list[int]) -> list[int]:
     """The places of which `changes` are: the first itself, then its first difference, then changes of that."""
-    return list(accumulate(changes[:1] + list(accumulate(changes[1:]))))
+    return list(accumulate(accumulate(changes[1:]), initial=changes[0]))

@@ -160,7 +160,8 @@ class Committer:
         for offered in batch:
             await self.slices.take()
             entry = offered.entry
-            known = draft.get(entry.operation.id)
+            operation = entry.operation
+            known = draft.get(operation.id) if operation.seq <= draft.versions.get(operation.site, 0) else None
             if known is not None and known.leaf == entry.leaf:
                 answers.append(partial(self._known, offered))
                 continue

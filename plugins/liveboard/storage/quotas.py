@@ -93,12 +93,12 @@ class Storage:
         for account in accounts:
             if account.bytes + size > account.limit:
                 return account.full
-        self._count(row, visitor, size)
+        self._count(accounts, row, visitor, size)
         return None
 
     def refund(self, row: RoomRow, visitor: str, size: int) -> None:
         """Bytes that `take` counted were not stored."""
-        self._count(row, visitor, -size)
+        self._count(self._accounts(row, visitor), row, visitor, -size)
 
     async def save(self) -> None:
         """Write the visitors' new amounts to the database, if it answers."""
@@ -106,8 +106,8 @@ class Storage:
             with trio.move_on_after(MEASURE_S_MAX, shield=True), suppress(ServiceUnavailable, OutcomeUnknown):
                 await self._save()
 
-    def _count(self, row: RoomRow, visitor: str, size: int) -> None:
-        for account in self._accounts(row, visitor):
+    def _count(self, accounts: list[_Account], row: RoomRow, visitor: str, size: int) -> None:
+        for account in accounts:
             account.bytes += size
             account.grown += size
         if visitor:

@@ -206,10 +206,10 @@ class Store:
 
         Raises:
             ServiceUnavailable: nothing was saved.
-            OutcomeUnknown: they may have been saved. Whoever asks for the revisions after `rev` learns it, or, while
-            the
-                statement is still under way, waits in the next `append` for the lock of the room's row.
+            OutcomeUnknown: they may have been saved. Read the revisions after `rev` to find out. If the statement is
+                still running, the next `append` waits for its lock on the room's row.
         """
+        # The arrays are binary, because as text each element would be written in hex, escaped and parsed again.
         saved = await self._postgres.fetch_value(
             """WITH room AS (
                    UPDATE liveboard.rooms SET rev = rev + %(count)s, bytes = bytes + %(bytes)s, used_at = now()
@@ -217,7 +217,7 @@ class Store:
                ), saved AS (
                    INSERT INTO liveboard.operations (room, rev, site, seq, data)
                    SELECT room.id, %(rev)s + o.at, o.site, o.seq, o.data
-                   FROM room, unnest(%(sites)s::bytea[], %(seqs)s::bigint[], %(datas)s::bytea[])
+                   FROM room, unnest(%(sites)b::bytea[], %(seqs)b::bigint[], %(datas)b::bytea[])
                        WITH ORDINALITY AS o (site, seq, data, at)
                )
                SELECT count(*) FROM room""",
