@@ -4,8 +4,7 @@ import os
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -17,6 +16,7 @@ from benchmarks.machine import commit, machine, versions
 from benchmarks.running import execute, last_object
 from host.site.measurements import Benchmark, Machine, parse_measurements
 from tests.benchmarks.cases import ENTRY, measured, printed
+from tests.waiting import wait_until
 
 
 @pytest.fixture(autouse=True)
@@ -62,17 +62,10 @@ def test_what_a_benchmark_has_started_ends_with_it(tmp_path: Path) -> None:
         f"os.rename({str(pids)!r} + '.new', {str(pids)!r}); child.wait()"
     )
     process = subprocess.Popen([sys.executable, "-c", code], start_new_session=True, stderr=subprocess.DEVNULL)
-    until(pids.exists)
+    wait_until(pids.exists)
     running.end(process)
     assert process.returncode is not None
-    until(lambda: not _is_running(int(pids.read_text())))
-
-
-def until(is_so: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 60
-    while not is_so():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+    wait_until(lambda: not _is_running(int(pids.read_text())))
 
 
 def _is_running(pid: int) -> bool:

@@ -3,8 +3,7 @@
 import json
 import shutil
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -12,6 +11,7 @@ from typing import Any
 from websockets.sync.client import ClientConnection, connect
 
 from tests.needs import missing
+from tests.waiting import wait_until
 
 TIMEOUT_S = 90
 POLL_S = 0.05
@@ -22,13 +22,6 @@ PREFERENCES = {
     "network.proxy.type": 0,
     "dom.ipc.processPrelaunch.enabled": False,
 }
-
-
-def eventually(check: Callable[[], object], what: str) -> None:
-    deadline = time.monotonic() + TIMEOUT_S
-    while not check():
-        assert time.monotonic() < deadline, f"timed out: {what}"
-        time.sleep(POLL_S)
 
 
 class Firefox:
@@ -58,7 +51,7 @@ class Firefox:
         return answer["result"].get("value")
 
     def wait_for(self, selector: str) -> None:
-        eventually(lambda: self.evaluate(f"document.querySelector({selector!r}) !== null"), selector)
+        wait_until(lambda: self.evaluate(f"document.querySelector({selector!r}) !== null"), selector)
 
     def type(self, keys: str) -> None:
         self._perform("key", [{"type": kind, "value": key} for key in keys for kind in ("keyDown", "keyUp")])
@@ -85,7 +78,7 @@ def running_firefox(profile: Path) -> Iterator[Firefox]:
     address = profile / "WebDriverBiDiServer.json"
     with subprocess.Popen(command, env={"HOME": str(profile), "PATH": "/usr/bin:/bin"}) as process:
         try:
-            eventually(lambda: address.exists() and "}" in address.read_text(), "the start of Firefox")
+            wait_until(lambda: address.exists() and "}" in address.read_text(), "the start of Firefox")
             url = "ws://{ws_host}:{ws_port}/session".format(**json.loads(address.read_text()))
             with connect(url, proxy=None, max_size=None, open_timeout=TIMEOUT_S, ping_interval=None) as socket:
                 yield Firefox(socket)

@@ -3,8 +3,7 @@
 import json
 import os
 import signal
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack
 from typing import Any
 
@@ -13,6 +12,7 @@ import pytest
 
 from host.testing import HostProcess, host_process
 from tests.hardening import callers
+from tests.waiting import wait_until
 
 TOKEN = "an-admin-token-that-nobody-guesses"
 ADMIN = {"authorization": f"Bearer {TOKEN}"}
@@ -49,7 +49,7 @@ def workers(host: HostProcess) -> Iterator[Workers]:
         return found
 
     found: dict[int, int] = {}
-    eventually(lambda: len(pids()) == 2)
+    wait_until(lambda: len(pids()) == 2)
     limits = httpx.Limits(max_connections=1, keepalive_expiry=None)
     with ExitStack() as stack:
         clients = [
@@ -62,13 +62,6 @@ def workers(host: HostProcess) -> Iterator[Workers]:
             finally:
                 os.kill(other, signal.SIGCONT)
         yield clients
-
-
-def eventually(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
 
 
 def new_key(worker: httpx.Client, name: str, **limits: Any) -> dict[str, str]:
@@ -108,7 +101,7 @@ def test_files_batches_and_responses_belong_to_their_key(workers: Workers) -> No
     for page in ("/gateway", "/gateway/keys", "/gateway/requests", "/gateway/requests/1", "/api/gateway/stats"):
         assert "alice" not in other.get(page).text
 
-    eventually(lambda: other.get(f"/v1/batches/{batch}", headers=alice).json()["status"] == "completed")
+    wait_until(lambda: other.get(f"/v1/batches/{batch}", headers=alice).json()["status"] == "completed")
     errors = other.get(f"/v1/batches/{batch}", headers=alice).json()["error_file_id"]
     assert "model_not_allowed" in other.get(f"/v1/files/{errors}/content", headers=alice).text
 
@@ -124,9 +117,9 @@ def test_any_worker_cancels_a_background_response(workers: Workers) -> None:
     other.post("/api/gateway/simulated/simulated-c/fault", json=fault, headers=ADMIN).raise_for_status()
     body = {"model": "simulated-c/echo", "input": "Hi", "background": True}
     response = one.post("/v1/responses", json=body, headers=key).json()["id"]
-    eventually(lambda: open_requests() == 1)
+    wait_until(lambda: open_requests() == 1)
     assert other.post(f"/v1/responses/{response}/cancel", headers=key).json()["status"] == "cancelled"
-    eventually(lambda: open_requests() == 0)
+    wait_until(lambda: open_requests() == 0)
 
 
 def test_the_dashboard_and_the_cache_cover_all_workers(workers: Workers) -> None:
@@ -138,7 +131,7 @@ def test_the_dashboard_and_the_cache_cover_all_workers(workers: Workers) -> None
 
     before = one.get("/api/gateway/stats").json()["requests"]["total"]
     assert [ask(other)["x-quartet-cache"] for _ in range(2)] == ["miss", "hit"]
-    eventually(lambda: one.get("/api/gateway/stats").json()["requests"]["total"] == before + 2)
+    wait_until(lambda: one.get("/api/gateway/stats").json()["requests"]["total"] == before + 2)
     one.post("/api/gateway/cache/clear", json={}, headers=ADMIN).raise_for_status()
     assert ask(other)["x-quartet-cache"] == "miss"
     with one.stream("GET", "/api/gateway/events") as events:

@@ -6,8 +6,6 @@ import signal
 import socket
 import subprocess
 import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 import httpx
@@ -19,6 +17,7 @@ from host.cli import main
 from host.runtime.supervisor import PluginState
 from host.testing import HostProcess, RunningHost, host_process, running_host
 from tests.host.fake_plugins import install
+from tests.waiting import wait_until
 
 # Serves /api/NAME, streams on /api/NAME/stream, crashes and stalls on demand, and notes its configuration.
 PLUGIN = """
@@ -263,9 +262,9 @@ def test_a_second_signal_cancels_and_a_third_exits(installed: Path, tmp_path: Pa
     install(installed, "stubborn", STUBBORN)
     with host_process({"stubborn": {}}, data_dir=tmp_path) as host:
         host.signal(signal.SIGINT)
-        _until(lambda: any("draining" in line for line in host.output))
+        wait_until(lambda: any("draining" in line for line in host.output))
         host.signal(signal.SIGINT)
-        _until(lambda: any("cancelling everything" in line for line in host.output))
+        wait_until(lambda: any("cancelling everything" in line for line in host.output))
         assert host.process.poll() is None
         host.signal(signal.SIGINT)
         assert host.wait() == 130
@@ -278,15 +277,15 @@ def test_sighup_restarts_only_what_changed_and_a_bad_file_changes_nothing(instal
         since = _plugins(host)["beta"]["since_s"]
         config.write_text(good.replace("[plugins.alpha]", '[plugins.alpha]\ngreeting = "changed"'))
         host.signal(signal.SIGHUP)
-        _until(lambda: _greeting(host, "alpha") == "changed")
+        wait_until(lambda: _greeting(host, "alpha") == "changed")
         assert _plugins(host)["beta"]["since_s"] >= since
         config.write_text(config.read_text().replace("greeting", "greetin"))
         host.signal(signal.SIGHUP)
-        _until(lambda: any("is not used" in line for line in host.output))
+        wait_until(lambda: any("is not used" in line for line in host.output))
         assert _greeting(host, "alpha") == "changed"
         config.write_text(good.replace("[plugins.alpha]\nenabled = true", "[plugins.alpha]\nenabled = false"))
         host.signal(signal.SIGHUP)
-        _until(lambda: httpx.get(f"{host.url}/api/alpha").status_code == 404)
+        wait_until(lambda: httpx.get(f"{host.url}/api/alpha").status_code == 404)
         assert _greeting(host, "beta") == "hello"
         assert host.stop() == 0
 
@@ -301,11 +300,11 @@ def test_signals_are_heard_while_a_reload_waits_for_a_plugin_that_does_not_stop(
             text.replace("[plugins.stubborn]\nenabled = true", "[plugins.stubborn]\nenabled = false")
         )
         host.signal(signal.SIGHUP)
-        _until(lambda: _plugins(host)["stubborn"]["state"] == "stopping")
+        wait_until(lambda: _plugins(host)["stubborn"]["state"] == "stopping")
         host.signal(signal.SIGINT)
-        _until(lambda: any("draining" in line for line in host.output))
+        wait_until(lambda: any("draining" in line for line in host.output))
         host.signal(signal.SIGINT)
-        _until(lambda: any("cancelling everything" in line for line in host.output))
+        wait_until(lambda: any("cancelling everything" in line for line in host.output))
         host.signal(signal.SIGINT)
         assert host.wait() == 130
 
@@ -353,11 +352,3 @@ def _plugins(host: HostProcess) -> dict[str, dict[str, float]]:
 def _greeting(host: HostProcess, plugin: str) -> str | None:
     answer = httpx.get(f"{host.url}/api/{plugin}")
     return str(answer.json()["greeting"]) if answer.status_code == 200 else None
-
-
-def _until(holds: Callable[[], bool], timeout_s: float = 20.0) -> None:
-    """Ask again until it holds: what happens in another process cannot be awaited."""
-    deadline = time.monotonic() + timeout_s
-    while not holds():
-        assert time.monotonic() < deadline, "it did not come to be in time"
-        time.sleep(0.02)

@@ -11,11 +11,11 @@ import trio
 from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.needs import missing
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.small_venue import hold, open_house
 from tests.plugins.liveboard.conftest import Client
 from tests.servers.pgbouncer import pgbouncer, program
 from tests.servers.redis_cluster import redis_cluster
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 

@@ -30,7 +30,6 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.shared_redis import SharedRedis
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.outbox.test_outbox import WRITE
 from tests.plugins.gateway.keys.test_limits import ask, outcome, shared_host
 from tests.plugins.gateway.test_redis_away import says
@@ -38,6 +37,7 @@ from tests.plugins.liveboard.conftest import Client
 from tests.plugins.liveboard.open_rooms import open_host
 from tests.servers.redis_cluster import redis_cluster
 from tests.servers.redis_sentinel import redis_server
+from tests.waiting import eventually
 
 LOG = structlog.get_logger("test")
 STREAM = "frontrow:test:events"

@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import tarfile
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 import httpx
@@ -15,6 +14,7 @@ from host.testing import host_process
 from plugins.raft.process.local import local_group
 from tests.needs import needed
 from tests.released.reading import known_part, quartet
+from tests.waiting import wait_until
 
 FILES = Path(__file__).parent / "format_2"
 BOARDS = json.loads((FILES / "liveboard.json").read_bytes())
@@ -105,10 +105,3 @@ def ask(method: str, url: str, **options: object) -> dict:
 
     wait_until(is_answered)
     return answers[-1].raise_for_status().json()
-
-
-def wait_until(check: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + WAIT_S
-    while not check():
-        assert time.monotonic() < deadline, f"the condition was still false after {WAIT_S} s"
-        time.sleep(0.05)

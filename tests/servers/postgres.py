@@ -10,8 +10,7 @@ import signal
 import socket
 import subprocess
 import tempfile
-import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -21,6 +20,7 @@ import psycopg
 
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
+from tests.waiting import wait_until
 
 PATIENCE_S: Final = 90.0
 """The longest wait for a server to start, to end or to change its role."""
@@ -163,14 +163,6 @@ def free_port() -> int:
     """A port of 127.0.0.1 that is free at the moment."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         return int(listener.getsockname()[1])
-
-
-def wait_until(condition: Callable[[], bool], what: str) -> None:
-    """Ask `condition` until it is true, for at most `PATIENCE_S`."""
-    deadline_s = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline_s, f"still not so after {PATIENCE_S:g} s: {what}"
-        time.sleep(0.02)
 
 
 @contextlib.contextmanager

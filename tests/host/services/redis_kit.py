@@ -98,9 +98,3 @@ async def running(url: str, patience_s: float = PATIENCE_S, **options: Any) -> A
             await nursery.start(redis.run)
             yield redis
             nursery.cancel_scope.cancel()
-
-
-async def until(condition: Any) -> None:
-    """Wait for `condition()` to hold: it is another process, or a kernel buffer, that brings it about."""
-    while not condition():  # noqa: ASYNC110
-        await trio.sleep(0.001)

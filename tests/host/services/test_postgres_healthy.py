@@ -16,7 +16,8 @@ from host.services.postgres.choosing import Route, Timeline
 from tests.host.services.postgres_kit import pool, proxied, value
 from tests.host.services.proxy import Fate
 from tests.host.services.test_postgres_failover import NEVER_S, PATIENCE_S, before, fill, in_thread
-from tests.servers.postgres import PostgresServer, postgres_server, wait_until
+from tests.servers.postgres import PostgresServer, postgres_server
+from tests.waiting import wait_until
 
 
 @pytest.fixture(scope="module")

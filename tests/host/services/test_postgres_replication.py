@@ -15,7 +15,8 @@ from host.runtime import service_checks
 from host.services.postgres import Postgres, pooled, watch
 from tests.host.services.postgres_kit import pool
 from tests.host.services.test_postgres_failover import NEVER_S, PATIENCE_S, before, in_thread
-from tests.servers.postgres import PostgresServer, postgres_server, wait_until
+from tests.servers.postgres import PostgresServer, postgres_server
+from tests.waiting import wait_until
 
 INSERT = "INSERT INTO numbers VALUES (%s)"
 WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'"

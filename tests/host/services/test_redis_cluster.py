@@ -15,8 +15,9 @@ from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.redis import CrossSlot, PubSubMessage
 from host.services.redis.cluster.keys import KeyFinder
 from host.services.redis.verbs import verb_of
-from tests.host.services.redis_kit import own_redis, running, until
+from tests.host.services.redis_kit import own_redis, running
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, slot_of
+from tests.waiting import eventually
 
 SWAP = (
     "local a = redis.call('GET', KEYS[1]); redis.call('SET', KEYS[2], ARGV[1]); return {a, redis.call('GET', KEYS[2])}"
@@ -132,7 +133,7 @@ class Mover:
             self._cluster.wait_until_settled()
 
     async def hurry(self, refusals):
-        await until(lambda: refusals_of(self._cluster) > refusals + 1)
+        await eventually(lambda: refusals_of(self._cluster) > refusals + 1)
         self.finish()
 
 
@@ -205,7 +206,7 @@ async def test_pipeline_keeps_order_per_key_behind_a_command_that_must_wait(clus
         migration = cluster.begin_migration("a")
 
         async def finish():
-            await until(lambda: redis.statistics().refusals_total)
+            await eventually(lambda: redis.statistics().refusals_total)
             migration.finish()
 
         nursery.start_soon(finish)
@@ -334,7 +335,7 @@ async def test_blocking_command_follows_its_slot(cluster):
     async with running(cluster.url) as redis, redis.dedicated() as own, trio.open_nursery() as nursery:
 
         async def push():
-            await until(lambda: b"blocked_clients:1" in cluster.owner("a").call("INFO", "clients"))
+            await eventually(lambda: b"blocked_clients:1" in cluster.owner("a").call("INFO", "clients"))
             cluster.move_slot("a")
             await redis.rpush("a", "job")
 

@@ -13,9 +13,10 @@ from trio.to_thread import run_sync as in_thread
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage
 from tests.host.services import redis_kit
-from tests.host.services.redis_kit import until
+from tests.host.services.redis_kit import running
 from tests.needs import missing, needed
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, slot_of
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.slow
 running = partial(redis_kit.running, patience_s=PATIENCE_S)
@@ -40,7 +41,7 @@ def cluster(shared_cluster):
     return shared_cluster
 
 
-async def eventually(call):
+async def retried(call):
     while True:
         with suppress(ServiceUnavailable, OutcomeUnknown):
             return await call()
@@ -67,12 +68,12 @@ class Appender:
 
     async def progress(self):
         before = self.done.copy()
-        await until(lambda: all(self.done[key] > before[key] + 5 for key in self.keys))
+        await eventually(lambda: all(self.done[key] > before[key] + 5 for key in self.keys))
 
     async def stored(self):
         """The stored numbers. None is there twice, and none whose call was said to have had no effect."""
         numbers = [
-            int(number) for key in self.keys for number in await eventually(lambda k=key: self.redis.lrange(k, 0, -1))
+            int(number) for key in self.keys for number in await retried(lambda k=key: self.redis.lrange(k, 0, -1))
         ]
         assert len(numbers) == len(set(numbers))
         assert not [number for number in numbers if self.outcomes[number] is ServiceUnavailable]
@@ -104,7 +105,7 @@ async def test_failed_seed_is_replaced_for_callers_subscribers_and_blocked_comma
             async with trio.open_nursery() as nursery:
 
                 async def fail():
-                    await until(lambda: b"blocked_clients:1" in victim.call("INFO", "clients"))
+                    await eventually(lambda: b"blocked_clients:1" in victim.call("INFO", "clients"))
                     getattr(victim, fault)()
 
                 nursery.start_soon(fail)
@@ -113,14 +114,14 @@ async def test_failed_seed_is_replaced_for_callers_subscribers_and_blocked_comma
             await appender.progress()
             assert redis.statistics().connections_lost_total
             assert isinstance(await pubsub.receive(), Missed)
-            await eventually(lambda: redis.publish("news", "again"))
+            await retried(lambda: redis.publish("news", "again"))
             while (item := await pubsub.receive()) != PubSubMessage("news", b"again"):
                 assert isinstance(item, Missed)
-                await eventually(lambda: redis.publish("news", "again"))
+                await retried(lambda: redis.publish("news", "again"))
             await in_thread(victim.start if fault == "kill" else victim.thaw)
             await in_thread(cluster.wait_until_settled)
         await appender.stored()
-        await eventually(redis.check_health)
+        await retried(redis.check_health)
 
 
 async def test_planned_changes_lose_and_repeat_nothing(cluster):
@@ -144,13 +145,13 @@ async def test_planned_changes_lose_and_repeat_nothing(cluster):
             promoted = await in_thread(cluster.fail_over, first)
             added = await in_thread(cluster.add_node)
             await in_thread(reshard, promoted, added)
-            await until(lambda: redis.statistics().primaries == 4)
+            await eventually(lambda: redis.statistics().primaries == 4)
             await in_thread(reshard, added, promoted)
             await appender.progress()
             await in_thread(cluster.remove_node, added)
         assert set(appender.outcomes.values()) <= {"done", "cancelled"}
         assert await appender.stored() >= {number for number, said in appender.outcomes.items() if said == "done"}
-        await until(lambda: (redis.statistics().state, redis.statistics().primaries) == ("ready", 3))
+        await eventually(lambda: (redis.statistics().state, redis.statistics().primaries) == ("ready", 3))
 
 
 async def test_primary_without_replica_fails_alone_and_is_reported_until_all_nodes_are_back():
@@ -161,8 +162,8 @@ async def test_primary_without_replica_fails_alone_and_is_reported_until_all_nod
         frozen.freeze()
         killed.kill()
         async with running(cluster.url) as redis:
-            assert await eventually(lambda: redis.incr(keys[alive])) == 1
-            await until(lambda: "2 of the cluster's 3 primaries" in redis.statistics().reason)
+            assert await retried(lambda: redis.incr(keys[alive])) == 1
+            await eventually(lambda: "2 of the cluster's 3 primaries" in redis.statistics().reason)
             assert redis.statistics().state == "down"
             assert await redis.ping()
             for call in (redis.check_health, redis.flushdb, lambda: redis.mget(keys.values())):
@@ -172,10 +173,10 @@ async def test_primary_without_replica_fails_alone_and_is_reported_until_all_nod
                 await redis.delete(*keys.values())
             for node in cluster.nodes:
                 node.kill()
-            await until(lambda: "3 of the cluster's 3 primaries" in redis.statistics().reason)
+            await eventually(lambda: "3 of the cluster's 3 primaries" in redis.statistics().reason)
             for node in cluster.nodes:
                 await in_thread(node.start)
-            await eventually(redis.check_health)
+            await retried(redis.check_health)
             assert await redis.mset(dict.fromkeys(keys.values(), 1))
 
 
@@ -221,7 +222,7 @@ async def test_cluster_of_one_node_is_reached_by_its_url_and_may_become_a_single
             words = [cluster.program, "--port", str(node.port), "--bind", cluster.host, "--save", ""]
             async with trio.open_nursery() as nursery:
                 await nursery.start(partial(trio.run_process, words, stdout=subprocess.DEVNULL, cwd=cluster.folder))
-                await eventually(lambda: redis.set("a", 1))
+                await retried(lambda: redis.set("a", 1))
                 assert await redis.rename("a", "b")
                 nursery.cancel_scope.cancel()
 

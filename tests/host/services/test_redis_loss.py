@@ -11,9 +11,10 @@ import trustme
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Redis
 from host.services.redis.multiplexed_connection import MultiplexedConnection
+from tests.waiting import eventually
 
 from .proxy import Fate, open_proxy
-from .redis_kit import own_redis, running, until
+from .redis_kit import own_redis, running
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +60,7 @@ async def test_calls_written_are_unknown_and_calls_waiting_for_room_were_not_sen
         async with trio.open_nursery() as nursery:
             for number in range(5):
                 nursery.start_soon(got.call, number, redis, "SET", f"loss:{number}", 1)
-            await until(lambda: redis.statistics().queued == 3)
+            await eventually(lambda: redis.statistics().queued == 3)
             assert redis.statistics().in_flight == 2
             proxy.cut()
         proxy.resume()
@@ -79,9 +80,9 @@ async def test_call_cut_in_two_by_a_full_socket_is_unknown_and_the_next_was_not_
         proxy.stall()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(got.call, "big", redis, "SET", "loss:big", b"x" * 30_000_000)
-            await until(lambda: redis.statistics().in_flight == 1)
+            await eventually(lambda: redis.statistics().in_flight == 1)
             nursery.start_soon(got.call, "small", redis, "SET", "loss:small", b"x")
-            await until(lambda: redis.statistics().queued == 1)
+            await eventually(lambda: redis.statistics().queued == 1)
             proxy.cut()
         proxy.resume()
         assert got == {"big": OutcomeUnknown, "small": ServiceUnavailable}
@@ -114,12 +115,12 @@ async def test_call_that_finds_no_room_in_time_was_not_sent(server):
         proxy.on_request = lambda data: Fate.STALL if b"slow" in data else Fate.PASS
         async with trio.open_nursery() as nursery, trio.open_nursery() as callers:
             callers.start_soon(got.call, "first", redis, "ECHO", "slow")
-            await until(lambda: redis.statistics().in_flight == 1)
+            await eventually(lambda: redis.statistics().in_flight == 1)
             nursery.start_soon(answer_slowly)
             callers.start_soon(got.call, "second", redis, "ECHO", "slow")
-            await until(lambda: redis.statistics().queued == 1)
+            await eventually(lambda: redis.statistics().queued == 1)
             callers.start_soon(got.call, "third", redis, "SET", "loss:third", 1)
-            await until(lambda: len(got) == 3)
+            await eventually(lambda: len(got) == 3)
             nursery.cancel_scope.cancel()
         proxy.resume()
         assert got == {"first": b"slow", "second": OutcomeUnknown, "third": ServiceUnavailable}
@@ -140,7 +141,7 @@ async def test_stalled_server_loses_its_connection_and_callers_their_certainty(s
                 nursery.start_soon(got.call, number, redis, "INCR", "n")
         assert set(got.values()) == {OutcomeUnknown}
         assert 0.3 <= trio.current_time() - began < 2
-        await until(lambda: redis.statistics().connections_lost_total == 1)
+        await eventually(lambda: redis.statistics().connections_lost_total == 1)
         assert redis.statistics().calls_unknown_total == 10
         # The first call's deadline closes the connection. The later calls may still have had microseconds left.
         assert 1 <= redis.statistics().timeouts_total <= 10
@@ -148,12 +149,12 @@ async def test_stalled_server_loses_its_connection_and_callers_their_certainty(s
         # Its kernel accepts connections, and nobody answers: calls are refused within a bound, and later at once.
         with pytest.raises(ServiceUnavailable):
             await redis.get("n")
-        await until(lambda: redis.statistics().state == "down")
+        await eventually(lambda: redis.statistics().state == "down")
         with trio.fail_after(0.1), pytest.raises(ServiceUnavailable, match="no answer within"):
             await redis.get("n")
 
         server.signal(signal.SIGCONT)
-        await until(lambda: redis.statistics().state == "ready")
+        await eventually(lambda: redis.statistics().state == "ready")
         assert await redis.get("n") == b"10"
 
 
@@ -174,13 +175,13 @@ async def test_this_process_being_held_up_is_not_the_servers_fault(server, monke
 async def test_server_that_dies_is_reconnected_to_when_it_is_back(server):
     async with running(server.url) as redis:
         server.kill()
-        await until(lambda: redis.statistics().state == "down")
+        await eventually(lambda: redis.statistics().state == "down")
         with trio.fail_after(0.1), pytest.raises(ServiceUnavailable, match=r"is not there.*redis\.sock"):
             await redis.get("k")
         refused = redis.statistics()
         assert refused.calls_unavailable_total >= 1
         server.start()
-        await until(lambda: redis.statistics().state == "ready")
+        await eventually(lambda: redis.statistics().state == "ready")
         assert await redis.ping() is True
         assert redis.statistics().connections_opened_total == 2
 
@@ -195,14 +196,14 @@ async def test_run_is_ready_when_the_server_is_down(server):
             async with redis.dedicated():
                 pass
         server.start()
-        await until(lambda: redis.statistics().state == "ready")
+        await eventually(lambda: redis.statistics().state == "ready")
 
 
 async def test_calls_wait_for_a_connection_that_is_being_replaced(server):
     async with open_proxy(server.path) as proxy, running(f"redis://127.0.0.1:{proxy.port}") as redis:
         for _ in range(3):
             proxy.cut()
-            await until(lambda: redis.statistics().state != "ready")
+            await eventually(lambda: redis.statistics().state != "ready")
             assert await redis.ping() is True
         assert redis.statistics().connect_failures_total == 0
 
@@ -210,7 +211,7 @@ async def test_calls_wait_for_a_connection_that_is_being_replaced(server):
 async def test_idle_connection_that_is_cut_is_noticed_without_a_call(server):
     async with open_proxy(server.path) as proxy, running(f"redis://127.0.0.1:{proxy.port}") as redis:
         proxy.cut()
-        await until(lambda: redis.statistics().connections_opened_total == 2)
+        await eventually(lambda: redis.statistics().connections_opened_total == 2)
 
 
 async def test_cancelled_run_leaves_no_caller_waiting(server):
@@ -220,7 +221,7 @@ async def test_cancelled_run_leaves_no_caller_waiting(server):
         await nursery.start(redis.run)
         server.signal(signal.SIGSTOP)
         callers.start_soon(got.call, "k", redis, "PING")
-        await until(lambda: redis.statistics().in_flight == 1)
+        await eventually(lambda: redis.statistics().in_flight == 1)
         nursery.cancel_scope.cancel()
     assert got == {"k": OutcomeUnknown}
     assert redis.statistics().state == "closed"
@@ -250,9 +251,9 @@ async def test_calls_fail_by_the_bound_when_the_server_dies_under_load(server):
         async with trio.open_nursery() as nursery:
             for task in range(30):
                 nursery.start_soon(caller, task)
-            await until(lambda: len(got) > 1000)
+            await eventually(lambda: len(got) > 1000)
             server.kill()
-            await until(lambda: ServiceUnavailable in list(got.values()))
+            await eventually(lambda: ServiceUnavailable in list(got.values()))
             server.start()
         assert all(
             outcome in (OutcomeUnknown, ServiceUnavailable) or outcome == name.encode() for name, outcome in got.items()

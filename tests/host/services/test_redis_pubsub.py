@@ -10,9 +10,10 @@ from host.services.redis import Missed, PubSubMessage, Redis
 from host.services.redis.connection import open_connection
 from host.services.redis.pubsub import PubSub
 from host.services.redis.url import parse_redis_url
+from tests.waiting import eventually
 
 from .proxy import Fate, open_proxy
-from .redis_kit import own_redis, running, until
+from .redis_kit import own_redis, running
 
 
 @pytest.fixture(scope="module")
@@ -126,7 +127,7 @@ async def test_lost_connection_is_replaced_and_the_reader_is_told_in_its_place(s
         await pubsub.subscribe("a")
         await pubsub.psubscribe("p*")
         await redis.publish("a", "before")
-        await until(lambda: pubsub.statistics().messages == 1)
+        await eventually(lambda: pubsub.statistics().messages == 1)
         proxy.cut()
         await until_subscribers(redis, "a", 0)
         await redis.publish("a", "nobody hears this")
@@ -150,10 +151,10 @@ async def test_server_that_restarts_is_subscribed_to_anew(server):
     async with running(server.url) as redis, redis.pubsub() as pubsub:
         await pubsub.subscribe("a")
         server.kill()
-        await until(lambda: not pubsub.statistics().is_connected)
+        await eventually(lambda: not pubsub.statistics().is_connected)
         server.start()
         assert await pubsub.receive() == Missed("reconnected")
-        await until(lambda: redis.statistics().state == "ready")
+        await eventually(lambda: redis.statistics().state == "ready")
         assert await redis.publish("a", "x") == 1
         assert await pubsub.receive() == PubSubMessage("a", b"x")
 
@@ -165,7 +166,7 @@ async def test_subscription_wished_for_while_the_server_is_down_is_made_later_an
             await pubsub.subscribe("a")
         server.start()
         assert await pubsub.receive() == Missed("reconnected")
-        await until(lambda: redis.statistics().state == "ready")
+        await eventually(lambda: redis.statistics().state == "ready")
         assert await redis.publish("a", "x") == 1
 
 
@@ -176,7 +177,7 @@ async def test_first_connection_is_no_gap_for_those_who_wait_for_it(server):
             nursery.start_soon(pubsub.subscribe, "a")
             await trio.testing.wait_all_tasks_blocked()
             server.start()
-        await until(lambda: redis.statistics().state == "ready")
+        await eventually(lambda: redis.statistics().state == "ready")
         await redis.publish("a", "x")
         assert await pubsub.receive() == PubSubMessage("a", b"x")
 
@@ -186,7 +187,7 @@ async def test_slow_reader_loses_the_oldest_and_is_told_how_many(server):
         await pubsub.subscribe("a")
         for number in range(10):
             await redis.publish("a", number)
-        await until(lambda: pubsub.statistics().messages == 10)
+        await eventually(lambda: pubsub.statistics().messages == 10)
         assert pubsub.statistics().queued_peak == 3
         got = [await pubsub.receive() for _ in range(4)]
         assert got == [Missed("overflow", 7), *(PubSubMessage("a", b"%d" % number) for number in (7, 8, 9))]
@@ -200,7 +201,7 @@ async def test_queue_is_bounded_in_bytes(server):
             await redis.publish("a", b"%d" % number * 1000)
         await redis.publish("a", b"x" * 3000)
         await redis.publish("a", "end")
-        await until(lambda: pubsub.statistics().messages == 6)
+        await eventually(lambda: pubsub.statistics().messages == 6)
         assert [await pubsub.receive(), await pubsub.receive()] == [Missed("overflow", 5), PubSubMessage("a", b"end")]
         assert pubsub.statistics().queued_bytes == 0
 
@@ -232,7 +233,7 @@ async def test_cancelled_reader_takes_no_message(server):
 
 
 async def cancel_when(scope, condition):
-    await until(condition)
+    await eventually(condition)
     scope.cancel()
 
 
@@ -252,7 +253,7 @@ async def test_silent_server_is_asked_and_then_left(server):
         assert pubsub.statistics().reconnections == 0
         server.signal(signal.SIGSTOP)
         with trio.fail_after(10):
-            await until(lambda: not pubsub.statistics().is_connected)
+            await eventually(lambda: not pubsub.statistics().is_connected)
         server.signal(signal.SIGCONT)
         assert await pubsub.receive() == Missed("reconnected")
         pubsub.close()
@@ -308,7 +309,7 @@ async def test_reader_takes_a_backlog_in_few_turns_and_lets_others_run(server, n
         await pubsub.subscribe("a")
         for number in range(500):
             await redis.publish("a", number)
-        await until(lambda: pubsub.statistics().messages == 500)
+        await eventually(lambda: pubsub.statistics().messages == 500)
         nursery.start_soon(count_turns)
         for _ in range(500):
             await pubsub.receive()

@@ -16,8 +16,9 @@ from host.services.redis.url import parse_redis_url
 from host.testing import host_process
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, wait_until
 from tests.servers.redis_sentinel import redis_server
+from tests.waiting import eventually
 
-from .redis_kit import running, until
+from .redis_kit import running
 
 TOKEN = "adm-0123456789abcdef0123456789abcdef"
 ROOT = Path(__file__).parents[3]
@@ -78,7 +79,7 @@ async def test_subscriber_without_ping_and_unsubscribe_keeps_its_connection(serv
         nursery.start_soon(subscriber.run)
         await subscriber.subscribe("a", "b")
         subscriber.unsubscribe("a")
-        await until(lambda: {*server.denials()} == {("command", "ping"), ("command", "unsubscribe")})
+        await eventually(lambda: {*server.denials()} == {("command", "ping"), ("command", "unsubscribe")})
         for channel in "ab":
             server.call("PUBLISH", channel, "x")
         assert await subscriber.receive() == PubSubMessage("b", b"x")

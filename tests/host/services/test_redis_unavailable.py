@@ -12,9 +12,10 @@ from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed
 from host.services.redis.connection import RECEIVE_BYTES
 from host.services.redis.replies import ErrorReplies
+from tests.waiting import eventually
 
 from .proxy import open_proxy
-from .redis_kit import own_redis, running, until
+from .redis_kit import own_redis, running
 
 IN_SCRIPT = "ERR Error running script (call to f_7b6149474e93dc3661a8a719fd6876221f0e5f0c): @user_script:1: "
 # Loaded at 10 ms each, until the test says otherwise.
@@ -152,12 +153,12 @@ async def test_write_refused_by_a_replica_moves_everything_to_the_new_primary(se
             demote(server)
             with pytest.raises(ServiceUnavailable, match="READONLY"):
                 await client.set("k", 1)
-            await until(lambda: client.statistics().state == "down")
+            await eventually(lambda: client.statistics().state == "down")
             with pytest.raises(ServiceUnavailable, match="replica"):
                 await client.get("k")
 
             proxy.target = new_primary.path
-            await until(lambda: client.statistics().state == "ready")
+            await eventually(lambda: client.statistics().state == "ready")
             assert await client.get("k") is None
             await client.set("k", "new")
             assert await pubsub.receive() == Missed("reconnected")
@@ -181,14 +182,16 @@ async def test_replies_under_way_arrive_before_a_replicas_connection_is_given_up
         server.signal(signal.SIGSTOP)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(write, client)
-            await until(lambda: client.statistics().in_flight == 1)
+            await eventually(lambda: client.statistics().in_flight == 1)
             for _ in range(10):
                 nursery.start_soon(ask, client)
-            await until(lambda: client.statistics().in_flight == 11)
+            await eventually(lambda: client.statistics().in_flight == 11)
             server.signal(signal.SIGCONT)
         assert len(replies) == 10
         server.order("REPLICAOF", "NO", "ONE")
-        await until(lambda: client.statistics().state == "ready" and client.statistics().connections_lost_total == 1)
+        await eventually(
+            lambda: client.statistics().state == "ready" and client.statistics().connections_lost_total == 1
+        )
         await client.set("k", 1)
 
 
@@ -201,7 +204,7 @@ async def test_blocking_command_on_a_server_that_is_demoted_is_unavailable(serve
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(pop)
-            await until(lambda: server.order("INFO", "clients")["blocked_clients"] == 1)
+            await eventually(lambda: server.order("INFO", "clients")["blocked_clients"] == 1)
             demote(server)
         with pytest.raises(ServiceUnavailable, match="replica"):
             await connection.get("k")
@@ -218,7 +221,7 @@ async def test_server_that_loads_its_data_is_waited_for(server):
         with pytest.raises(ServiceUnavailable, match="LOADING"):
             await client.get("1")
         server.order("CONFIG", "SET", "key-load-delay", 0)
-        await until(lambda: client.statistics().state == "ready")
+        await eventually(lambda: client.statistics().state == "ready")
         assert await client.dbsize() == KEYS
 
 

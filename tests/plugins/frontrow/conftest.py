@@ -1,6 +1,6 @@
 """FrontRow opened over real servers: a fresh database and an emptied Redis for each test."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -72,14 +72,6 @@ async def client(front_row):
     transport = httpx.ASGITransport(app=front_row.router)
     async with httpx.AsyncClient(transport=transport, base_url="http://test", timeout=30) as opened:
         yield opened
-
-
-async def eventually(check: Callable[[], Awaitable[Any]], timeout_s: float = 20.0) -> Any:
-    """Ask until the answer is true, and return it. For what happens in another process, which sets no `trio.Event`."""
-    with trio.fail_after(timeout_s):
-        while not (answer := await check()):  # noqa: ASYNC110
-            await trio.sleep(0.005)
-    return answer
 
 
 async def run_stampede(front_row: FrontRow, buyers: int, seats: int, seed: int | None = 1) -> dict[str, Any]:

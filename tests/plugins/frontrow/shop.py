@@ -8,8 +8,8 @@ import httpx
 
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.orders.service import payment_secret
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.small_venue import hold, open_house
+from tests.waiting import eventually
 
 ORDERS = "/api/frontrow/orders"
 

@@ -6,10 +6,11 @@ import trio
 from host.api import ServiceUnavailable
 from tests.host.services.postgres_kit import connected
 from tests.host.services.redis_kit import own_redis
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.small_venue import hold
 from tests.plugins.gateway.test_redis_away import OUTAGES
+from tests.waiting import eventually
 
 
 @pytest.mark.parametrize("outage", OUTAGES)

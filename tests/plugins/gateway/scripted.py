@@ -118,12 +118,6 @@ async def open_scripted(
         nursery.cancel_scope.cancel()
 
 
-async def until(condition: Callable[[], object]) -> None:
-    with trio.fail_after(PATIENCE_S):
-        while not condition():  # noqa: ASYNC110
-            await trio.sleep(0.002)
-
-
 async def _read_request(stream: trio.SocketStream) -> Asked | None:
     data = b""
     while more := await stream.receive_some():

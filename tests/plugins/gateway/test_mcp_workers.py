@@ -3,8 +3,6 @@
 import os
 import signal
 import sys
-import time
-from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,6 +12,7 @@ import pytest
 from host.config.toml_text import toml_value
 from host.testing import host_process
 from tests.host.services.embedded_kit import is_running
+from tests.waiting import wait_until
 
 PATIENCE_S = 90
 ROOT = Path(__file__).parents[3]
@@ -23,13 +22,6 @@ CALL = {
     "method": "tools/call",
     "params": {"name": "near_add", "arguments": {"a": 1, "b": 2}},
 }
-
-
-def eventually(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
 
 
 @pytest.mark.slow
@@ -64,10 +56,10 @@ def test_a_stdio_server_runs_once_also_after_its_worker_is_killed(tmp_path: Path
     with host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets) as host:
         killed = 0
         for count in (1, 2):
-            eventually(lambda: len(workers() - {killed}) == 2 and answers())
-            eventually(lambda: len(runners()) == 1)
+            wait_until(lambda: len(workers() - {killed}) == 2 and answers())
+            wait_until(lambda: len(runners()) == 1)
             assert all(answers() for _ in range(20))
             assert len(starts.read_text().splitlines()) == count
             if count == 1:
                 os.kill(killed := runners()[0], signal.SIGKILL)
-    eventually(lambda: not runners())
+    wait_until(lambda: not runners())

@@ -21,9 +21,9 @@ from trio_websocket import (
 from websockets.exceptions import ConnectionClosed as WebsocketClosed
 from websockets.sync.client import connect
 
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.kit import House, open_house
+from tests.waiting import eventually
 
 KEY_PROTOCOL = "openai-insecure-api-key."
 
@@ -120,7 +120,7 @@ async def test_openais_client_talks_to_the_provider_and_its_key_is_billed(tmp_pa
         path, headers = simulated.requests[0]
         assert path == "/v1/realtime?model=m"
         assert headers[b"authorization"] == b"Bearer sk-provider"
-        await until(lambda: simulated.ended != [])
+        await eventually(lambda: simulated.ended != [])
         await house.settled()
         (line,) = (await house.http.get("/api/gateway/usage")).json()["lines"]
         assert (line["key"], line["model"], line["input_tokens"], line["output_tokens"]) == ("alice", "p0/m", 20, 10)
@@ -227,7 +227,7 @@ async def test_a_response_is_billed_when_its_client_leaves_before_the_end(tmp_pa
     async with provider(simulated) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
         async with open_websocket_url(address(house)) as socket:
             assert (await reply_to(socket, "input_audio_buffer.commit"))["type"] == "response.created"
-        await until(lambda: simulated.ended != [])
+        await eventually(lambda: simulated.ended != [])
         assert [line["output_tokens"] for line in (await house.http.get("/api/gateway/usage")).json()["lines"]] == [10]
 
 

@@ -10,8 +10,8 @@ import trio
 
 from host.testing import host_process
 from plugins.gateway.config.settings import Settings
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
+from tests.waiting import eventually
 
 
 def changed(house: House, **more: Any) -> Settings:
@@ -35,7 +35,7 @@ async def test_streams_under_way_end_whole_and_new_requests_go_by_the_new_config
         async with trio.open_nursery() as nursery:
             for number in range(20):
                 nursery.start_soon(ask, number)
-            await until(lambda: primary.tally.open_requests == 20)
+            await eventually(lambda: primary.tally.open_requests == 20)
             old = gateway.current
             assert gateway.reconfigure(changed(house, models={"fast": {"targets": ["simulated-b/echo"]}}))
             assert gateway.current is not old

@@ -8,7 +8,8 @@ import trio
 from quartet_raft.core.messages import AppendEntries
 from quartet_raft.health import Health
 from quartet_raft.requests import Call
-from tests.plugins.raft.test_runner import PUT, STEADY, Group, group_of, until
+from tests.plugins.raft.test_runner import PUT, STEADY, Group, group_of
+from tests.waiting import eventually
 
 PATIENCE = 4 * STEADY.election_timeout_us // 200_000
 
@@ -29,7 +30,7 @@ class Watched:
 async def test_hung_disks_show_and_clear(tmp_path: Path, hung: str) -> None:
     async with group_of(tmp_path) as group:
         leader, runners = await group.leader(), group.wires.runners
-        await until(lambda: all(runner.node.last_applied == 1 for runner in runners.values()))
+        await eventually(lambda: all(runner.node.last_applied == 1 for runner in runners.values()))
         watched = Watched(group)
         assert watched.problems() == {}
         followers = [number for number in runners if number != leader.id]
@@ -40,7 +41,7 @@ async def test_hung_disks_show_and_clear(tmp_path: Path, hung: str) -> None:
                 group.files[number].gate = gate
             leader.submit(PUT, Call().finish, 0)
             commit = 1 if hung == "both followers" else 2
-            await until(
+            await eventually(
                 lambda: all(
                     (runner.node.log.last_index, runner.node.commit_index, runner.node.log.durable)
                     == (2, commit, 1 if number in numbers else 2)
@@ -53,7 +54,7 @@ async def test_hung_disks_show_and_clear(tmp_path: Path, hung: str) -> None:
             gate.set()
         assert all("its disk" in problems.pop(number) for number in numbers)
         assert ["no majority" in text for text in problems.values()] == [True] * (hung == "both followers")
-        await until(lambda: all(runner.node.last_applied == 2 for runner in runners.values()))
+        await eventually(lambda: all(runner.node.last_applied == 2 for runner in runners.values()))
         assert watched.problems(1) == {}
         assert f"node {numbers[0]} can commit again" in watched.log
 
@@ -63,7 +64,7 @@ async def test_steady_writes_are_no_problem(tmp_path: Path) -> None:
         leader, watched = await group.leader(), Watched(group)
         for _ in range(6):
             await leader.propose(PUT, 30)
-            await until(
+            await eventually(
                 lambda: {r.node.last_applied for r in group.wires.runners.values()} == {leader.node.last_applied}
             )
             leader.submit(PUT, Call().finish, 0)
@@ -75,7 +76,7 @@ async def test_follower_that_does_not_catch_up_says_so(tmp_path: Path) -> None:
     async with group_of(tmp_path) as group:
         leader = await group.leader()
         follower = next(runner for runner in group.wires.runners.values() if runner is not leader)
-        await until(lambda: follower.node.last_applied == 1)
+        await eventually(lambda: follower.node.last_applied == 1)
         follower.receive_now([AppendEntries(leader.node.term, leader.id, follower.id, 9, leader.node.term, 9, 0, ())])
         assert "does not catch up" in Watched(group).problems()[follower.id]
 
@@ -90,6 +91,8 @@ async def test_lost_majority_and_each_new_leader_are_logged(tmp_path: Path) -> N
             await trio.lowlevel.checkpoint()
         assert "no leader is known" in watched.problems()[leader.id]
         group.wires.cut.clear()
-        await until(lambda: all(r.node.last_applied == other.node.last_applied for r in group.wires.runners.values()))
+        await eventually(
+            lambda: all(r.node.last_applied == other.node.last_applied for r in group.wires.runners.values())
+        )
         assert watched.log.count(f"node {other.id} is the leader in term {other.node.term}") == 3
         assert watched.problems(1) == {}

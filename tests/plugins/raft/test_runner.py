@@ -1,6 +1,6 @@
 """The runner: commands and reads through real nodes in one loop, and what clients are told when things break."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from itertools import cycle
 from pathlib import Path
@@ -22,17 +22,11 @@ from quartet_raft.core.settings import Settings
 from quartet_raft.requests import NotTaken, Outcome
 from quartet_raft.runner import PROPOSALS_MAX, NodeRunner, NodeStopped
 from quartet_raft.storage import Files, Storage, StorageFailed
+from tests.waiting import eventually
 
 STEADY = Settings(election_timeout_us=600_000_000, heartbeat_us=10_000, snapshot_trailing_entries=5)
 """No election timer runs out by itself, however busy the machine is. Tests move the clocks and start the elections."""
 PUT = command_of(Operation("put", b"k", b"v"), None)
-
-
-async def until(holds: Callable[[], bool]) -> None:
-    """Wait until something holds of nodes that tell nobody of each step."""
-    with trio.fail_after(20):
-        while not holds():  # noqa: ASYNC110
-            await trio.sleep(0.005)
 
 
 class JumpingClock(Clock):
@@ -186,7 +180,7 @@ async def test_follower_refuses_and_names_the_leader(tmp_path: Path) -> None:
     async with group_of(tmp_path) as group:
         leader = await group.leader()
         follower = next(runner for runner in group.wires.runners.values() if runner is not leader)
-        await until(lambda: follower.node.leader == leader.id)
+        await eventually(lambda: follower.node.leader == leader.id)
         with pytest.raises(NotTaken) as caught:
             await follower.propose(PUT, 30)
         assert (caught.value.reason, caught.value.leader) == ("not-leader", leader.id)
@@ -206,7 +200,7 @@ async def test_leader_that_is_cut_off_tells_its_clients_that_nobody_knows(tmp_pa
         other = await group.elect(*set(group.files) - {leader.id})
         await other.propose(command_of(Operation("put", b"k", b"new"), None), 30)
         group.wires.cut.clear()
-        await until(lambda: leader.machine.applied_index >= other.machine.applied_index)
+        await eventually(lambda: leader.machine.applied_index >= other.machine.applied_index)
         # What it could not commit was replaced, and is nowhere.
         assert leader.machine.snapshot() == other.machine.snapshot()
 
@@ -261,7 +255,7 @@ async def test_snapshots_keep_the_log_short_and_a_late_node_gets_one(tmp_path: P
         while leader.node.log.last_index < 100 or len(leader.node.log) >= 60:
             await leader.propose(PUT, 30)
         group.wires.cut.clear()
-        await until(lambda: late.machine.applied_index >= leader.machine.applied_index)
+        await eventually(lambda: late.machine.applied_index >= leader.machine.applied_index)
         assert late.node.snapshot.index > 0
 
 
@@ -282,7 +276,7 @@ async def test_paused_node_does_nothing_until_it_goes_on(tmp_path: Path) -> None
         await trio.sleep(0.1)
         assert leader.node.term == term < other.node.term
         leader.resume()
-        await until(lambda: leader.node.term >= other.node.term)
+        await eventually(lambda: leader.node.term >= other.node.term)
 
 
 async def test_commands_beyond_the_limit_are_refused(tmp_path: Path) -> None:
@@ -301,10 +295,10 @@ async def test_leader_whose_disk_hangs_steps_down_although_the_others_answer(tmp
         try:
             last = leader.node.log.last_index
             leader.submit(PUT, lambda tag, outcome, index, value, hint: None, 0)
-            await until(lambda: leader.node.commit_index > last)
+            await eventually(lambda: leader.node.commit_index > last)
             for _ in range(DISK_PATIENCE + 1):
                 assert leader.node.role is Role.LEADER
-                await until(lambda: all(peer.is_active for peer in leader.node.progress.values()))
+                await eventually(lambda: all(peer.is_active for peer in leader.node.progress.values()))
                 group.time_out(leader.id)
                 await trio.testing.wait_all_tasks_blocked()
             assert leader.node.role is not Role.LEADER

@@ -18,7 +18,8 @@ from quartet_raft.inbox import INBOX_BYTES_MAX, Inbox
 from quartet_raft.requests import Call, Outcome
 from quartet_raft.runner import LogContradicted, NodeRunner
 from quartet_raft.storage import Storage
-from tests.plugins.raft.test_runner import STEADY, GatedFiles, Wires, until
+from tests.plugins.raft.test_runner import STEADY, GatedFiles, Wires
+from tests.waiting import eventually
 
 KIB = session_command(-1, 0, bytes(1008))
 
@@ -57,7 +58,7 @@ async def running(folder: Path, machine: Blob, size: int = 1, **options: Any) ->
             await nursery.start(runner.run)
             if size == 1:
                 runner.campaign()
-                await until(lambda: runner.node.last_applied > 0)
+                await eventually(lambda: runner.node.last_applied > 0)
             yield runner
             nursery.cancel_scope.cancel(reason="the test is over")
     finally:
@@ -80,8 +81,8 @@ async def test_size_of_log_starts_a_snapshot_but_a_large_state_waits(
             for _ in range(10):
                 await runner.propose(KIB, 30)
             with trio.move_on_after(0 if state_kib and taken else 20):
-                await until(lambda: runner.node.snapshot.index > before)  # noqa: B023
-        await until(lambda: machine.snapshots == snapshots)
+                await eventually(lambda: runner.node.snapshot.index > before)  # noqa: B023
+        await eventually(lambda: machine.snapshots == snapshots)
 
 
 async def test_log_waits_for_a_snapshot_that_is_slower_than_the_writes(
@@ -93,10 +94,10 @@ async def test_log_waits_for_a_snapshot_that_is_slower_than_the_writes(
     async with running(tmp_path, machine, snapshot_bytes=10 * 1024) as runner:
         for _ in range(29):
             await runner.propose(KIB, 30)
-        await until(lambda: runner.persisted == runner.node.token)
+        await eventually(lambda: runner.persisted == runner.node.token)
         call, syncs = Call(), runner.storage.syncs
         runner.submit(KIB, call.finish, 0)
-        await until(lambda: runner.snapshots.is_overdue)
+        await eventually(lambda: runner.snapshots.is_overdue)
         await trio.sleep(0.05)
         assert (runner.storage.syncs, call.is_done) == (syncs, False)
         machine.is_slow = False
@@ -130,7 +131,7 @@ async def test_restarted_node_applies_what_it_knew_and_admits_the_rest(
 ) -> None:
     async with running(tmp_path, Blob(), 3) as runner:
         runner.receive(append(1, 0, 3, commit))
-        await until(lambda: runner.node.last_applied == commit)
+        await eventually(lambda: runner.node.last_applied == commit)
     if note is not None:
         (tmp_path / "applied").write_bytes(note)
     async with running(tmp_path, Blob(), 3) as runner:
@@ -142,7 +143,7 @@ async def test_restarted_node_applies_what_it_knew_and_admits_the_rest(
 async def test_contradicted_node_stops_with_the_reason_also_after_a_restart(tmp_path: Path) -> None:
     async with running(tmp_path, Blob(), 3) as runner:
         runner.receive(append(1, 0, 3, 3))
-        await until(lambda: runner.node.last_applied == 3)
+        await eventually(lambda: runner.node.last_applied == 3)
     with pytest.RaisesGroup(pytest.RaisesExc(LogContradicted, match="entry 2 is committed"), flatten_subgroups=True):
         async with running(tmp_path, Blob(), 3) as runner:
             runner.receive(append(2, 1, 1, 0))

@@ -9,9 +9,10 @@ import psycopg
 
 from host.services.embedded.owner import server_user
 from tests.servers import pgbouncer
-from tests.servers.postgres import PATIENCE_S, PostgresServer, free_port, postgres_server, standby_of, wait_until
+from tests.servers.postgres import PATIENCE_S, PostgresServer, free_port, postgres_server, standby_of
 from tests.soak.cluster.manual import adapted, settings_in
 from tests.soak.cluster.programs import Program
+from tests.waiting import wait_until
 
 _IS_SYNCHRONOUS = """
     SELECT 1 FROM pg_stat_replication WHERE application_name = %s AND state = 'streaming' AND sync_state = 'sync'"""

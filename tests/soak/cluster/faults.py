@@ -16,13 +16,13 @@ from typing import Final, Protocol
 import trio
 from trio.to_thread import run_sync
 
-from tests.servers.postgres import wait_until
 from tests.servers.redis_cluster import Node, slot_of
 from tests.soak.cluster.deployment import WORKERS
 from tests.soak.cluster.front import Front, route_to
 from tests.soak.cluster.probes import KEY, Probes, Service
 from tests.soak.site import PATIENCE_S
 from tests.soak.visitors import AWAY
+from tests.waiting import wait_until
 
 NAMES: Final = (
     "worker",

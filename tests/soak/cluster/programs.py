@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from host.services.embedded.owner import Owner
-from tests.servers.postgres import PATIENCE_S, wait_until
+from tests.servers.postgres import PATIENCE_S
+from tests.waiting import wait_until
 
 
 class Program:

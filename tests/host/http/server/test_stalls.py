@@ -5,12 +5,13 @@ import select
 import socket
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 import pytest
 
 import host.http.server.stalls
 from host.http.server.stalls import StallClock, unacknowledged_bytes
+from tests.waiting import wait_until
 
 PATIENCE_S = 100.0
 Pair = tuple[socket.socket, socket.socket]
@@ -37,13 +38,6 @@ def fill(connection: socket.socket) -> int:
     while poll.poll(200):
         given += connection.send(bytes(64 * 1024))
     return given
-
-
-def wait_until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 30
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.005)
 
 
 def read_some(connection: socket.socket, peer: socket.socket) -> None:

@@ -6,8 +6,9 @@ import psycopg
 import pytest
 
 from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
+from tests.waiting import eventually
 
 
 @pytest.fixture

@@ -6,10 +6,10 @@ import pytest
 import trio
 
 from plugins.frontrow.orders.store import Transition
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.seats.test_claims import until_blocked
 from tests.plugins.frontrow.shop import ORDERS
 from tests.plugins.frontrow.small_venue import hold
+from tests.waiting import eventually
 
 
 async def test_way_from_hold_to_receipt(shop):

@@ -18,8 +18,8 @@ from plugins.frontrow.core.webhook_retries import LONGEST_S, TRIES_MAX, pause_s,
 from plugins.frontrow.orders.simulated.server import serve_loopback
 from plugins.frontrow.outbox.relay import RedisStream, Relay
 from plugins.frontrow.outbox.service import stream_key
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.shop import opened
+from tests.waiting import eventually
 
 LOG = structlog.get_logger("test")
 

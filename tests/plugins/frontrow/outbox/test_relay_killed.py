@@ -14,7 +14,7 @@ from host.services.redis import Redis
 from plugins import frontrow
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.store import NewOrder, OrderStore, Transition
-from tests.plugins.frontrow.conftest import eventually
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.chaos
 

@@ -7,8 +7,9 @@ import trio
 from host.api import HttpProblem, Page
 from host.http.pages.rendering import Pages
 from plugins import frontrow
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.small_venue import PLAN, hold, open_house
+from tests.waiting import eventually
 
 ADMIN = {"authorization": "Bearer token"}
 NAME = "Not announced yet"

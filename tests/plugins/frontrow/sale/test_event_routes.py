@@ -8,8 +8,8 @@ import trio
 from host.api import Postgres, ServiceUnavailable
 from plugins.frontrow.core.samples import arena
 from plugins.frontrow.sale.samples import put_samples_on_sale
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.small_venue import PLAN, hold, open_house
+from tests.waiting import eventually
 
 
 async def state(client, event_id):

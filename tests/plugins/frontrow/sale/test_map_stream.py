@@ -11,10 +11,11 @@ import trio.testing
 from host.api import ServiceUnavailable
 from plugins.frontrow.core.seating import SOLD
 from plugins.frontrow.sale.map_stream import FRAMES_KEPT, WAVE, MapStreams, WatchedMap, parse_version
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import Shop, opened
 from tests.plugins.frontrow.small_venue import hold
 from tests.plugins.frontrow.visitors import client_of
+from tests.waiting import eventually
 
 
 @pytest.fixture

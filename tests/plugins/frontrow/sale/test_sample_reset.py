@@ -12,7 +12,6 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.money import journal
 from plugins.frontrow.office.payouts import Payouts
 from plugins.frontrow.orders.demo_reset import DemoReset
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.sale.test_samples import (
     AGE,
     ALL_REPORTED,
@@ -26,6 +25,7 @@ from tests.plugins.frontrow.sale.test_samples import (
     theatre,
 )
 from tests.plugins.frontrow.visitors import client_of
+from tests.waiting import eventually
 
 __all__ = ["site"]
 

@@ -9,8 +9,9 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.orders.demo_reset import DemoReset
 from plugins.frontrow.sale.sample_shares import PLACES_MAX
 from plugins.frontrow.sale.samples import sample_venue
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.visitors import client_of, only_loopback
+from tests.waiting import eventually
 
 OPENING_NIGHT = 1
 AGE = "UPDATE frontrow.demo_sales SET created_at = created_at - interval '31 minutes'"

@@ -19,7 +19,7 @@ from host.api import open_client
 from host.services.postgres import Postgres
 from host.testing import host_process
 from plugins.frontrow.core.checkout import FINAL
-from tests.plugins.frontrow.conftest import eventually
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.chaos
 

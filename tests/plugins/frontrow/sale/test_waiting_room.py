@@ -6,8 +6,8 @@ import pytest
 
 from plugins.frontrow.core.waiting_room import draw, entrants_hash, seed_hash
 from plugins.frontrow.sale.waiting_room import WaitingRooms
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.shop import opened
+from tests.waiting import eventually
 
 LATER = 3600.0
 

@@ -10,7 +10,7 @@ from plugins import frontrow
 from plugins.frontrow.seats.claims import CLAIM, Claim, DoubleSalePrevented, SeatClaims, in_lock_order
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.verification import count
-from tests.plugins.frontrow.conftest import eventually
+from tests.waiting import eventually
 
 RIVALS = 12
 

@@ -12,9 +12,9 @@ from plugins.frontrow.seats.breakers import Breakers
 from plugins.frontrow.seats.holds import GRANTED, RETAKEN, SeatHolds
 from plugins.frontrow.seats.releases import Release, Releases
 from plugins.frontrow.settings import Settings
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.test_redis_trouble import connected, until
 from tests.servers.redis_sentinel import redis_server
+from tests.waiting import eventually
 
 
 async def test_lost_connection_leaves_a_hold_that_its_buyer_took_again_through_another_worker():

@@ -17,8 +17,9 @@ from host.testing_servers import embedded_servers
 from plugins.frontrow.core import outcome
 from plugins.frontrow.seats.holds import GRANTED, TAKEN
 from plugins.frontrow.stampede.runs import LiveRun
-from tests.plugins.frontrow.conftest import eventually, open_front_row, run_stampede
+from tests.plugins.frontrow.conftest import open_front_row, run_stampede
 from tests.plugins.frontrow.seats.test_holds import ask, hold_of
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.chaos
 

@@ -10,7 +10,8 @@ from plugins.frontrow.core.trace import SeatRequest, still_possible, trace_of, t
 from plugins.frontrow.stampede.strategies import sellers
 from plugins.frontrow.stampede.strategies.comparison import STRATEGIES, Terms
 from plugins.frontrow.stampede.strategies.sellers import Counter
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
+from tests.waiting import eventually
 
 ONE_SEAT = Terms(seed=3, buyers=150, seats=1, party=1, payment_ms=5, spread_ms=60)
 PAIRS = Terms(seed=3, buyers=150, seats=20, party=2, payment_ms=2, spread_ms=100)

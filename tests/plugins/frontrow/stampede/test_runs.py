@@ -2,7 +2,8 @@ import pytest
 
 from host.api import HttpProblem, ServiceUnavailable
 from plugins.frontrow.stampede.run_store import RunStore
-from tests.plugins.frontrow.conftest import eventually, open_front_row, run_stampede
+from tests.plugins.frontrow.conftest import open_front_row, run_stampede
+from tests.waiting import eventually
 
 
 async def test_kept_run_is_the_same_after_a_restart(postgres_url, redis_url, tmp_path):

@@ -14,10 +14,11 @@ from plugins.frontrow.orders.refund_ledger import open_books
 from plugins.frontrow.texts import LANGUAGES
 from plugins.frontrow.tickets.mail_news import Kind, news_of
 from plugins.frontrow.tickets.mail_queue import MailQueue
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.tickets.test_tickets import DATE, buy
+from tests.waiting import eventually
 
 
 @pytest.fixture

@@ -9,9 +9,9 @@ import pytest
 import trio
 
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.cancel_matrix import BODIES, PHASES, Cell, cells, open_matrix, request_of
 from tests.plugins.gateway.kit import open_house
+from tests.waiting import eventually
 
 
 @pytest.mark.slow
@@ -37,7 +37,7 @@ async def test_the_matrix_fails_when_something_is_left_over(
         primary = matrix.house.primary
 
         async def leave_something() -> None:
-            await until(lambda: primary.tally.open_requests == 1)
+            await eventually(lambda: primary.tally.open_requests == 1)
             if left_over == "task":
                 # This one ends, and was counted.
                 for _ in range(2):
@@ -62,14 +62,14 @@ async def test_a_request_that_waits_for_a_connection_gives_up_its_place(tmp_path
         port = int(house.url.rpartition(":")[2])
         async with trio.open_nursery() as nursery:
             nursery.start_soon(house.chat, "holds it", "simulated/first")
-            await until(lambda: house.primary.tally.open_requests == 1)
+            await eventually(lambda: house.primary.tally.open_requests == 1)
             for path in BODIES:
                 client = await trio.open_tcp_stream("127.0.0.1", port)
                 cell = Cell("waiting", path, False, False)
                 await client.send_all(request_of(cell, "simulated/second", is_partial=False))
-                await until(lambda: transport.statistics().waiting == 1)
+                await eventually(lambda: transport.statistics().waiting == 1)
                 await client.aclose()
-                await until(lambda: transport.statistics().waiting == 0 and house.gateway.telemetry.in_flight == 1)
+                await eventually(lambda: transport.statistics().waiting == 0 and house.gateway.telemetry.in_flight == 1)
             assert (house.primary.tally.requests, house.primary.tally.left) == (1, 0)
             nursery.cancel_scope.cancel()
         await house.settled()

@@ -17,7 +17,8 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.calls import Call
 from tests.plugins.gateway.kit import House
-from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted, until
+from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted
+from tests.waiting import eventually
 
 Opened = tuple[House, Scripted]
 STREAMS: list[tuple[str, dict[str, Any], bytes]] = [
@@ -42,7 +43,7 @@ async def test_comments_come_before_and_between_tokens_and_the_next_target_still
 
     async def next_comment() -> None:
         count = received.count(COMMENT)
-        await until(lambda: received.count(COMMENT) > count)
+        await eventually(lambda: received.count(COMMENT) > count)
 
     async def fail_late(asked: Asked) -> None:
         await next_comment()
@@ -50,7 +51,7 @@ async def test_comments_come_before_and_between_tokens_and_the_next_target_still
 
     async def think_between(asked: Asked) -> None:
         await asked.chunk("first")
-        await until(lambda: b"first" in received)
+        await eventually(lambda: b"first" in received)
         await next_comment()
         await asked.answer()
 

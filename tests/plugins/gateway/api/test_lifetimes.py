@@ -12,6 +12,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.simulated.faults import Fault
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -31,12 +32,6 @@ async def leave_after(house: House, path: str, body: dict[str, Any], left: Calla
     at = trio.current_time()
     await stream.aclose()
     return at
-
-
-async def until(condition: Callable[[], bool]) -> None:
-    with trio.fail_after(30):
-        while not condition():  # noqa: ASYNC110
-            await trio.sleep(0.001)
 
 
 async def test_a_stream_cut_anywhere_on_the_wire_is_whole_or_says_that_it_is_not(tmp_path: Path) -> None:
@@ -114,7 +109,7 @@ async def test_all_that_wait_for_a_provider_when_it_dies_are_answered_by_the_nex
         async with trio.open_nursery() as nursery:
             for number in range(50):
                 nursery.start_soon(ask, number)
-            await until(lambda: house.primary.tally.open_requests == 50)
+            await eventually(lambda: house.primary.tally.open_requests == 50)
             house.primary.break_with(Fault(kind="refuse", duration=600))
         assert providers == ["simulated-b"] * 50
         await house.settled()
@@ -192,8 +187,8 @@ async def test_drain_ends_streams_with_an_error_event(tmp_path: Path, shared: in
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(ask)
-            await until(lambda: house.gateway.current.api.flights == shared)
-            await until(lambda: house.primary.tally.open_requests == 1)
+            await eventually(lambda: house.gateway.current.api.flights == shared)
+            await eventually(lambda: house.primary.tally.open_requests == 1)
             await trio.testing.wait_all_tasks_blocked(0.02)
             house.gateway.ctx.draining.set()
             await drain(house)
@@ -230,7 +225,7 @@ async def test_slow_readers_hold_back_their_upstreams_and_not_memory(house: Hous
 
         for number in range(readers):
             nursery.start_soon(stall, number)
-        await until(lambda: house.gateway.current.api.flights == readers)
+        await eventually(lambda: house.gateway.current.api.flights == readers)
         await trio.sleep(0.5)
         flights = list(house.gateway.current.api.delivery.flights.values())
         assert max(flight._written_bytes for flight in flights) < 4 * 2**20

@@ -13,8 +13,9 @@ import trio.testing
 from plugins.gateway.core.dialects.relayed import RelayedBytes, RelayedEvents, stream_of
 from plugins.gateway.core.reading import Malformed, UpstreamError
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import leave_after, until
+from tests.plugins.gateway.api.test_lifetimes import leave_after
 from tests.plugins.gateway.kit import House, events_of, open_house
+from tests.waiting import eventually
 
 SPEAK: tuple[str, Any] = (
     "/v1/audio/speech",
@@ -100,10 +101,10 @@ async def test_a_listener_who_leaves_ends_the_speech(house: House) -> None:
     house.primary.token_interval_s = 600.0
 
     async def begun() -> None:
-        await until(lambda: house.primary.tally.open_requests == 1)
+        await eventually(lambda: house.primary.tally.open_requests == 1)
 
     await leave_after(house, path, request["json"], begun)
-    await until(lambda: house.primary.tally.left == 1)
+    await eventually(lambda: house.primary.tally.left == 1)
     await house.settled()
 
 

@@ -11,9 +11,9 @@ import trio
 from pydantic_core import to_json
 
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.kit import House, open_house
+from tests.waiting import eventually
 
 CHAT = "/v1/chat/completions"
 
@@ -119,7 +119,7 @@ async def test_a_limit_of_the_upstream_is_waited_for(tmp_path: Path) -> None:
         file = (await upload(house, "any", as_file([line(each) for each in range(3)]))).json()["id"]
         asked = {"input_file_id": file, "endpoint": CHAT, "completion_window": "24h"}
         batch = (await house.http.post("/v1/batches", json=asked)).json()
-        await until(lambda: house.primary.tally.requests > 0)
+        await eventually(lambda: house.primary.tally.requests > 0)
         house.primary.heal()
         while batch["status"] != "completed":
             await trio.sleep(0.02)

@@ -14,9 +14,9 @@ from pydantic_core import from_json, to_json
 
 from host.testing import host_process, started_host
 from tests.host.http.client.peers import Listening, read_request, serving
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.batch.test_batches import CHAT, as_file, line, upload
 from tests.plugins.gateway.kit import open_house
+from tests.waiting import eventually
 
 LINES = 12
 ANSWERED = 5
@@ -43,7 +43,7 @@ class Upstream:
             await stream.send_all(head + body)
 
     async def wait_paid(self, count: int) -> None:
-        await until(lambda: self.paid.total() >= count)
+        await eventually(lambda: self.paid.total() >= count)
 
 
 async def ended(http: httpx.AsyncClient, batch_id: str) -> Any:

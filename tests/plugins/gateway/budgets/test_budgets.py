@@ -9,11 +9,11 @@ import trio
 
 from host.api import PoolLimits, ServiceUnavailable, TrioTransport
 from plugins.gateway.config.settings import Settings
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.budgets.meter import PRICE, TOKENS_PER_USD, question
 from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.keys.test_limits import outcome
 from tests.plugins.gateway.kit import open_house
+from tests.waiting import eventually
 
 
 @asynccontextmanager
@@ -71,7 +71,7 @@ async def test_request_that_only_waits_for_others_may_retry(tmp_path, meter):
         key = await make(house, "ann", budget_usd=0.1)
         meter.is_open.clear()
         nursery.start_soon(ask, house, key, question("ann", tokens=1))
-        await until(lambda: meter.requests["ann"] == 1)
+        await eventually(lambda: meter.requests["ann"] == 1)
         refused = await ask(house, key, question("ann", tokens=1))
         assert (refused.status_code, outcome(refused)) == (429, "budget_reserved")
         assert int(refused.headers["retry-after"]) > 0
@@ -87,7 +87,7 @@ async def test_key_limits_its_parallel_requests(tmp_path, meter):
         meter.is_open.clear()
         for _ in range(2):
             nursery.start_soon(ask, house, key, question("ann"))
-        await until(lambda: meter.requests["ann"] == 2)
+        await eventually(lambda: meter.requests["ann"] == 2)
         refused = await ask(house, key, question("ann"))
         assert (outcome(refused), refused.headers["retry-after"]) == ("rate_limit_exceeded", "2")
         meter.is_open.set()
@@ -103,7 +103,7 @@ async def test_abandoned_requests_are_billed_until_the_budget_ends_them(tmp_path
         for number in range(1, 4):
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(ask, house, key, body)
-                await until(lambda number=number: meter.requests["ann"] == number)
+                await eventually(lambda number=number: meter.requests["ann"] == number)
                 nursery.cancel_scope.cancel()
             await house.settled()
         assert outcome(await ask(house, key, body)) == "insufficient_quota"
@@ -116,7 +116,7 @@ async def test_client_that_leaves_while_it_waits_keeps_nothing_reserved(tmp_path
         async with trio.open_nursery() as nursery:
             for _ in range(5):
                 nursery.start_soon(ask, house, key, question("ann"))
-            await until(lambda: house.gateway.telemetry.in_flight == 5 and meter.requests["ann"] == 1)
+            await eventually(lambda: house.gateway.telemetry.in_flight == 5 and meter.requests["ann"] == 1)
             nursery.cancel_scope.cancel()
         await house.settled()
         meter.is_open.set()
@@ -130,7 +130,7 @@ async def test_team_pays_for_a_request_whose_key_leaves_it_meanwhile(tmp_path, m
         meter.is_open.clear()
         async with trio.open_nursery() as nursery:
             nursery.start_soon(ask, house, first, question("crew"))
-            await until(lambda: meter.requests["crew"] == 1)
+            await eventually(lambda: meter.requests["crew"] == 1)
             (await house.http.request(method, "/api/gateway/keys/first", json={"team": ""})).raise_for_status()
             meter.is_open.set()
         assert outcome(await ask(house, second, question("crew"))) == "insufficient_quota"
@@ -170,7 +170,7 @@ async def test_shadow_takes_no_room_from_the_real_request(tmp_path, meter):
             for words in (1, 2):
                 body = question(name, words=words) | {"model": "copied", "temperature": 0}
                 assert outcome(await ask(house, key, body)) == "answered"
-        await until(lambda: meter.requests["rich"] == 2)
+        await eventually(lambda: meter.requests["rich"] == 2)
         assert meter.requests["poor"] == 0
 
 
@@ -179,7 +179,7 @@ async def test_background_response_waits_for_its_turn(tmp_path, meter):
         key = await make(house, "ann", parallel_requests_max=1)
         meter.is_open.clear()
         nursery.start_soon(ask, house, key, question("ann"))
-        await until(lambda: meter.requests["ann"] == 1)
+        await eventually(lambda: meter.requests["ann"] == 1)
         body, headers = {"model": "simulated/echo", "input": "hi", "background": True}, {"x-api-key": key}
         response = (await house.http.post("/v1/responses", json=body, headers=headers)).json()
         assert outcome(await ask(house, key, question("ann"))) == "rate_limit_exceeded"

@@ -13,8 +13,9 @@ from plugins.gateway.cache.entries import Entry
 from plugins.gateway.core.cache_key import cache_key
 from plugins.gateway.core.lru import LruCache
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import leave_after, until
+from tests.plugins.gateway.api.test_lifetimes import leave_after
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
+from tests.waiting import eventually
 
 
 @pytest.fixture
@@ -155,11 +156,11 @@ async def test_a_client_without_a_stream_outlasts_the_streaming_client_that_it_j
                 await house.chat(text, store=True, stream=True)
 
         async def leave() -> None:
-            await until(lambda: all(len(flight.subscribers) == 2 for flight in flights.values()))
+            await eventually(lambda: all(len(flight.subscribers) == 2 for flight in flights.values()))
             leader.cancel()
 
         nursery.start_soon(lead)
-        await until(lambda: house.primary.tally.requests > 0)
+        await eventually(lambda: house.primary.tally.requests > 0)
         nursery.start_soon(leave)
         with trio.fail_after(30):
             answer = await house.chat(text, store=True)
@@ -199,12 +200,12 @@ async def test_a_hundred_identical_streams_make_one_call_and_the_leader_may_leav
         answers.append(await house.http.post("/v1/chat/completions", json=body, timeout=20))
 
     async def in_the_middle() -> None:
-        await until(
+        await eventually(
             lambda: any(flight._written_bytes > 500 for flight in house.gateway.current.api.delivery.flights.values())
         )
         for _ in range(99):
             followers.start_soon(follow)
-        await until(lambda: house.gateway.telemetry.in_flight >= 50)
+        await eventually(lambda: house.gateway.telemetry.in_flight >= 50)
 
     async with trio.open_nursery() as followers:
         await leave_after(house, "/v1/chat/completions", body, in_the_middle)
@@ -230,7 +231,7 @@ async def test_the_last_reader_to_leave_ends_the_call(house: House) -> None:
     async with trio.open_nursery() as nursery:
         for _ in range(3):
             nursery.start_soon(leave_after, house, "/v1/chat/completions", body, leave.wait)
-        await until(lambda: house.gateway.telemetry.in_flight == 3)
+        await eventually(lambda: house.gateway.telemetry.in_flight == 3)
         await trio.testing.wait_all_tasks_blocked(0.02)
         assert (primary.tally.requests, primary.tally.left) == (1, 0)
         leave.set()
@@ -247,7 +248,7 @@ async def test_hosts_share_answers_over_redis(tmp_path: Path, redis_url: str) ->
         folder.mkdir()
     async with open_house(folders[0], redis_url=redis_url, use_redis=True) as one:
         assert cache_of(await ask(one, True)) == "miss"
-        await until(lambda: one.gateway.store._writes.statistics().current_buffer_used == 0)
+        await eventually(lambda: one.gateway.store._writes.statistics().current_buffer_used == 0)
         async with open_house(folders[1], redis_url=redis_url, use_redis=True) as two:
             with trio.fail_after(30):
                 while cache_of(answer := await ask(two, True)) != "hit":

@@ -24,7 +24,8 @@ from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.service import SIMULATED
 from plugins.gateway.simulated.faults import Fault
 from tests.plugins.gateway.demo.test_demo import API, CHAT, DEMO, QUICK, SMALL, post, public_host, question, visitor
-from tests.plugins.gateway.scripted import open_scripted, until
+from tests.plugins.gateway.scripted import open_scripted
+from tests.waiting import eventually
 
 SHORT_TOKEN = "short"
 
@@ -125,7 +126,7 @@ async def test_a_failed_visit_ends_alone() -> None:
             provider.break_with(Fault(kind="refuse"))
             provider.port = taken.getsockname()[1]
             provider.heal()
-            await until(first.ended.is_set)
+            await eventually(first.ended.is_set)
         assert await visits.of("first") is not first
         assert await visits.of("other") is other
         nursery.cancel_scope.cancel()

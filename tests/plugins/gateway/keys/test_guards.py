@@ -10,10 +10,10 @@ import trio
 from pydantic_core import to_json
 
 from host.cli import main
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.keys.test_keys import make
 from tests.plugins.gateway.kit import House, events_of, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
+from tests.waiting import eventually
 
 SECRET = "sk-of-the-operator-7d0f2c"
 DIALECTS = ("openai", "anthropic", "gemini", "azure")
@@ -247,9 +247,9 @@ async def test_strangers_see_totals_and_no_names_of_keys(tmp_path: Path) -> None
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(listen)
-            await until(lambda: "event: stats" in heard)
+            await eventually(lambda: "event: stats" in heard)
             assert await statuses(house, key) == [200]
-            await until(lambda: "event: requests" in heard and heard[-1] == "")
+            await eventually(lambda: "event: requests" in heard and heard[-1] == "")
             nursery.cancel_scope.cancel()
         for text in (shown.text, page.text, "".join(heard)):
             assert "acme-gmbh" not in text

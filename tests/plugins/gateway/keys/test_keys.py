@@ -11,8 +11,9 @@ from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.usage import Price, Usage, usage_of_anthropic, usage_of_gemini, usage_of_openai
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import leave_after, until
+from tests.plugins.gateway.api.test_lifetimes import leave_after
 from tests.plugins.gateway.kit import House, open_house
+from tests.waiting import eventually
 
 
 async def ask(house: House, key: str, model: str = "simulated/echo", text: str = "hello") -> Any:
@@ -77,7 +78,7 @@ async def test_streams_that_are_left_are_billed_for_what_came(tmp_path: Path) ->
         flights = house.gateway.current.api.delivery.flights
 
         async def twelve_tokens() -> None:
-            await until(lambda: any(len(flight._log) >= 12 for flight in flights.values()))
+            await eventually(lambda: any(len(flight._log) >= 12 for flight in flights.values()))
 
         await leave_after(house, "/v1/chat/completions", body, twelve_tokens)
         await house.settled()

@@ -11,8 +11,8 @@ import trio
 
 from host.testing_servers import embedded_servers
 from plugins.gateway.keys.limits import SharedLimits
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.kit import House, open_house
+from tests.waiting import eventually
 
 NOBODY = "unix:///nonexistent.sock?db=0"
 ANYTHING = {"authorization": "Bearer a-key", "cache-control": "no-store"}
@@ -76,7 +76,7 @@ async def test_what_one_host_has_used_is_used_up_at_the_other(
         shared_host(tmp_path / "two", redis_url, **limit) as two,
     ):
         assert outcome(await ask(one)) == "answered"
-        await until(lambda: shared(one).unwritten == 0)
+        await eventually(lambda: shared(one).unwritten == 0)
         with trio.fail_after(30):
             # The bill is on its way: popped, and perhaps not yet there.
             while outcome(answer := await ask(two)) == "answered":

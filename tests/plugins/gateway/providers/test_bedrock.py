@@ -22,9 +22,10 @@ from pydantic_core import to_json
 from plugins.gateway.config.settings import ProviderSettings, Settings, access_to_bedrock, known_environment
 from plugins.gateway.core.eventstream import encode_event
 from plugins.gateway.simulated.faults import Fault, FaultKind
-from tests.plugins.gateway.api.test_lifetimes import leave_after, until
+from tests.plugins.gateway.api.test_lifetimes import leave_after
 from tests.plugins.gateway.kit import House, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
+from tests.waiting import eventually
 
 T = TypeVar("T")
 REGION = "eu-central-1"
@@ -329,11 +330,11 @@ async def test_a_client_that_leaves_ends_the_call_at_bedrock(house: House, strea
     provider.break_with(Fault(kind=fault, duration=600))
 
     async def is_asked() -> None:
-        await until(lambda: provider.tally.open_requests == 1)
+        await eventually(lambda: provider.tally.open_requests == 1)
 
     body = {"model": "simulated-d/story", "messages": ASK, "stream": stream}
     await leave_after(house, "/v1/chat/completions", body, is_asked)
-    await until(lambda: provider.tally.left == 1)
+    await eventually(lambda: provider.tally.left == 1)
     await house.settled()
 
 

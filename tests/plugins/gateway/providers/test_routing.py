@@ -8,8 +8,8 @@ import pytest
 import trio
 
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import until
 from tests.plugins.gateway.kit import House, open_house
+from tests.waiting import eventually
 
 PAIR: Any = ["simulated/pair", "simulated-b/pair"]
 GROUPS: dict[str, Any] = {
@@ -50,7 +50,7 @@ async def test_the_least_busy_is_asked(house: House) -> None:
     house.primary.break_with(Fault(kind="hang", duration=600))
     async with trio.open_nursery() as nursery:
         nursery.start_soon(house.chat, "long", "idle")
-        await until(lambda: house.primary.tally.open_requests == 1)
+        await eventually(lambda: house.primary.tally.open_requests == 1)
         assert await provider_of(house, "idle") == "simulated-b"
         nursery.cancel_scope.cancel()
     await house.settled()
@@ -72,10 +72,10 @@ async def test_a_canary_stays_with_its_callers(house: House) -> None:
 async def test_a_shadow_gets_a_copy_that_nobody_waits_for(house: House) -> None:
     house.backup.break_with(Fault(kind="hang", duration=600))
     assert await provider_of(house, "watched") == "simulated"
-    await until(lambda: house.backup.tally.open_requests == 1)
+    await eventually(lambda: house.backup.tally.open_requests == 1)
     assert house.gateway.telemetry.in_flight == 0
     house.backup.break_with(Fault(kind="refuse"))
-    await until(lambda: house.gateway.telemetry.upstream_failures.total() > 0)
+    await eventually(lambda: house.gateway.telemetry.upstream_failures.total() > 0)
     house.backup.heal()
 
 

@@ -11,7 +11,8 @@ from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream import silence
 from plugins.gateway.upstream.calls import Attempt, Call
 from plugins.gateway.upstream.overdue import due_at
-from tests.plugins.gateway.scripted import HELLO, Asked, open_scripted, until
+from tests.plugins.gateway.scripted import HELLO, Asked, open_scripted
+from tests.waiting import eventually
 
 SHORT = {"first_token": 0.05, "thinking": 0.05, "between_chunks": 30}
 REQUESTS: list[tuple[str, dict[str, Any]]] = [
@@ -38,7 +39,7 @@ async def test_a_hung_target_is_left_at_every_endpoint_and_opens_its_breaker(tmp
         for path, body in REQUESTS:
             answer = await house.http.post(f"/v1/{path}", json={"model": "ab", **body})
             assert (answer.status_code, answer.headers["x-quartet-provider"]) == (200, "b"), path
-        await until(lambda: not any(asked.is_open for asked in providers.asked))
+        await eventually(lambda: not any(asked.is_open for asked in providers.asked))
         assert house.gateway.current.targets.target("a/m").breaker.state == "open"
         providers.asked.clear()
         await house.http.post("/v1/chat/completions", json={"model": "ab", "messages": HELLO})
@@ -74,7 +75,7 @@ async def test_a_slow_target_goes_on_after_it_is_overdue(tmp_path: Path, stream:
 
 async def test_two_hung_targets_make_room_for_the_third(tmp_path: Path) -> None:
     async def third(asked: Asked) -> None:
-        await until(lambda: not any(each.is_open for each in providers.asked if each.name == "b"))
+        await eventually(lambda: not any(each.is_open for each in providers.asked if each.name == "b"))
         await asked.answer()
 
     async with open_scripted(tmp_path, clocks=SHORT) as (house, providers):
@@ -89,9 +90,9 @@ async def test_a_client_that_leaves_ends_both_attempts(tmp_path: Path) -> None:
         providers.scripts = {"a": Asked.hang, "b": Asked.hang}
         async with trio.open_nursery() as nursery:
             nursery.start_soon(house.chat, "hello", "ab")
-            await until(lambda: len(providers.asked) == 2)
+            await eventually(lambda: len(providers.asked) == 2)
             nursery.cancel_scope.cancel()
-        await until(lambda: not any(asked.is_open for asked in providers.asked))
+        await eventually(lambda: not any(asked.is_open for asked in providers.asked))
 
 
 async def test_the_only_target_is_left_at_the_total_and_that_counts(tmp_path: Path) -> None:

@@ -16,8 +16,9 @@ from host.testing import engine_sets
 from plugins.gateway.api.exchange import SEND_NOW, Exchange
 from plugins.gateway.demo.shares import Shares
 from tests.plugins.gateway.kit import House, events_of, text_of
-from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted, until
+from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted
 from tests.plugins.gateway.upstream.test_known_chunks import event
+from tests.waiting import eventually
 
 CHAT = {"model": "a/m", "messages": HELLO, "stream": True}
 SHARED = CHAT | {"temperature": 0}
@@ -147,7 +148,7 @@ async def test_a_fault_between_passed_chunks_becomes_an_error_event(
         with pytest.raises(httpx.RemoteProtocolError):
             await client.read_rest()
         assert "error" in events_of(client.body.decode())[-1]
-        await until(lambda: not scripted.asked[0].is_open)
+        await eventually(lambda: not scripted.asked[0].is_open)
 
 
 async def test_a_client_that_leaves_is_billed_for_the_passed_chunks(tmp_path: Path) -> None:
@@ -158,7 +159,7 @@ async def test_a_client_that_leaves_is_billed_for_the_passed_chunks(tmp_path: Pa
             for number in range(10):
                 await scripted.asked[0].send(event({"content": f"{number:040}"}))
                 await client.read_until(b"%040d" % number)
-        await until(lambda: billed and not scripted.asked[0].is_open)
+        await eventually(lambda: billed and not scripted.asked[0].is_open)
         assert billed[0].output_tokens >= 100
 
 
@@ -210,7 +211,7 @@ async def test_the_request_log_has_the_chunks_of_a_body(tmp_path: Path) -> None:
             await say(scripted, client)
             await scripted.asked[0].send(END)
             await client.read_rest()
-        await until(lambda: captures)
+        await eventually(lambda: captures)
         assert captures[0].body == client.body
 
 

@@ -15,7 +15,8 @@ from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.calls import Attempt, Call
 from plugins.gateway.upstream.overdue import due_at
 from plugins.gateway.upstream.silence import silences_of
-from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, open_scripted, until
+from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, open_scripted
+from tests.waiting import eventually
 
 CHAT = "/v1/chat/completions"
 STREAM = {"model": "a/m", "messages": HELLO, "stream": True}
@@ -69,7 +70,7 @@ async def test_the_clients_timeout_ends_a_stream_that_stalls(tmp_path: Path) -> 
         providers.scripts["a"] = stall
         with trio.fail_after(PATIENCE_S), pytest.raises(Exception, match=r"incomplete|closed|peer"):
             await house.http.post(CHAT, json=STREAM, headers={"x-stainless-timeout": "1"})
-        await until(lambda: "idle_timeout" in {record.error for record in house.gateway.telemetry.latest})
+        await eventually(lambda: "idle_timeout" in {record.error for record in house.gateway.telemetry.latest})
 
 
 @pytest.mark.parametrize(("first_token", "failures"), [(0.02, 1), (600, 0)])
@@ -79,11 +80,11 @@ async def test_leaving_counts_only_after_a_long_silence(tmp_path: Path, first_to
         providers.scripts["a"] = Asked.hang
         async with trio.open_nursery() as nursery:
             nursery.start_soon(house.chat, "hello", "a/m")
-            await until(lambda: providers.asked)
+            await eventually(lambda: providers.asked)
             await trio.sleep(0.02)
             nursery.cancel_scope.cancel()
         target = house.gateway.current.targets.target("a/m")
-        await until(lambda: not target.in_flight)
+        await eventually(lambda: not target.in_flight)
         assert target.breaker.failures == failures
         providers.scripts.clear()
         assert (await house.chat("hello", "a/m")).status_code == 200

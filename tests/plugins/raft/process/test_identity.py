@@ -2,7 +2,6 @@
 
 import shutil
 import tarfile
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -28,6 +27,7 @@ from quartet_raft.network.wire import CLIENT, Frames, Hello, WireError, encode_h
 from quartet_raft.replica import NotThisGroup
 from quartet_raft.storage import Storage, StorageDamaged, StorageFailed
 from tests.plugins.raft.process.nodes import Nodes, nodes_in
+from tests.waiting import eventually
 
 RELEASED = Path(__file__).parents[3] / "released" / "format_2"
 
@@ -35,11 +35,6 @@ RELEASED = Path(__file__).parents[3] / "released" / "format_2"
 @pytest.fixture(autouse=True)
 def short_patience(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(joining, "PATIENCE_S", 1.0)
-
-
-async def eventually(holds: Callable[[], object]) -> None:
-    while not holds():  # noqa: ASYNC110
-        await trio.sleep(0.02)
 
 
 def directory_of(nodes: Nodes, number: int) -> Directory:

@@ -7,7 +7,7 @@ import subprocess
 import tarfile
 import threading
 from base64 import b64decode
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from itertools import count
 from pathlib import Path
@@ -18,6 +18,7 @@ import pytest
 
 from plugins.raft.process.local import LocalGroup
 from tests.needs import needed
+from tests.waiting import wait_until
 
 ROOT = Path(__file__).parents[4]
 RELEASE = "b5ba134"
@@ -62,22 +63,13 @@ class MixedGroup(LocalGroup):
             shutil.rmtree(self.data_dir(number))
         self.old = self.old | {number} if is_old else self.old - {number}
         self.start(number)
-        until(lambda: httpx.get(f"{self.urls[number]}/readyz", timeout=WAIT_S).is_success)
+        wait_until(lambda: httpx.get(f"{self.urls[number]}/readyz", timeout=WAIT_S).is_success)
 
     def members(self, number: int) -> dict[str, Any]:
         return httpx.get(f"{self.urls[number]}/members", timeout=WAIT_S).json()
 
     def leads(self, number: int) -> bool:
         return (self.status(number) or {}).get("role") == "leader"
-
-
-def until(holds: Callable[[], object]) -> None:
-    pause = threading.Event()
-    for _ in range(WAIT_S * 20):
-        if holds():
-            return
-        pause.wait(0.05)
-    pytest.fail("the group did not get there in time")
 
 
 @contextmanager
@@ -117,7 +109,7 @@ def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path)
 
         def take_a_snapshot() -> None:
             enough = len(written) + 45
-            until(lambda: len(written) >= enough)
+            wait_until(lambda: len(written) >= enough)
 
         take_a_snapshot()
         last = next(number for number in (1, 2, 3) if group.leads(number))
@@ -131,7 +123,7 @@ def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path)
         group.restart(first, loses_disk=True)
         group.restart(second)
         current = {first: True, second: True, last: False}
-        until(lambda: {one["id"]: one["is_current"] for one in group.members(first)["members"]} == current)
+        wait_until(lambda: {one["id"]: one["is_current"] for one in group.members(first)["members"]} == current)
 
         # A new leader refills an old follower from its snapshot.
         group.kill(last)
@@ -141,9 +133,9 @@ def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path)
         assert not json.loads((group.data_dir(first) / "node.json").read_text())["identity"]
 
         url, short = f"{group.urls[last]}/kv/short", {"value": "", "ttl_s": 10}
-        until(lambda: httpx.put(url, json=short, follow_redirects=True, timeout=WAIT_S).is_success)
+        wait_until(lambda: httpx.put(url, json=short, follow_redirects=True, timeout=WAIT_S).is_success)
         group.restart(last)
-        until(lambda: all("all members are upgraded" in group.log(number).read_text() for number in (1, 2, 3)))
+        wait_until(lambda: all("all members are upgraded" in group.log(number).read_text() for number in (1, 2, 3)))
         take_a_snapshot()
         assert group.members(last)["group"] == group_id
 
@@ -155,12 +147,12 @@ def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path)
         group.kill(last)
         group.data_dir(last).rename(tmp_path / "kept")
         group.start(last)
-        until(lambda: group.has_ended(last))
+        wait_until(lambda: group.has_ended(last))
         assert "the group has finished its upgrade" in group.log(last).read_text()
         (tmp_path / "kept").rename(group.data_dir(last))
         group.restart(last)
 
-        until(lambda: httpx.get(url, timeout=WAIT_S).status_code == 404)
+        wait_until(lambda: httpx.get(url, timeout=WAIT_S).status_code == 404)
         acknowledged = list(written)
         found = [keys_by_etcd_api(group.urls[number]) for number in (1, 2, 3)]
     for key in acknowledged:

@@ -5,8 +5,8 @@ import re
 from host.api import OutcomeUnknown
 from plugins.frontrow.office import desk
 from plugins.frontrow.seats import box_office
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.small_venue import hold
+from tests.waiting import eventually
 
 
 async def sell(organiser, shop, *places, **fields):

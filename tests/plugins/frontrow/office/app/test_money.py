@@ -7,8 +7,8 @@ from io import BytesIO
 from openpyxl import load_workbook
 
 from plugins.frontrow.office.money import journal
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.office.app.test_desk import holds_all, sell
+from tests.waiting import eventually
 
 
 async def paid_and_refunded(organiser, shop):

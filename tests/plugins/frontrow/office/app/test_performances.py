@@ -5,9 +5,9 @@ from io import BytesIO
 import httpx
 from PIL import Image
 
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.office.app.visitor import ADMIN, PASSWORD
 from tests.plugins.frontrow.small_venue import PLAN, hold
+from tests.waiting import eventually
 
 
 def photograph():

@@ -3,9 +3,10 @@
 import pytest
 import trio
 
-from tests.plugins.frontrow.conftest import eventually, open_front_row
+from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
+from tests.waiting import eventually
 
 
 @pytest.fixture

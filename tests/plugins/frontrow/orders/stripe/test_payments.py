@@ -13,8 +13,8 @@ from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.provider import from_stripe, to_stripe
 from plugins.frontrow.service import Plugin
-from tests.plugins.frontrow.conftest import eventually
 from tests.plugins.frontrow.orders.stripe.steps import REPORTS, bought, check_money, go_to_pay, report
+from tests.waiting import eventually
 
 
 async def test_buyer_pays_at_stripe_and_the_card_is_charged_for_seats_that_are_theirs(shop, stripe):

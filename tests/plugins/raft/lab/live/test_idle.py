@@ -1,6 +1,6 @@
 """An unused lab rests, and wakes as it was."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -21,6 +21,7 @@ from plugins.raft.service import RaftLab
 from tests.plugins.raft.lab.api.test_routes import API, done, lab, state
 from tests.plugins.raft.lab.helpers import SteadyClock
 from tests.plugins.raft.lab.viewer import events
+from tests.waiting import eventually
 
 ELECTION_TIMEOUT_S = 0.1
 LONG_S = 4 * ELECTION_TIMEOUT_S
@@ -49,14 +50,8 @@ def open_lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return opened
 
 
-async def until(holds: Callable[[], object]) -> None:
-    with trio.fail_after(30):
-        while not holds():  # noqa: ASYNC110 - a rest sets no event
-            await trio.sleep(0.005)
-
-
 async def until_rest(own: RaftLab) -> None:
-    await until(lambda: own.cluster.time.is_stopped)
+    await eventually(lambda: own.cluster.time.is_stopped)
 
 
 async def test_clock_of_a_node_leaves_out_rests(autojump_clock: trio.testing.MockClock) -> None:

@@ -1,0 +1,27 @@
+"""Waits for what another process or the kernel brings about. Neither sets an event, so these functions ask again."""
+
+import inspect
+import time
+
+import trio
+
+PATIENCE_S = 90.0
+
+
+async def eventually(check, timeout_s=PATIENCE_S):
+    """Call `check`, which may be async, until its answer is true. Return that answer."""
+    with trio.fail_after(timeout_s):
+        while True:
+            answer = check()
+            if answer := await answer if inspect.isawaitable(answer) else answer:
+                return answer
+            await trio.sleep(0.002)
+
+
+def wait_until(check, what="the condition", timeout_s=PATIENCE_S, interval_s=0.02):
+    """The blocking form of `eventually`."""
+    deadline_s = time.monotonic() + timeout_s
+    while not (answer := check()):
+        assert time.monotonic() < deadline_s, f"waited {timeout_s:g} s in vain for {what}"
+        time.sleep(interval_s)
+    return answer
