@@ -20,6 +20,7 @@ _ENTRY: Final = struct.Struct("<qqBI")
 _ITEM: Final = struct.Struct("<qI")
 _LENGTH: Final = struct.Struct("<I")
 _PAIR: Final = struct.Struct("<II")
+_NO_ENTRIES: Final = _LENGTH.pack(0)
 
 
 class Malformed(ValueError):
@@ -28,6 +29,8 @@ class Malformed(ValueError):
 
 def encode_entries(entries: tuple[Entry, ...]) -> bytes:
     """Number of entries, then each: index, term, kind, length, data."""
+    if not entries:
+        return _NO_ENTRIES
     parts = [_LENGTH.pack(len(entries))]
     for index, term, kind, data in entries:
         parts.append(_ENTRY.pack(index, term, kind, len(data)))

@@ -97,6 +97,9 @@ REFILL_PATIENCE: Final = 10
 COMPACTED_MAX: Final = 4096
 """The most entries that one step discards."""
 
+_new: Final = tuple.__new__
+"""Builds the most frequent records. It skips the Python function that a named tuple's constructor calls."""
+
 
 @dataclass(frozen=True, slots=True)
 class Durable:
@@ -336,8 +339,7 @@ class Node:
             or last[3] != self.configuration_index
         ):
             status = self._status = Status(self.term, self.role, self.leader, self.configuration_index)
-        # Every input ends here. `tuple.__new__` skips the Python function that `Effects(…)` calls.
-        return tuple.__new__(Effects, (persist, tuple(sends), restore, applied, answers, status))
+        return _new(Effects, (persist, tuple(sends), restore, applied, answers, status))
 
     def _gather_held(self) -> None:
         """Make held messages wait for the latest pending write. Without one, send them now."""
@@ -593,7 +595,7 @@ class Node:
             commit = leader_commit if leader_commit < last else last
             if commit > self.commit_index:
                 self.commit_index = commit
-            response = AppendResponse(term, self.id, sender, True, last, 0, 0, round_)
+            response = _new(AppendResponse, (term, self.id, sender, True, last, 0, 0, round_))
         else:
             hint, hint_term = log.find_conflict(prev, prev_term)
             response = AppendResponse(term, self.id, sender, False, prev, hint, hint_term, round_)
@@ -729,8 +731,7 @@ class Node:
             return
         self._uncommitted_bytes += size
         first, term = self.log.last_index + 1, self.term
-        new = tuple.__new__  # It skips the Python function that `Entry(…)` calls.
-        self.log.extend([new(Entry, (at, term, COMMAND, item[1])) for at, item in enumerate(event.items, first)])
+        self.log.extend([_new(Entry, (at, term, COMMAND, item[1])) for at, item in enumerate(event.items, first)])
         self._answers.append(Accepted(first, term, ids))
         self._broadcast()
 
@@ -758,16 +759,12 @@ class Node:
                 self._begin_snapshot(peer)
                 return
             entries: tuple[Entry, ...] = ()
-            may_carry = not peer.is_paused if state == PROBE else self._has_room(peer)
-            if may_carry and first <= log.last_index:
+            if first <= log.last_index and (not peer.is_paused if state == PROBE else self._has_room(peer)):
                 entries = log.batch(first, settings.batch_entries_max, settings.batch_bytes_max)
             elif not is_heartbeat:
                 return
-            self._sends.append(
-                AppendEntries(
-                    self.term, self.id, peer.id, first - 1, prev_term, self.commit_index, self.reads.number, entries
-                )
-            )
+            fields = (self.term, self.id, peer.id, first - 1, prev_term, self.commit_index, self.reads.number, entries)
+            self._sends.append(_new(AppendEntries, fields))
             if state == PROBE:
                 peer.is_paused = True
                 return

@@ -37,7 +37,7 @@ class Contradiction(NamedTuple):
 
 
 class ResponsiveNode(Node):
-    """A `Node` with the changes that the module lists."""
+    """A `Node` with the changes that the module lists. Frequent methods name their base, because `super()` is slow."""
 
     __slots__ = ("_answered", "_last_answer", "_match_rounds", "contradiction", "losses")
 
@@ -72,7 +72,7 @@ class ResponsiveNode(Node):
     def handle(self, now_us: int, event: Input) -> Effects:
         """Process one input at `now_us` and return the effects to execute. Raises as `Node.handle` does."""
         if self.contradiction is None:
-            return super().handle(now_us, event)
+            return Node.handle(self, now_us, event)
         if isinstance(event, Propose):
             self._refuse("no-leader", tuple([request for request, _ in event.items]))
         elif isinstance(event, Read | ChangeMembership | LeaveJoint | TransferLeadership):
@@ -82,17 +82,21 @@ class ResponsiveNode(Node):
     @property
     def deadline_us(self) -> int:
         """When this node next needs a `Tick`."""
+        if self.role is LEADER:
+            return self._leader_deadline_us
         return super().deadline_us if self.contradiction is None else NEVER_US
 
     # --- Following
 
     def _on_append_entries(self, message: AppendEntries) -> None:
-        term, commit = message.term, self.commit_index
-        if message.prev_index <= commit and term >= self.term:
-            places = [(entry.index, entry.term) for entry in message.entries[: commit - message.prev_index]]
-            if self._finds_contradiction(message, [(message.prev_index, message.prev_term), *places]):
+        term, prev, commit = message.term, message.prev_index, self.commit_index
+        if prev <= commit and term >= self.term:
+            places = [(prev, message.prev_term)]
+            if prev < commit:
+                places += [(entry.index, entry.term) for entry in message.entries[: commit - prev]]
+            if self._finds_contradiction(message, places):
                 return
-        super()._on_append_entries(message)
+        Node._on_append_entries(self, message)
         if self._held:
             self._revise_answer(message, commit)
         log = self.log
@@ -122,7 +126,7 @@ class ResponsiveNode(Node):
             if merged is not None:
                 waiting.pop()
                 self._held[0] = merged
-        super()._gather_held()
+        Node._gather_held(self)
 
     def _on_install_snapshot(self, message: InstallSnapshot) -> None:
         is_comparable = message.index <= self.commit_index and message.term >= self.term
@@ -154,7 +158,7 @@ class ResponsiveNode(Node):
             return  # A released node says this when its committed entries contradict this log.
         if index > peer.match:
             self._match_rounds[peer.id] = self.reads.number
-        super()._matched(peer, index)
+        Node._matched(self, peer, index)
 
     def _mismatched(self, peer: Progress, message: AppendResponse) -> None:
         if peer.state == SNAPSHOT or (message.index > peer.match and message.hint_index >= peer.match):
@@ -206,7 +210,7 @@ class ResponsiveNode(Node):
         if not peer.inflight:
             return True
         size = self.log.bytes_between(peer.match, peer.next - 1)
-        return size < self.inflight_bytes_max and super()._has_room(peer)
+        return size < self.inflight_bytes_max and Node._has_room(self, peer)
 
     def _compaction_limit(self, index: int) -> int:
         settings, log = self.settings, self.log

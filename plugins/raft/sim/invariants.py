@@ -22,7 +22,7 @@ Log Matching is checked in constant time: a map from (index, term) to the entry 
 pair of logs then agrees up to any common entry follows by induction, which is the proof in the paper.
 """
 
-from collections import Counter, OrderedDict
+from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final, Protocol, TypeVar
 from zlib import crc32
@@ -100,7 +100,7 @@ class Invariants:
         With a `window`, only that many of the latest entries, terms and votes are remembered. `report` gets the name
         and the detail of each violation, and by default raises Violation.
         """
-        self.checked: Counter[str] = Counter()
+        self.checked: dict[str, int] = defaultdict(int)
         self.newest_commit = 0
         """The highest index that any node knew to be committed."""
         self._disks = disks

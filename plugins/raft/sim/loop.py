@@ -16,8 +16,6 @@ Handler = Callable[[int, Any], None]
 """Takes an event's target and payload."""
 
 _STAMP: Final = struct.Struct("<qB")
-_TRACE_PARTS_MAX: Final = 2048
-"""Parts of the trace that wait to be hashed together."""
 
 
 class Loop:
@@ -29,7 +27,6 @@ class Loop:
         self.end_us = end_us
         self._heap: list[tuple[int, int, Handler, int, Any]] = []
         self._sequence = 0
-        self._trace: list[bytes] = []
         self._hash = hashlib.sha256()
 
     def put(self, at: int, handler: Handler, target: int, payload: Any = None) -> None:
@@ -48,16 +45,4 @@ class Loop:
         return True
 
     def _add_to_trace(self, number: int, event: Input) -> None:
-        trace = self._trace
-        trace.append(_STAMP.pack(self.now, number))
-        trace.append(encode(event))
-        if len(trace) > _TRACE_PARTS_MAX:
-            self._flush()
-
-    def _trace_hash(self) -> str:
-        self._flush()
-        return self._hash.hexdigest()
-
-    def _flush(self) -> None:
-        self._hash.update(b"".join(self._trace))
-        self._trace.clear()
+        self._hash.update(_STAMP.pack(self.now, number) + encode(event))

@@ -77,7 +77,7 @@ class Spec:
         if newest is not None:
             spec.committed = newest.log.upto(newest.commit, 0)
             if committed is not None:
-                for index in range(newest.commit + 1, len(committed) + 1):
+                for index in range(newest.commit + 1, committed.length + 1):
                     spec.committed.append(committed.at(index))
         return spec
 
@@ -89,10 +89,12 @@ class Spec:
         self._actions = [("Restart" if known else "Init", number, 0)]
         server = self.servers[number] = Server()
         index = node.snapshot.index
-        if index > len(self.committed):
+        if index > self.committed.length:
             self._deny(number, f"it starts from a snapshot at {index}, which nobody committed")
         server.log = self.committed.upto(index, node.snapshot.term)
-        server.log.items += [entry.term for entry in entries if entry.index > index]
+        for entry in entries:
+            if entry.index > index:
+                server.log.append(entry.term)
         server.term, server.vote, server.commit = node.term, node.vote, index
         server.configurations = [(index, decode_configuration(node.snapshot.configuration))]
         server.configurations += [
@@ -145,8 +147,8 @@ class Spec:
             if isinstance(message, AppendEntries):
                 self._sends_append(number, server, message)
             elif isinstance(message, AppendResponse):
-                if message.success and message.term == server.term:
-                    server.acked = max(server.acked, min(message.index, len(server.log)))
+                if message.success and message.index > server.acked and message.term == server.term:
+                    server.acked = max(server.acked, min(message.index, server.log.length))
             elif isinstance(message, VoteResponse):
                 if message.granted and not message.pre:
                     self._promises_vote(number, server, message.term, message.to)
@@ -171,7 +173,8 @@ class Spec:
         elif isinstance(message, AppendResponse):
             if server.state == LEADER and message.success:
                 self._did("HandleAppendEntriesResponse", number, message.sender)
-                server.match[message.sender] = max(server.match.get(message.sender, 0), message.index)
+                if message.index > server.match.get(message.sender, 0):
+                    server.match[message.sender] = message.index
         elif isinstance(message, InstallSnapshot):
             self._handle_snapshot(number, server, message, node)
         elif isinstance(message, RequestVote):
@@ -186,7 +189,7 @@ class Spec:
         self._did("HandleRequestVoteRequest", number, message.sender)
         if node.vote == server.vote:
             return
-        is_log_ok = (message.last_term, message.last_index) >= (server.log.last, len(server.log))
+        is_log_ok = (message.last_term, message.last_index) >= (server.log.last, server.log.length)
         if node.vote != message.sender or server.vote or not is_log_ok:
             self._deny(number, f"it votes for {node.vote} in term {server.term}")
         server.vote = node.vote
@@ -201,7 +204,7 @@ class Spec:
         if prev < server.commit:
             self._did("DropMessage", number, message.sender)
             return
-        last = len(log)
+        last = log.length
         if prev > last or log.at(prev) != message.prev_term:
             self._did("RejectAppendEntriesRequest", number, message.sender)
             return
@@ -211,7 +214,7 @@ class Spec:
                 if entry.index <= server.commit:
                     self._deny(number, f"it removes entry {entry.index}, which is committed")
                 server.truncate(entry.index - 1)
-                last = len(log)
+                last = log.length
             if entry.index == last + 1:
                 last += 1
                 self._did("NoConflictAppendEntriesRequest", number, message.sender)
@@ -219,7 +222,8 @@ class Spec:
                 if entry.kind == CONFIGURATION:
                     server.configurations.append((entry.index, decode_configuration(entry.data)))
         self._did("AppendEntriesAlreadyDone", number, message.sender)
-        self._follow_commit(number, server, min(message.commit, prev + len(message.entries)))
+        if message.commit > server.commit:
+            self._follow_commit(number, server, min(message.commit, prev + len(message.entries)))
 
     def _handle_snapshot(self, number: int, server: Server, message: InstallSnapshot, node: Node) -> None:
         if server.state == CANDIDATE:
@@ -228,10 +232,10 @@ class Spec:
         index = message.index
         if not message.done or node.commit_index != index or server.commit >= index:
             return
-        if index > len(self.committed) or self.committed.at(index) not in (message.snapshot_term, UNKNOWN):
+        if index > self.committed.length or self.committed.at(index) not in (message.snapshot_term, UNKNOWN):
             self._deny(number, f"a snapshot at {index} holds what nobody committed")
         log = server.log
-        if not (index <= len(log) and log.at(index) == message.snapshot_term):
+        if not (index <= log.length and log.at(index) == message.snapshot_term):
             self._did("ConflictAppendEntriesRequest", number, message.sender)
             server.log = self.committed.upto(index, message.snapshot_term)
             server.acked = min(server.acked, server.commit)
@@ -252,7 +256,7 @@ class Spec:
         server.term += 1
         server.state, server.vote = CANDIDATE, number
         server.granted = {}
-        server.stood[server.term] = (len(server.log), server.log.last)
+        server.stood[server.term] = (server.log.length, server.log.last)
 
     def _become_leader(self, number: int, server: Server) -> None:
         self._did("BecomeLeader", number)
@@ -267,16 +271,16 @@ class Spec:
         if node.term == server.term and node.commit_index > server.commit:
             self._advance_commit(number, server, node)
         log, last = server.log, node.log.last_index
-        while len(log) < last and node.log.term_at(len(log) + 1) == server.term:
+        while log.length < last and node.log.term_at(log.length + 1) == server.term:
             self._did("ClientRequest", number)
             log.append(server.term)
-            entry = node.log.entry(len(log))
+            entry = node.log.entry(log.length)
             if entry.kind == CONFIGURATION:
                 server.configurations.append((entry.index, decode_configuration(entry.data)))
 
     def _advance_commit(self, number: int, server: Server, node: Node) -> None:
         self._did("AdvanceCommitIndex", number)
-        server.match[number] = len(server.log)
+        server.match[number] = server.log.length
         configuration = server.configuration
         agreed = joint_index(configuration.voters, configuration.outgoing, lambda voter: server.match.get(voter, 0))
         commit = node.commit_index
@@ -285,19 +289,19 @@ class Spec:
         if server.log.at(commit) != server.term:
             self._deny(number, f"it commits {commit}, whose term {server.log.at(commit)} is not its own")
         server.commit = commit
-        for index in range(len(self.committed) + 1, commit + 1):
+        for index in range(self.committed.length + 1, commit + 1):
             self.committed.append(server.log.at(index))
 
     def _sends_append(self, number: int, server: Server, message: AppendEntries) -> None:
-        log, prev = server.log, message.prev_index
+        log, prev, entries = server.log, message.prev_index, message.entries
         if message.term != server.term or server.state != LEADER:
             return  # sent in the step that ended its term: the step itself was explained
         place = prev - log.start
         if place < 0:
             return  # entries from before it was looked at
-        if prev > len(log) or log.at(prev) != message.prev_term or message.commit > server.commit:
+        if prev > log.length or log.at(prev) != message.prev_term or message.commit > server.commit:
             self._deny(number, f"it sends entries after ({prev}, {message.prev_term}), which its log does not have")
-        if [entry.term for entry in message.entries] != log.items[place : place + len(message.entries)]:
+        if entries and [entry.term for entry in entries] != log.items[place : place + len(entries)]:
             self._deny(number, f"it sends entries after {prev} that are not in its log")
 
     def _promises_vote(self, number: int, server: Server, term: int, candidate: int) -> None:
@@ -315,10 +319,10 @@ class Spec:
             or server.vote != node.vote
             or server.state != STATES[node.role]
             or server.commit != node.commit_index
-            or terms.start + len(terms.items) != log.last_index
+            or terms.length != log.last_index
             or terms.last != log.last_term
         ):
-            spec = (server.term, server.vote, server.state, server.commit, len(server.log), server.log.last)
+            spec = (server.term, server.vote, server.state, server.commit, server.log.length, server.log.last)
             mine = (node.term, node.vote, node.role.name, node.commit_index, log.last_index, log.last_term)
             self._deny(number, f"(term, vote, state, commit, last index, last term) is {mine}, allowed is {spec}")
 

@@ -24,21 +24,19 @@ UNKNOWN: Final = -1
 class Terms:
     """The terms of a log's entries, by index from 1. Those before `start` are not known: a snapshot has taken them."""
 
-    __slots__ = ("items", "start", "start_term")
+    __slots__ = ("items", "last", "length", "start", "start_term")
 
     def __init__(self, start: int = 0, start_term: int = 0, items: Iterable[int] = ()) -> None:
         self.start = start
         self.start_term = start_term
         self.items = list(items)
+        self.length = start + len(self.items)
+        """Len(log): the index of the last entry."""
+        self.last = self.at(self.length)
+        """LastTerm(log)."""
 
     def __len__(self) -> int:
-        """The index of the last entry."""
-        return self.start + len(self.items)
-
-    @property
-    def last(self) -> int:
-        """LastTerm(log)."""
-        return self.items[-1] if self.items else self.start_term
+        return self.length
 
     def at(self, index: int) -> int:
         """The term of an entry that is there; UNKNOWN before `start`."""
@@ -48,10 +46,14 @@ class Terms:
     def append(self, term: int) -> None:
         """One entry more."""
         self.items.append(term)
+        self.length += 1
+        self.last = term
 
     def truncate(self, length: int) -> None:
         """Remove the entries beyond `length`."""
         del self.items[max(0, length - self.start) :]
+        self.length = self.start + len(self.items)
+        self.last = self.at(self.length)
 
     def upto(self, index: int, term: int) -> "Terms":
         """The entries up to `index`, which is at most the last; `term` is its term, for when it is not known here."""
@@ -63,10 +65,13 @@ class Terms:
         """Whether both have the same entries from `first` to `last`, as far as is known."""
         if first > last:
             return True
-        if last > min(len(self), len(other)):
+        if last > self.length or last > other.length:
             return False
-        pairs = ((self.at(index), other.at(index)) for index in range(first, last + 1))
-        return all(mine == theirs or UNKNOWN in (mine, theirs) for mine, theirs in pairs)
+        for index in range(first, last + 1):
+            mine, theirs = self.at(index), other.at(index)
+            if mine != theirs and UNKNOWN not in (mine, theirs):
+                return False
+        return True
 
 
 class Server:

@@ -1,7 +1,6 @@
 """The simulated world: delivers events to nodes and carries out their effects."""
 
-from collections import deque
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Final
 
 from plugins.raft.sim import rules
@@ -53,6 +52,7 @@ class World(Loop):
         self.plan = plan
         self.settings = plan.settings()
         self.node_class = rules.node_class(plan.rule, plan.node_version)
+        self._checks_sent = plan.node_version > rules.FIRST_NODE_VERSION  # Released links keep their violations.
         self.elections = 0
         self.operations = 0
         self.heal_us = plan.duration_ms * MS
@@ -63,7 +63,6 @@ class World(Loop):
         """Steps that the specification explained."""
         self.oracle = Oracle()
         self.oracle.deduplicates = plan.rule != "sessions"
-        self._takes: deque[int] = deque()
         self._prng = Prng(plan.seed)
         self.network = Network(plan, self._prng.split())
         self._first = Durable.first(Configuration(tuple(range(1, plan.voters + 1))))
@@ -113,7 +112,7 @@ class World(Loop):
         """The run's result so far; `name` and `detail` describe the violation, or are "" if there is none."""
         committed = len(self.oracle.entries)
         return Outcome(
-            name, detail, self.now, self.events, self.elections, committed, self.operations, self._trace_hash()
+            name, detail, self.now, self.events, self.elections, committed, self.operations, self._hash.hexdigest()
         )
 
     # --- Nodes
@@ -132,15 +131,15 @@ class World(Loop):
         if restore is not None:
             self._restored(machine, restore)
         self.invariants.check(machine, node, effects)
-        if sends and self.plan.node_version > rules.FIRST_NODE_VERSION:  # Released links keep their violations.
+        if sends and self._checks_sent:
             self.invariants.check_sent(node.id, sends)
         if event is _TICK:
             self.invariants.check_tick(machine, node)
-        if self.spec is not None:
+        if (spec := self.spec) is not None:
             self.spec_steps += 1
-            self.spec.step(node.id, event, node)
+            spec.step(node.id, event, node)
             if sends:
-                self.spec.sent(node.id, sends)
+                spec.sent(node.id, sends)
         if persist is not None:
             self._write(machine, persist)
             if machine.node is None:
@@ -255,25 +254,16 @@ class World(Loop):
 
     def _send(self, sender: int, messages: tuple[Message, ...]) -> None:
         row = self.network.links[sender]
-        delays = self._noting(self.network.delays) if self.is_noted else self.network.delays
+        takes_us = []
         for message in messages:
-            to = number_of(message[2])
+            to = number_of(message.to)
             stream = row[to]
-            if stream is not None:
-                for delay in delays(stream):
-                    self.put(self.now + delay, self._on_message, to, message)
+            delays = () if stream is None else self.network.delays(stream)
+            for delay in delays:
+                self.put(self.now + delay, self._on_message, to, message)
+            takes_us.append(delays[0] if delays else -1)
         if self.is_noted:
-            self._note_sent([-1 if row[message[2]] is None else self._takes.popleft() for message in messages])
-
-    def _noting(self, delays: Callable[[Prng], tuple[int, ...]]) -> Callable[[Prng], tuple[int, ...]]:
-        """As `delays`, and remembers how long each message takes."""
-
-        def noted(stream: Prng) -> tuple[int, ...]:
-            found = delays(stream)
-            self._takes.append(found[0] if found else -1)
-            return found
-
-        return noted
+            self._note_sent(takes_us)
 
     # --- For a subclass that takes down what happens
 
@@ -292,7 +282,7 @@ class World(Loop):
         machine = self.machines[target]
         if self.now < machine.paused_until:
             self.put(machine.paused_until, self._on_message, target, message)
-        elif message[2] == machine.member:
+        elif message.to == machine.member:
             self.feed(machine, message)
 
     # --- Disk and clock
