@@ -5,17 +5,25 @@ import json
 import sys
 import tempfile
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from plugins.raft.process.chaos import run_chaos
 from plugins.raft.process.judge.faults import FAULTS
+from plugins.raft.process.judge.registers import KEYS
+from plugins.raft.process.judge.registers import OPERATIONS_PER_KEY as OPERATIONS_OF_A_KEY
+from plugins.raft.process.judge.requests import REQUEST_TIMEOUT_S
+from plugins.raft.process.local import START_TIMEOUT_S
 
-__all__ = ["FAULTS", "main", "run"]
+__all__ = ["FAULTS", "KEYS", "OPERATIONS_OF_A_KEY", "REQUEST_TIMEOUT_S", "START_TIMEOUT_S", "main", "run"]
+
+CLIENTS: Final = 6
+NODES: Final = (1, 2, 3, 4, 5)
+"""The numbers of the three first members and the two spare nodes."""
 
 
 def run(folder: Path, seconds: float, seed: int, first_port: int = 0) -> dict[str, Any]:
     """Break a group for so long, and judge it. A key whose history is undecided does not count against the group."""
-    found = run_chaos(folder, seconds, seed=seed, first_port=first_port)
+    found = run_chaos(folder, seconds, clients=CLIENTS, seed=seed, first_port=first_port)
     return found | {
         "verdict": "broke" if found["verdict"] == "broke" else "holds",
         "wrong": found["not_linearizable"],

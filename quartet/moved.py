@@ -239,6 +239,7 @@ MOVED: Final = {
     "plugins.raft.lab.topologies": "plugins.raft.lab.live.scenarios",
     "plugins.raft.lab.watch": "plugins.raft.lab.checks.watch",
     "plugins.raft.lab.written": "plugins.raft.lab.recording.writer",
+    "plugins.raft.moved": "quartet.aliases",
     "plugins.raft.process.lane": "quartet_raft.network.lane",
     "plugins.raft.process.server": "quartet_raft.network.server",
     "plugins.raft.process.transport": "quartet_raft.network.transport",

@@ -1,8 +1,10 @@
-"""Raft consensus with fault injection and bit-for-bit replay.
+"""The Raft plugin: a live cluster with fault injection and exact replay, and the commands that run real nodes.
 
-`core` is the whole algorithm without I/O, `sim` drives it through simulated networks, disks and clocks. `runner`
-surrounds a node with a task, a timer, a disk (`storage`) and clients; `lab` is a live cluster of such nodes that
-everybody on the site shares, `process` runs one as a process of its own. README.md maps the paper to files and tests.
+The algorithm, its storage and its network are the library `quartet_raft`, which must not import this plugin. The plugin
+runs the library's node in three ways. `lab` is a live cluster inside the host, which the site shows. `process` runs one
+node per process, with a key-value store and etcd's API. `sim` runs nodes on a simulated network, disk and clock.
+
+`RaftLab` is the state that the hooks below share. README.md maps the paper to files and tests.
 """
 
 from collections.abc import Iterable

@@ -1,7 +1,8 @@
-"""Nodes that talk to each other over TCP.
+"""The TCP connections between nodes, and the membership procedures that need them.
 
-Files: `wire` frames · `handshake` how a connection begins · `transport` messages to peers · `server` what comes in ·
-`lane` a client that sends many commands ahead · `forward` commands for the leader · `directory` who and where the nodes
-are · `folder` opening a node's folder · `joining` how a node finds its group · `peering` whom it lets in ·
-`upgrade` the end of a rolling upgrade · `members` adding, replacing and removing nodes · `options`.
+`TcpTransport` keeps an outgoing connection to each peer, and `Server` accepts those of peers and clients. A handshake
+checks the peer's group and, if one is set, the shared secret. `Directory` knows the nodes' addresses. `Peering` joins
+these parts for one node, and `Members` adds, replaces and removes nodes. Clients pipeline commands through a `Lane`.
+
+Sending must never block the node. The transport drops a message that it cannot queue, and Raft sends it again.
 """

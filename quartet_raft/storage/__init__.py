@@ -19,8 +19,8 @@ Invariants, and what stands on them:
 - The first write or fsync that fails poisons the store: it takes nothing more, and tells nobody that anything is
   durable. Retrying an fsync can lie, because the kernel may have dropped the pages (PostgreSQL's "fsyncgate", 2018).
 
-Files: `frames` the format · `recovery` reading it back · `store` writing it · `snapshot_files` · `files` the calls to
-the system, which a laboratory may break · `errors`.
+`Storage` owns one folder, and makes its calls to the system through `Files`, so that the lab and the tests can make them
+fail.
 """
 
 from quartet_raft.storage.errors import StorageDamaged, StorageError, StorageFailed, StorageInUse

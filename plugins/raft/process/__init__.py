@@ -1,8 +1,9 @@
-"""A node as a process of its own: `quartet raft node`. Three or five of them on as many machines are a real cluster.
+"""`quartet raft node`: one Raft node as a process, with a key-value store. Three or five of them form a cluster.
 
-Files: `wire` frames on TCP · `transport` messages to peers · `server` what peers and clients send here · `lane` a
-client that sends thousands of commands ahead · `node` puts it together · `http` the store over HTTP · `command` the
-options.
+`NodeProcess` joins the library's runner, storage and network with a `Store`, and serves it over HTTP, with its own API
+and with etcd's. The other commands change the members, make and restore backups, and recover a group. `LocalGroup`
+starts such processes for tests, benchmarks and the `chaos` command.
 
-Whoever reaches the peers' port can speak as a peer: it belongs on a private network, behind a firewall or a tunnel.
+This package must not decide anything about consensus or change the store directly. Every write goes through the log.
+Without a secret, anybody who reaches the peers' port can act as a peer, so that port belongs on a private network.
 """

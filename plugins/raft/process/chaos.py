@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from plugins.raft.process.judge import faults, registers, requests, trial
 from plugins.raft.process.judge.verdict import judge_group
 from plugins.raft.process.local import LocalGroup
 from plugins.raft.sim.history import Seen
@@ -22,6 +23,13 @@ from plugins.raft.sim.linearizability import judge
 
 NODE_OPTIONS: Final = ("--snapshot-every", "200")
 """With frequent snapshots, a node that was away often has to catch up from one."""
+
+# These released names show the judge's settings.
+ANSWER_TIMEOUT_S: Final = requests.REQUEST_TIMEOUT_S
+KEYS: Final = registers.KEYS
+THINK_S: Final = registers.THINK_S
+WRITES_PER_KILL_MIN: Final = faults.WRITES_PER_FAULT_MIN
+STALL_TIMEOUT_S: Final = trial.STALL_TIMEOUT_S
 
 
 @dataclass(slots=True)

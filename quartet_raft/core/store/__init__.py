@@ -3,9 +3,9 @@
 It also takes all commands of `kv`, and `Changes`. Until a `Configure` upgrades it, it takes only those and writes the
 older format of snapshots, so that it can share a group with older nodes.
 
-Files: `records` requests and results · `checks` · `commands` and `changes` their bytes · `machine` the state machine ·
-`keyspace`, `history` and `timers` its state · `transactions` and `leases` carry out requests · `snapshots` ·
-`watcher` follows changes · `timekeeper` moves the lease clock.
+`Store` is the state machine. It decodes each command into a request record, applies it, and keeps the history that a
+`Watcher` follows. The store must not read a clock, because all nodes have to reach the same state. The leader's
+`Timekeeper` therefore advances the leases' clock through commands in the log.
 """
 
 from typing import Final
