@@ -165,11 +165,13 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
     else:
         yield Mount(figures.FIGURES, state.demo_refusal)
     yield Page("/gateway", "Gateway", WEB, context=state.admin.page, nav=True)
-    yield Page("/gateway/requests", "Requests", WEB, "requests.html", request_context=state.requests.search_page)
-    yield Page("/gateway/requests/{number}", "Request", WEB, "request.html", request_context=state.requests.one_page)
-    yield Page("/gateway/keys", "Keys and teams", WEB, "keys.html", request_context=state.admin.keys_page)
-    yield Page("/gateway/spend", "Spend", WEB, "spend.html", request_context=state.spend.page)
-    yield Page("/gateway/providers", "Providers", WEB, "providers.html", request_context=state.providers.page)
+    yield Page("/gateway/requests", "Requests", WEB, "admin/requests.html", request_context=state.requests.search_page)
+    yield Page(
+        "/gateway/requests/{number}", "Request", WEB, "admin/request.html", request_context=state.requests.one_page
+    )
+    yield Page("/gateway/keys", "Keys and teams", WEB, "admin/keys.html", request_context=state.admin.keys_page)
+    yield Page("/gateway/spend", "Spend", WEB, "admin/spend.html", request_context=state.spend.page)
+    yield Page("/gateway/providers", "Providers", WEB, "admin/providers.html", request_context=state.providers.page)
 
 
 @hookimpl

@@ -343,7 +343,7 @@ def test_what_is_not_in_sight_is_loaded_when_a_hand_is_at_the_page(open_page: Op
     visit = open_page("/raft-lab", height=300)
     expect(visit.page.locator("#phase")).to_have_text("Live.")
     loaded = [request.url for request in visit.requests]
-    assert not any(url.endswith("/raft-lab/controls.js") for url in loaded)
+    assert not any(url.endswith("/raft-lab/panels/controls.js") for url in loaded)
 
     visit.page.keyboard.press("Tab")
 

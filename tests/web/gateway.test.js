@@ -1,17 +1,17 @@
-// The gateway's page: geometry of the lanes, sparks on their way, honest counts, words, answers as they come together.
+// The gateway's page: geometry of the lanes, markers on their way, honest counts, words, answers as they come together.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { budgetFigures, budgetWords } from "../../web/gateway/budget-words.js";
-import { bypassWords } from "../../web/gateway/cache-words.js";
-import { ask, problemOf, Reading } from "../../web/gateway/chat.js";
-import { layLanes, pointOn, way } from "../../web/gateway/lanes.js";
-import { ProofCount, proofWords } from "../../web/gateway/proof-words.js";
-import { DELAY_MS, FADE_MS, LEG_MS, Sparks } from "../../web/gateway/sparks.js";
+import { budgetFigures, budgetWords } from "../../web/gateway/proof/budget-words.js";
+import { bypassWords } from "../../web/gateway/playground/cache-words.js";
+import { ask, problemOf, Reading } from "../../web/gateway/playground/chat.js";
+import { layLanes, pointOn, way } from "../../web/gateway/traffic/lanes.js";
+import { ProofCount, proofWords } from "../../web/gateway/proof/proof-words.js";
+import { DELAY_MS, FADE_MS, LEG_MS, Markers } from "../../web/gateway/traffic/markers.js";
 import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "../../web/gateway/status.js";
-import { faultOf, questionFor, SteadyClient, UNDER_WAY_MAX, verdictOf } from "../../web/gateway/steady.js";
-import { chosen, LANES_MAX } from "../../web/gateway/target-list.js";
+import { faultOf, questionFor, SteadyClient, UNDER_WAY_MAX, verdictOf } from "../../web/gateway/proof/steady.js";
+import { chosen, LANES_MAX } from "../../web/gateway/traffic/target-list.js";
 import { breakerWords, linkWords, money, outcomeWords, refusalWords, routeWords } from "../../web/gateway/words.js";
 
 const LANES = layLanes(600, 300, [50, 150, 250], 60);
@@ -43,59 +43,59 @@ test("a target without a row of its own leads nowhere off the picture", () => {
 const at = (/** @type {number} */ t_ms, /** @type {string} */ step, more = {}) => ({ id: "1", t_ms, step, ...more });
 
 test("a hit turns back at the cache", () => {
-  const sparks = new Sparks();
-  sparks.hear([at(0, "arrived"), at(1, "hit"), at(2, "ended", { state: "ok" })], 1000);
+  const markers = new Markers();
+  markers.hear([at(0, "arrived"), at(1, "hit"), at(2, "ended", { state: "ok" })], 1000);
   const t0 = 1000 - 2 + DELAY_MS;
-  assert.deepEqual(sparks.sights(t0 - 1), []);
-  assert.deepEqual(sparks.sights(t0 + 10).map(({ leg }) => leg), ["in"]);
-  const [back] = sparks.sights(t0 + LEG_MS.in + 10);
+  assert.deepEqual(markers.sights(t0 - 1), []);
+  assert.deepEqual(markers.sights(t0 + 10).map(({ leg }) => leg), ["in"]);
+  const [back] = markers.sights(t0 + LEG_MS.in + 10);
   assert.deepEqual([back?.leg, back?.kind], ["back", "answer"]);
-  assert.equal(sparks.sights(t0 + LEG_MS.in + LEG_MS.back + FADE_MS + 5).length, 0);
-  assert.equal(sparks.size, 0);
+  assert.equal(markers.sights(t0 + LEG_MS.in + LEG_MS.back + FADE_MS + 5).length, 0);
+  assert.equal(markers.size, 0);
 });
 
 test("a failed try comes back from its target, and the next one is tried", () => {
-  const sparks = new Sparks();
-  sparks.hear([at(0, "arrived"), at(1, "tried", { target: "a/x" }), at(2, "failed", { target: "a/x" }), at(3, "tried", { target: "b/x" })], 1000);
+  const markers = new Markers();
+  markers.hear([at(0, "arrived"), at(1, "tried", { target: "a/x" }), at(2, "failed", { target: "a/x" }), at(3, "tried", { target: "b/x" })], 1000);
   const t0 = 1000 - 3 + DELAY_MS;
-  const seen = [0, LEG_MS.in, LEG_MS.in + LEG_MS.out, LEG_MS.in + LEG_MS.out + LEG_MS.fail].map((ms) => sparks.sights(t0 + ms + 20)[0]);
+  const seen = [0, LEG_MS.in, LEG_MS.in + LEG_MS.out, LEG_MS.in + LEG_MS.out + LEG_MS.fail].map((ms) => markers.sights(t0 + ms + 20)[0]);
   assert.deepEqual(seen.map((sight) => [sight?.leg, sight?.target, sight?.kind]), [
     ["in", "", "asking"],
     ["out", "a/x", "asking"],
     ["fail", "a/x", "failed-try"],
     ["out", "b/x", "asking"],
   ]);
-  const [waiting] = sparks.sights(t0 + 60_000);
+  const [waiting] = markers.sights(t0 + 60_000);
   assert.deepEqual([waiting?.leg, waiting?.share], ["out", 1]);
 });
 
 test("a stream flows from its first token until its end", () => {
-  const sparks = new Sparks();
-  sparks.hear([at(0, "arrived"), at(1, "tried", { target: "a/x" }), at(50, "answered", { target: "a/x" })], 1000);
-  assert.equal(sparks.sights(3000)[0]?.isFlowing, true);
-  sparks.hear([at(2050, "ended", { state: "ok" })], 3000);
-  assert.equal(sparks.sights(3000)[0]?.isFlowing, false);
+  const markers = new Markers();
+  markers.hear([at(0, "arrived"), at(1, "tried", { target: "a/x" }), at(50, "answered", { target: "a/x" })], 1000);
+  assert.equal(markers.sights(3000)[0]?.isFlowing, true);
+  markers.hear([at(2050, "ended", { state: "ok" })], 3000);
+  assert.equal(markers.sights(3000)[0]?.isFlowing, false);
 });
 
 test("what failed at the client goes back as a failure, what the client left goes nowhere", () => {
-  const sparks = new Sparks({ isStill: true });
-  sparks.hear([at(0, "arrived"), at(1, "tried", { target: "a/x" }), at(2, "failed", { target: "a/x" }), at(3, "ended", { state: "failed" })], 1000);
-  sparks.hear([{ ...at(3, "arrived"), id: "2" }, { ...at(4, "ended", { state: "cancelled" }), id: "2" }], 1001);
-  assert.deepEqual(sparks.sights(1000 + DELAY_MS + 1).map(({ kind }) => kind), ["failure", "cancelled"]);
+  const markers = new Markers({ isStill: true });
+  markers.hear([at(0, "arrived"), at(1, "tried", { target: "a/x" }), at(2, "failed", { target: "a/x" }), at(3, "ended", { state: "failed" })], 1000);
+  markers.hear([{ ...at(3, "arrived"), id: "2" }, { ...at(4, "ended", { state: "cancelled" }), id: "2" }], 1001);
+  assert.deepEqual(markers.sights(1000 + DELAY_MS + 1).map(({ kind }) => kind), ["failure", "cancelled"]);
 });
 
 test("one who is asked to hold still sees stations, never a way between them", () => {
-  const sparks = new Sparks({ isStill: true });
-  sparks.hear([at(0, "arrived"), at(100, "tried", { target: "a/x" })], 1000);
-  for (let now = 900; now < 1400; now += 7) for (const { share } of sparks.sights(now)) assert.equal(share, 1);
+  const markers = new Markers({ isStill: true });
+  markers.hear([at(0, "arrived"), at(100, "tried", { target: "a/x" })], 1000);
+  for (let now = 900; now < 1400; now += 7) for (const { share } of markers.sights(now)) assert.equal(share, 1);
 });
 
 test("what is never heard of again is forgotten, and a flood is cut to its newest", () => {
-  const sparks = new Sparks();
-  sparks.hear(Array.from({ length: 1000 }, (_, each) => ({ id: String(each), t_ms: each, step: "arrived" })), 1000);
-  assert.equal(sparks.size, 400);
-  sparks.sights(200_000);
-  assert.equal(sparks.size, 0);
+  const markers = new Markers();
+  markers.hear(Array.from({ length: 1000 }, (_, each) => ({ id: String(each), t_ms: each, step: "arrived" })), 1000);
+  assert.equal(markers.size, 400);
+  markers.sights(200_000);
+  assert.equal(markers.size, 0);
 });
 
 test("the steady client counts each request once, and sends none while too many are under way", async () => {
@@ -136,10 +136,10 @@ test("every third question is one asked before, the others are asked once", () =
   assert.equal(new Set(asked.filter((_, each) => (each + 1) % 3 !== 0)).size, 40);
 });
 
-test("what is heard of in its middle only, or after its end, is no spark", () => {
-  const sparks = new Sparks();
-  sparks.hear([at(0, "tried", { target: "a/x" }), at(1, "answered", { target: "a/x" })], 1000);
-  assert.equal(sparks.size, 0);
+test("what is heard of in its middle only, or after its end, is no marker", () => {
+  const markers = new Markers();
+  markers.hear([at(0, "tried", { target: "a/x" }), at(1, "answered", { target: "a/x" })], 1000);
+  assert.equal(markers.size, 0);
 });
 
 test("breakers, routes and outcomes are said in words", () => {

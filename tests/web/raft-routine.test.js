@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Frames } from "../../web/raft-lab/frames.js";
-import { Routine } from "../../web/raft-lab/routine.js";
+import { Routine } from "../../web/raft-lab/ring/routine.js";
 
 const FOLLOWERS = [2, 3, 4, 5];
 const WELL = { state: "up", role: "follower", disk: "ok", clock: 1000 };

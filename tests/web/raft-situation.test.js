@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { situation, splitOff } from "../../web/raft-lab/situation.js";
+import { situation, splitOff } from "../../web/raft-lab/ring/situation.js";
 
 const IDS = [1, 2, 3, 4, 5];
 const FOLLOWER = { state: "up", role: "follower", term: 7, member: "voter", disk: "ok", clock: 1000 };

@@ -3,12 +3,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { TimelineData } from "../../web/raft-lab/timeline-data.js";
-import { isApart, reference } from "../../web/raft-lab/divergence.js";
-import { guesses } from "../../web/raft-lab/guesses.js";
-import { Meter } from "../../web/raft-lab/meter.js";
+import { TimelineData } from "../../web/raft-lab/timeline/timeline-data.js";
+import { isApart, reference } from "../../web/raft-lab/checks/divergence.js";
+import { guesses } from "../../web/raft-lab/panels/guesses.js";
+import { Meter } from "../../web/raft-lab/live/meter.js";
 import { Model } from "../../web/raft-lab/model.js";
-import { sends } from "../../web/raft-lab/sends.js";
+import { sends } from "../../web/raft-lab/replay/sends.js";
 import { linkWords, listed, networkWords, nodeWords, ringWords, sentence } from "../../web/raft-lab/words.js";
 
 const node = (more = {}) => /** @type {any} */ ({ state: "up", role: "follower", member: "voter", term: 7, vote: 1, commit: 4, last: 5, snapshot: 0, deadline: null, timeout: null, clock: 1000, disk: "ok", reason: "", log: [[4, 7, "c", "put a=1"], [5, 7, "c", "put a=2"]], ...more });
@@ -149,7 +149,7 @@ test("a step's messages are read off its effects", () => {
 
 /**
  * A cluster that does as it is told: the next to lead is `next`, and writes need a majority.
- * @param {Partial<import("../../web/raft-lab/guesses.js").Bench> & {next?: number}} [more]
+ * @param {Partial<import("../../web/raft-lab/panels/guesses.js").Bench> & {next?: number}} [more]
  */
 function bench({ next = 3, ...more } = {}) {
   const shown = model({ nodes: Object.fromEntries([1, 2, 3, 4, 5].map((id) => [id, node({ role: id === 1 ? "leader" : "follower" })])) });
@@ -165,7 +165,7 @@ function bench({ next = 3, ...more } = {}) {
   };
   const write = async () => [...shown.nodes.values()].filter(({ state }) => state === "up").length > 2;
   const made = { model: shown, act, write, until: async (/** @type {() => boolean} */ holds) => holds(), say: () => {}, play: async () => ({}), events: () => [], ...more };
-  return { acts, bench: /** @type {import("../../web/raft-lab/guesses.js").Bench} */ (made) };
+  return { acts, bench: /** @type {import("../../web/raft-lab/panels/guesses.js").Bench} */ (made) };
 }
 
 const guess = (/** @type {string} */ name, answers = ["a", "b", "c", "d"]) => {

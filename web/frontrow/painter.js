@@ -1,12 +1,12 @@
 // Draws a moment of a stampede on a canvas: the seats, the gate, the crowd.
 
+import { resizeCanvas, themeColour } from "/assets/canvas.js";
 import { entry, GATE, gather, hearVerdicts, reach, seatPlaces } from "./crowd.js";
 import { verdictTimes } from "./timeline.js";
 
 /** @typedef {import("./timeline.js").Point} Point */
 /** @typedef {import("./crowd.js").Crowd} Crowd */
 
-const PIXELS_MAX = 4_000_000;
 /** Beyond this many, dots are squares: the eye no longer sees a difference, the processor does. */
 const ROUND_DOTS_MAX = 6000;
 const TRACES_MAX = 40;
@@ -70,10 +70,7 @@ export class Painter {
   resize() {
     const { clientWidth, clientHeight } = this.#canvas;
     if (clientWidth === 0) return;
-    const ratio = Math.min(devicePixelRatio || 1, Math.sqrt(PIXELS_MAX / (clientWidth * clientHeight)));
-    this.#canvas.width = Math.round(clientWidth * ratio);
-    this.#canvas.height = Math.round(clientHeight * ratio);
-    this.#context.setTransform(ratio, 0, 0, ratio, 0, 0);
+    resizeCanvas(this.#context, clientWidth, clientHeight);
     this.#width = clientWidth;
     this.#height = clientHeight;
     this.#seatsHeight = clientHeight * 0.2;
@@ -83,11 +80,11 @@ export class Painter {
 
   recolour() {
     this.#colours = {
-      waiting: this.#colour("--ink"),
-      away: this.#colour("--hairline-strong"),
-      winner: this.#colour("--voice"),
-      line: this.#colour("--hairline-strong"),
-      seat: this.#colour("--paper"),
+      waiting: themeColour(this.#canvas, "--ink"),
+      away: themeColour(this.#canvas, "--hairline-strong"),
+      winner: themeColour(this.#canvas, "--voice"),
+      line: themeColour(this.#canvas, "--hairline-strong"),
+      seat: themeColour(this.#canvas, "--paper"),
     };
   }
 
@@ -230,14 +227,5 @@ export class Painter {
       places.y[seat] = (places.y[seat] ?? 0) + 2;
     }
     this.#seats = places;
-  }
-
-  /**
-   * @param {string} name of a token
-   * @returns {string} what the browser makes of it here; only a real property resolves `light-dark()`
-   */
-  #colour(name) {
-    this.#canvas.style.color = `var(${name})`;
-    return getComputedStyle(this.#canvas).color;
   }
 }

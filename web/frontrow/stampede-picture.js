@@ -1,5 +1,6 @@
 // <stampede-picture>: a stampede as a picture, replayed from its recorded timeline slower than it happened.
 
+import { unwatchTheme, watchTheme } from "/assets/canvas.js";
 import { count } from "/assets/format.js";
 import { AFTERMATH } from "./crowd.js";
 import { Painter } from "./painter.js";
@@ -40,15 +41,13 @@ export class StampedePicture extends HTMLElement {
       this.#painter?.draw(this.#t_ms);
     });
     this.#resizes.observe(this.#canvas);
-    document.addEventListener("themechange", this.#recolour);
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", this.#recolour);
+    watchTheme(this.#recolour);
   }
 
   disconnectedCallback() {
     this.#resizes?.disconnect();
     cancelAnimationFrame(this.#frame);
-    document.removeEventListener("themechange", this.#recolour);
-    matchMedia("(prefers-color-scheme: dark)").removeEventListener("change", this.#recolour);
+    unwatchTheme(this.#recolour);
   }
 
   /**

@@ -5,10 +5,10 @@
 import "/assets/components/copy-text.js";
 import "/assets/components/tab-set.js";
 import { one as element } from "/assets/dom.js";
-import "./break-it.js";
-import { BudgetProof } from "./budget-proof.js";
-import { GatewayPlayground } from "./playground.js";
-import { SteadyStream } from "./steady-stream.js";
+import "./proof/break-it.js";
+import { BudgetProof } from "./proof/budget-proof.js";
+import { GatewayPlayground } from "./playground/playground.js";
+import { SteadyStream } from "./proof/steady-stream.js";
 
 const playground = element("gateway-playground", GatewayPlayground);
 

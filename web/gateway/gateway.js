@@ -10,12 +10,12 @@ import { counted } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
-import { LanePicture } from "./lane-picture.js";
-import { GatewayProof } from "./proof.js";
-import { RequestList, ROWS_MAX } from "./request-list.js";
+import { LanePicture } from "./traffic/lane-picture.js";
+import { GatewayProof } from "./proof/proof.js";
+import { RequestList, ROWS_MAX } from "./traffic/request-list.js";
 import { API } from "./source.js";
 import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js";
-import { TargetList } from "./target-list.js";
+import { TargetList } from "./traffic/target-list.js";
 import { bytes, linkWords, money, STATE_WORDS } from "./words.js";
 
 const RUNNING = new Set(["ready", "degraded"]);

@@ -107,7 +107,7 @@ export function requestsOf(records) {
 
 /**
  * @param {any} batch
- * @returns {import("./sparks.js").Step[]}
+ * @returns {import("./traffic/markers.js").Step[]}
  */
 export function stepsOf(batch) {
   return list(batch?.steps);
@@ -197,7 +197,7 @@ export class Tries {
   /** @type {Map<string, Failed[]>} */
   #failed = new Map();
 
-  /** @param {readonly import("./sparks.js").Step[]} steps */
+  /** @param {readonly import("./traffic/markers.js").Step[]} steps */
   hear(steps) {
     for (const { id, step, target = "", cause = "" } of steps) {
       if (step !== "failed") continue;

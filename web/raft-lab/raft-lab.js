@@ -6,18 +6,18 @@ import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { follow } from "/assets/overview.js";
-import { Checks } from "./checks.js";
-import { followFragment } from "./expert.js";
+import { Checks } from "./checks/checks.js";
+import { followFragment } from "./panels/expert.js";
 import { Frames } from "./frames.js";
-import { Logs } from "./logs.js";
-import { situation } from "./situation.js";
-import { TimelineData } from "./timeline-data.js";
-import { Lab } from "./live.js";
+import { Logs } from "./checks/logs.js";
+import { situation } from "./ring/situation.js";
+import { TimelineData } from "./timeline/timeline-data.js";
+import { Lab } from "./live/live.js";
 import { Model } from "./model.js";
-import { Rewind } from "./rewind.js";
-import { RaftRing } from "./ring.js";
-import { Routine } from "./routine.js";
-import { RaftTimeline } from "./timeline.js";
+import { Rewind } from "./ring/rewind.js";
+import { RaftRing } from "./ring/ring.js";
+import { Routine } from "./ring/routine.js";
+import { RaftTimeline } from "./timeline/timeline.js";
 import { sentence } from "./words.js";
 
 const RUNNING = new Set(["ready", "degraded"]);
@@ -123,8 +123,8 @@ async function replay(id) {
   phase.textContent = "Loading the recording …";
   write(one("#caption", HTMLElement), "");
   try {
-    const { Replay } = await import("./replay.js");
-    const { offerBranch } = await import("./branch.js");
+    const { Replay } = await import("./replay/replay.js");
+    const { offerBranch } = await import("./replay/branch.js");
     const player = new Replay({
       model,
       onFrame: (messages) => {

@@ -1,5 +1,7 @@
 // The colours and the letters of a drawing, as the theme has them now.
 
+import { themeColour } from "/assets/canvas.js";
+
 export const TIER_COLOURS = 6;
 
 /**
@@ -14,15 +16,12 @@ export const TIER_COLOURS = 6;
  */
 
 /**
- * What the tokens come to here; only a real property resolves `light-dark()`.
+ * Reads the current theme's colours and font from an element.
  * @param {HTMLElement} element
  * @returns {Ink}
  */
 export function inkOf(element) {
-  const colour = (/** @type {string} */ name) => {
-    element.style.color = `var(${name})`;
-    return getComputedStyle(element).color;
-  };
+  const colour = (/** @type {string} */ name) => themeColour(element, name);
   return {
     tiers: Array.from({ length: TIER_COLOURS }, (_, tier) => colour(`--tier-${tier}`)),
     ink: colour("--ink"),

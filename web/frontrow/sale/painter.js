@@ -1,5 +1,6 @@
 // Draws a part of a venue on a canvas: sections from far away, seats from near, and only what is in sight.
 
+import { resizeCanvas } from "/assets/canvas.js";
 import { count } from "/assets/format.js";
 import { inkOf, tierColour, word } from "./ink.js";
 import { SeatPainter } from "./seat-painter.js";
@@ -43,10 +44,7 @@ export class HousePainter {
   /** Takes on the canvas' size. */
   resize() {
     const { clientWidth: width, clientHeight: height } = this.#canvas;
-    const ratio = Math.min(devicePixelRatio || 1, Math.sqrt(PIXELS_MAX / Math.max(width * height, 1)));
-    this.#canvas.width = Math.round(width * ratio);
-    this.#canvas.height = Math.round(height * ratio);
-    this.#context.setTransform(ratio, 0, 0, ratio, 0, 0);
+    resizeCanvas(this.#context, width, height, PIXELS_MAX);
     this.#size = { width, height };
     return this.#size;
   }

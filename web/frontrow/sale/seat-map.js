@@ -1,5 +1,6 @@
 // <seat-map>: a venue to look around in and choose seats from, by hand, wheel, fingers and keys.
 
+import { unwatchTheme, watchTheme } from "/assets/canvas.js";
 import { html } from "/assets/dom.js";
 import { listen } from "./gestures.js";
 import { HousePainter } from "./painter.js";
@@ -45,13 +46,11 @@ export class SeatMap extends HTMLElement {
   };
 
   connectedCallback() {
-    document.addEventListener("themechange", this.#repaint);
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change", this.#repaint);
+    watchTheme(this.#repaint);
   }
 
   disconnectedCallback() {
-    document.removeEventListener("themechange", this.#repaint);
-    matchMedia("(prefers-color-scheme: dark)").removeEventListener("change", this.#repaint);
+    unwatchTheme(this.#repaint);
     cancelAnimationFrame(this.#frame);
     cancelAnimationFrame(this.#glide);
   }

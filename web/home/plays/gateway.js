@@ -8,7 +8,7 @@ const [PRIMARY, BACKUP] = ["proof-primary", "proof-backup"];
 
 /** @type {(place: HTMLElement, tell: import("../stage.js").Tell) => Promise<import("../stage.js").Play>} */
 export async function set(place, tell) {
-  const [{ LanePicture }, { stepsOf }] = await Promise.all(["/gateway/lane-picture.js", "/gateway/status.js"].map(fromPlugin));
+  const [{ LanePicture }, { stepsOf }] = await Promise.all(["/gateway/traffic/lane-picture.js", "/gateway/status.js"].map(fromPlugin));
   const picture = new LanePicture();
   const rows = [
     { id: `${PRIMARY}/echo`, element: html("li", {}, "Provider 1") },

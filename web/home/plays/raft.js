@@ -10,8 +10,8 @@ const [LEAD_MS, TAIL_MS] = [60, 250];
 /** @type {(place: HTMLElement, tell: import("../stage.js").Tell) => Promise<import("../stage.js").Play>} */
 export async function set(place, tell) {
   const [{ RaftRing }, { Model }, { failoverIn }] = await Promise.all([
-    ...["/raft-lab/ring.js", "/raft-lab/model.js", "/raft-lab/rewind.js"].map(fromPlugin),
-    stylesFromPlugin("/raft-lab/ring.css"),
+    ...["/raft-lab/ring/ring.js", "/raft-lab/model.js", "/raft-lab/ring/rewind.js"].map(fromPlugin),
+    stylesFromPlugin("/raft-lab/ring/ring.css"),
   ]);
   const ring = new RaftRing();
   place.replaceChildren(ring);

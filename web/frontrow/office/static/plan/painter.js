@@ -1,5 +1,6 @@
 // Draws a seat plan while it is edited: seats by category, areas, the stage, and what is selected.
 
+import { resizeCanvas } from "/assets/canvas.js";
 import { inkOf, tierColour, word } from "../../../sale/ink.js";
 import { rowsOf } from "./draft.js";
 import { leftToRight } from "./layout.js";
@@ -34,10 +35,7 @@ export class PlanPainter {
   /** Takes on the size of the canvas and the colours of the theme. */
   refresh() {
     const { clientWidth: width, clientHeight: height } = this.#canvas;
-    const ratio = devicePixelRatio || 1;
-    this.#canvas.width = Math.round(width * ratio);
-    this.#canvas.height = Math.round(height * ratio);
-    this.#context.setTransform(ratio, 0, 0, ratio, 0, 0);
+    resizeCanvas(this.#context, width, height, Infinity);
     this.#ink = inkOf(this.#canvas);
     return { width, height };
   }

@@ -1,0 +1,136 @@
+// The buttons beside the ring, the presses on the ring itself, and the one line that tells their result.
+
+import "/assets/components/verdict-mark.js";
+import { one, write } from "/assets/dom.js";
+import { requestJson } from "/assets/fetch.js";
+import { span } from "/assets/format.js";
+import { OUTCOMES } from "/assets/outcomes.js";
+import { may } from "../live/access.js";
+import { API, act, tellFailure } from "../lab.js";
+import { watchRun } from "../replay/runs.js";
+import { splitOff } from "./situation.js";
+import { sentence } from "../words.js";
+
+/** @typedef {{text: string, verdict?: string, isNote?: boolean}} Result See panels/status-lines.js for `isNote`. */
+
+const PROOF_TIMEOUT_MS = 60_000;
+/** One fixed run, so that the host keeps one recording for all visitors. */
+const SIMULATED_RUN = "v2s7";
+
+export class Deck {
+  #model;
+  #rewind;
+  #mark = one("[data-outcome] verdict-mark", HTMLElement);
+  #said = one("[data-sentence]", HTMLElement);
+  /** Only the latest press may tell its result. */
+  #presses = 0;
+  #written = 0;
+
+  /**
+   * @param {import("../model.js").Model} model
+   * @param {import("./rewind.js").Rewind} rewind
+   */
+  constructor(model, rewind) {
+    this.#model = model;
+    this.#rewind = rewind;
+    this.#offer("[data-prove]", "Killing the leader …", () => this.#prove());
+    this.#offer("#quick-split", "Splitting the network …", () =>
+      quietly({ action: "partition", groups: splitOff(model.ids, model.leader) }),
+    );
+    this.#offer("#heal", "Healing …", async () => ({
+      text: sentence((await act({ action: "heal" })).text),
+      isNote: true,
+    }));
+    this.#offer("#quick-write", "Waiting for a majority to store the write …", () => this.#write());
+    this.#offer("#quick-lesson", "Preparing the lesson …", async () => ({
+      text: await watchRun({ lesson: "figure-8" }),
+    }));
+    this.#offer("#quick-run", "Simulating …", async () => ({ text: await watchRun({ link: SIMULATED_RUN }, true) }));
+  }
+
+  /** @param {number} node is killed, or restarted if it does not run */
+  toggleNode(node) {
+    const action = this.#model.nodes.get(node)?.state === "up" ? "kill" : "restart";
+    if (may(action)) void this.run("", () => quietly({ action, node }));
+  }
+
+  /**
+   * Cuts the link between two nodes, or restores it.
+   * @param {number} from
+   * @param {number} to
+   */
+  toggleLink(from, to) {
+    const action = [`${from}>${to}`, `${to}>${from}`].some((name) => this.#model.links.get(name)?.cut) ? "mend" : "cut";
+    if (may(action)) void this.run("", () => quietly({ action, from, to, both: true }));
+  }
+
+  /**
+   * Returns the ring to the present, does the work, and tells its result or why it failed.
+   * @param {string} meanwhile
+   * @param {() => Promise<Result>} work
+   */
+  async run(meanwhile, work) {
+    this.#presses += 1;
+    const press = this.#presses;
+    this.#rewind.live();
+    this.#tell({ text: meanwhile, verdict: "running" });
+    try {
+      const result = await work();
+      if (press === this.#presses) this.#tell(result);
+    } catch (error) {
+      if (press !== this.#presses) return;
+      this.#tell({ text: "", verdict: "unknown" });
+      tellFailure(this.#said, error);
+    }
+  }
+
+  /**
+   * @param {string} selector
+   * @param {string} meanwhile
+   * @param {() => Promise<Result>} work
+   */
+  #offer(selector, meanwhile, work) {
+    const button = one(selector, HTMLButtonElement);
+    button.addEventListener("click", async () => {
+      // Unlike `disabled`, this keeps the keyboard's focus on the button.
+      if (button.ariaDisabled === "true") return;
+      button.ariaDisabled = "true";
+      await this.run(meanwhile, work);
+      button.ariaDisabled = null;
+    });
+  }
+
+  /** @param {Result} result */
+  #tell({ text, verdict = "none", isNote = false }) {
+    this.#said.toggleAttribute("data-note", isNote);
+    this.#mark.setAttribute("verdict", verdict);
+    this.#mark.hidden = verdict !== "holds" && verdict !== "broke";
+    write(this.#said, text);
+  }
+
+  async #prove() {
+    const press = this.#presses;
+    const { data } = await requestJson(`${API}/failover`, { method: "POST", body: {}, timeout_ms: PROOF_TIMEOUT_MS });
+    if (press === this.#presses && data.term !== null) {
+      if (data.cluster === "own") this.#rewind.ownFailover(data.replay);
+      else this.#rewind.failover(data.term);
+    }
+    return { text: OUTCOMES.raft?.(data) ?? "", verdict: data.verdict };
+  }
+
+  async #write() {
+    this.#written += 1;
+    const value = String(this.#written);
+    const { index, ms } = await act({ action: "propose", key: "x", value });
+    return { text: `A majority stored x=${value} as entry ${index} in ${span(ms)}.` };
+  }
+}
+
+/**
+ * Does an action whose result the caption tells.
+ * @param {Record<string, unknown>} action
+ */
+async function quietly(action) {
+  await act(action);
+  return { text: "" };
+}
