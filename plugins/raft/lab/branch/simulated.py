@@ -1,6 +1,6 @@
-"""The lab's nodes in simulated time: from any step of a replay on, deterministically, and recorded as the live lab is.
+"""Runs the lab's nodes in simulated time from a step of a replay, carries out actions on them, and records the steps.
 
-Events are in a heap keyed (time, sequence); all luck comes from one seed. `branch` decides what happens to the nodes.
+Events wait in a heap, ordered by time and sequence number. All randomness comes from one seed.
 """
 
 from collections import deque
@@ -10,6 +10,8 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
+from plugins.raft.kv_client import command_of
+from plugins.raft.lab import actions
 from plugins.raft.lab.links import LOST, Link, Links
 from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.recording import (
@@ -31,9 +33,9 @@ from plugins.raft.lab.view.state_document import Look
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.machine import Machine
 from quartet_raft.core.codec import encode
-from quartet_raft.core.effects import Answer, Effects
-from quartet_raft.core.inputs import Input, Persisted, SnapshotTaken, Tick
-from quartet_raft.core.kv import KeyValue
+from quartet_raft.core.effects import Answer, Effects, ReadReady, Role
+from quartet_raft.core.inputs import Campaign, Input, Persisted, Propose, Read, SnapshotTaken, Tick, TransferLeadership
+from quartet_raft.core.kv import KeyValue, Operation
 from quartet_raft.core.messages import Message
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
@@ -52,8 +54,12 @@ _TICK: Final = Tick()
 _MESSAGE, _TIMER, _SYNCED, _WRITTEN, _ORDER = range(5)
 
 
+class Impossible(Exception):
+    """The requested action is impossible in a branch; the message gives the reason."""
+
+
 class SimulatedLab:
-    """The lab's nodes as a replay left them, going on in simulated time. `run` once."""
+    """Continues with the nodes as a replay left them. Call `run` only once."""
 
     def __init__(self, scene: ReplayScene, under_way: list[tuple[int, Message]], seed: int) -> None:
         replay = scene.replay
@@ -70,6 +76,8 @@ class SimulatedLab:
         self._paused: dict[int, deque[Input]] = {}
         self._heap: list[tuple[int, int, int, int, Any]] = []
         self._sequence = 0
+        self._reads: dict[int, str] = {}
+        self._request_id = 0
         self._steps: list[Step] = []
         nodes = {
             number: RecordedNode(
@@ -108,7 +116,7 @@ class SimulatedLab:
         return machine
 
     def run(self, duration_us: int, orders: Iterable[tuple[int, Any]]) -> Recording:
-        """Run for `duration_us` or up to the step limit, passing each order to `_act` after its delay in µs."""
+        """Run for `duration_us` or up to the step limit. Each order is a delay in µs and an action."""
         for after_us, order in orders:
             self._put(self.now + after_us, _ORDER, 0, order)
         for known in self._machines.values():
@@ -123,14 +131,6 @@ class SimulatedLab:
         if len(self._steps) < STEPS_MAX:
             self.now = end
         return Recording(self._segment, self._hash, self.now)
-
-    def _act(self, order: Any) -> None:
-        """Carry out an order."""
-        raise NotImplementedError
-
-    def _answered(self, node: Node, answers: tuple[Answer, ...]) -> None:
-        """A node answers its clients."""
-        raise NotImplementedError
 
     # --- Events
 
@@ -160,7 +160,7 @@ class SimulatedLab:
         self._set_timer(machine)
 
     def _set_timer(self, machine: Machine) -> None:
-        """Have the timer run out when the node wants; one that comes too early is set again."""
+        """Schedule a tick for the node's deadline, unless an earlier tick is scheduled."""
         node = machine.node
         if node is None or node.deadline_us == NEVER_US or machine.id in self._paused:
             return
@@ -197,7 +197,7 @@ class SimulatedLab:
         self._set_timer(machine)
 
     def _send(self, message: Message) -> int:
-        """Let a message go; how long it takes, LOST for ever."""
+        """Send a message, and return its delay or `LOST`."""
         link, prng = self._links.between(message.sender, message.to), self._prng
         if link.loses(prng):
             return LOST
@@ -269,9 +269,150 @@ class SimulatedLab:
         self._looked(machine, state="up", reason="")
         self._feed(machine, _TICK)
 
+    # --- Clients
+
+    def _answered(self, node: Node, answers: tuple[Answer, ...]) -> None:
+        for answer in answers:
+            if type(answer) is ReadReady:
+                self._serve_reads(node, answer)
+
+    def _serve_reads(self, node: Node, answer: ReadReady) -> None:
+        store: Any = self._stores[node.id].machine
+        for request in answer.request_ids:
+            if (key := self._reads.pop(request, None)) is not None:
+                found = store.values.get(key.encode())
+                words = "not there" if found is None else found.decode("utf-8", "replace")
+                self._say("client", node.id, f"{key} is {words}, read at n{node.id} as of entry {answer.index}")
+
+    def _target(self, target: actions.Target | None) -> Machine:
+        """The named node, or else the leader with the highest term. Raises Impossible, or NotDone without a leader."""
+        if isinstance(target, int):
+            if target not in self._machines:
+                known = ", ".join(f"n{number}" for number in sorted(self._machines))
+                raise Impossible(f"there is no node {target}; there are {known}")
+            return self._machines[target]
+        leading = [m.node for m in self._machines.values() if m.node is not None and m.node.role is Role.LEADER]
+        if not leading:
+            raise actions.NotDone("nobody leads")
+        return self._machines[max(leading, key=lambda node: node.term).id]
+
+    # --- Actions
+
+    def _act(self, action: Any) -> None:
+        try:
+            match action:
+                case actions.Partition() | actions.Cut() | actions.LinkChange():
+                    self._change_links(action)
+                case actions.Whole():
+                    self._heal()
+                case actions.OnNode():
+                    self._act_on_node(self._target(action.node), action)
+                case actions.Skew():
+                    self._skew(self._target(action.node), action.permille)
+                case actions.DiskChange():
+                    self._change_disk(self._target(action.node), action)
+                case _:
+                    self._ask(self._target(action.node), action)
+        except actions.NotDone as error:
+            self._say("client", 0, f"{error}: {action.action} was not done")
+
+    def _act_on_node(self, machine: Machine, action: actions.OnNode) -> None:
+        match action.action:
+            case "kill":
+                self._kill(machine)
+            case "restart":
+                self._restart(machine)
+            case "pause":
+                self._pause(machine)
+            case "resume":
+                self._resume(machine)
+            case "isolate":
+                self._change_links(actions.isolation(machine.id, self._machines))
+            case "transfer":
+                leader = self._target("leader")
+                self._request_id += 1
+                self._feed(leader, TransferLeadership(self._request_id, machine.id))
+            case "campaign":
+                self._feed(machine, Campaign())
+            case "snapshot":
+                self._snapshot(machine)
+
+    def _ask(self, machine: Machine, action: actions.Propose | actions.Read) -> None:
+        self._request_id += 1
+        if machine.node is None:
+            self._say("client", machine.id, f"n{machine.id} is down and takes nothing")
+        elif isinstance(action, actions.Propose):
+            command = command_of(Operation("put", action.key.encode(), action.value.encode()), None)
+            self._feed(machine, Propose(((self._request_id, command),)))
+        else:
+            self._reads[self._request_id] = action.key
+            self._feed(machine, Read(self._request_id, False))
+
+    def _change_links(self, action: actions.Partition | actions.Cut | actions.LinkChange) -> None:
+        self._links_changed(*actions.change_links(action, self._links, self._machines, lambda t: self._target(t).id))
+
+    def _skew(self, machine: Machine, permille: int) -> None:
+        machine.skew(self.now, permille)
+        self._say("fault", machine.id, f"the clock of n{machine.id} runs at {permille / 10:g} %")
+        self._looked(machine, clock=permille)
+        machine.tick_at = 0
+        self._set_timer(machine)
+
+    def _change_disk(self, machine: Machine, action: actions.DiskChange) -> None:
+        disk = machine.disk
+        disk.is_full = action.state == "full"
+        disk.slow_us = action.slow_ms * 1000 if action.state == "slow" else 0
+        word = "well" if action.state == "ok" else action.state
+        self._say("disk", machine.id, f"the disk of n{machine.id} is {word}")
+        self._looked(machine, disk=action.state, disk_slow_ms=disk.slow_us // 1000)
+
+    def _heal(self) -> None:
+        self._links.heal()
+        self._links_changed("heal", "everything was healed")
+        for machine in self._machines.values():
+            machine.disk.is_full, machine.disk.slow_us = False, 0
+            machine.skew(self.now, 1000)
+            self._looked(machine, disk="ok", disk_slow_ms=0, clock=1000)
+            self._resume(machine)
+            if machine.node is None:
+                self._start(machine)
+            machine.tick_at = 0
+            self._set_timer(machine)
+
+    # --- Actions on one node, by name
+
+    def _kill(self, machine: Machine) -> None:
+        if machine.node is None:
+            self._say("fault", machine.id, f"n{machine.id} is down already")
+            return
+        self._say("fault", machine.id, f"n{machine.id} was killed")
+        self._stop(machine, "killed")
+
+    def _restart(self, machine: Machine) -> None:
+        if machine.node is not None:
+            self._stop(machine, "restarted")
+        self._start(machine)
+
+    def _pause(self, machine: Machine) -> None:
+        if machine.node is not None and machine.id not in self._paused:
+            self._paused[machine.id] = deque()
+            self._say("fault", machine.id, f"n{machine.id} stands still")
+            self._looked(machine, state="paused")
+
+    def _resume(self, machine: Machine) -> None:
+        inbox = self._paused.pop(machine.id, None)
+        if inbox is None:
+            return
+        self._say("heal", machine.id, f"n{machine.id} goes on")
+        self._looked(machine, state="up")
+        for event in inbox:
+            self._feed(machine, event)
+        machine.tick_at = 0
+        self._set_timer(machine)
+
 
 def _durable_of(core: Node | None) -> Durable:
-    """A disk with all that a node had asked it to keep."""
+    """Return the disk's content as if all of the node's writes had finished."""
     if core is None:
         return Durable.empty()
     log = core.log
