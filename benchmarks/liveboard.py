@@ -17,8 +17,9 @@ each, and stores nothing. For each number of clients:
 - `rss_mb`: the host's, with all clients there. `generator_cpu`: how busy this process was while operations were
   counted, 1 is all; `generator_frames_per_s` is what it reads when a server does nothing but send.
 
-This checkout, the last release (`release`) and Node take turns, each with a new process. Prints a line for each turn,
-then one JSON object with the medians.
+This checkout, the last release (`release`) and Node take turns, each with a new process. For the latencies both hosts
+stay up and take many short turns, so that one stall of the machine spoils few of them. A turn of half a second has
+about 50 operations, and its p99 is the slowest. Prints a line for each long turn, then the medians as JSON.
 """
 
 import argparse
@@ -56,6 +57,8 @@ BATCH: Final = 10
 """Operations that a writer sends at once, a message each."""
 MOVERS: Final = 100
 MOVES_HZ: Final = 30
+LATENCY_TURN_S: Final = 0.5
+"""A turn in a room of at most `MOVERS` clients. Larger rooms send presence too rarely for it, and take long turns."""
 STROKES_JOINED: Final = 10_000
 POINTS: Final = 50
 JOINS: Final = 5
@@ -236,7 +239,7 @@ def join_ms(host: HostProcess, version: int = f.PROTOCOL_VERSION) -> float:
 
 
 def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_release: bool = False) -> dict[str, Any]:
-    """One round with a host of its own."""
+    """Measure throughput, joining and memory on a new host."""
     version = RELEASE_PROTOCOL_VERSION if is_release else f.PROTOCOL_VERSION
     with board_host(urls, is_release=is_release) as host:
         # What is loaded and made with the first client is none's own.
@@ -244,12 +247,31 @@ def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_rele
         before_kb = rss_kb(host.pid)
         crowd, writers = gathered(host, clients, f"board-{secrets.token_hex(4)}", version)
         idle_kb = (rss_kb(host.pid) - before_kb) / clients
-        moved = move_and_draw(host, crowd, writers[:MOVERS], seconds)
         drawn = draw_fast(host, crowd, writers[:WRITERS], seconds)
         rss_mb = round(rss_kb(host.pid) / 1024, 1)
         crowd.close()
         joined_ms = join_ms(host, version)
-        return {**drawn, **moved, "join_ms": joined_ms, "idle_kb_per_client": round(idle_kb, 1), "rss_mb": rss_mb}
+        return {**drawn, "join_ms": joined_ms, "idle_kb_per_client": round(idle_kb, 1), "rss_mb": rss_mb}
+
+
+def measure_latencies(
+    rounds: Rounds, urls: dict[str, Any], release_urls: dict[str, Any], clients: int, seconds: float, count: int
+) -> None:
+    """Let this checkout and the release take turns, for `count` times `seconds` each, and add the figures."""
+    turn_s = LATENCY_TURN_S if clients <= MOVERS else seconds
+    with board_host(urls) as ours, board_host(release_urls, is_release=True) as released:
+        room = f"moved-{secrets.token_hex(4)}"
+        boards = {
+            "": (ours, *gathered(ours, clients, room)),
+            "release.": (released, *gathered(released, clients, room, RELEASE_PROTOCOL_VERSION)),
+        }
+        for prefix in rounds.turns(boards, max(1, round(count * seconds / turn_s))):
+            host, crowd, writers = boards[prefix]
+            # The last frames of this crowd's previous turn are still unread, and must not count as late.
+            crowd.turn(0)
+            rounds.add_all(prefix, move_and_draw(host, crowd, writers[:MOVERS], turn_s))
+        for _, crowd, _ in boards.values():
+            crowd.close()
 
 
 def measure_node(clients: int, seconds: float) -> float:
@@ -360,6 +382,7 @@ def main() -> None:
                     found = measure_board(urls, clients, options.seconds)
                 rounds.add_all("release." if name == "release" else "", found)
                 print(f"{clients} clients, {name}: {json.dumps(found)}", flush=True)
+            measure_latencies(rounds, urls, release_urls, clients, options.seconds, options.rounds)
             others = {
                 "node_deliveries_per_s": None,
                 "ratio": None if missing else rounds.ratio("deliveries_per_s", "node_deliveries_per_s"),
