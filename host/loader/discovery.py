@@ -32,7 +32,7 @@ from host.base.errors import PluginError
 from host.descriptors import Command, PluginInfo, Service
 
 BUILT_IN_FOLDER = Path(__file__).parents[2] / "plugins"
-BUILT_IN_PACKAGE = __package__.removesuffix("host.loader") + "plugins"
+BUILT_IN_PACKAGE = __package__.rpartition("host")[0] + "plugins"
 """`plugins` in a checkout, `quartet.plugins` in an installed distribution."""
 
 ENTRY_POINT_GROUP = "quartet.plugins"
