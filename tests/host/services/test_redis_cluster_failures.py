@@ -13,7 +13,6 @@ from trio.to_thread import run_sync as in_thread
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage
 from tests.host.services import redis_kit
-from tests.host.services.redis_kit import running
 from tests.needs import missing, needed
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, slot_of
 from tests.waiting import eventually
