@@ -11,10 +11,9 @@ import trustme
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Redis
 from host.services.redis.multiplexed_connection import MultiplexedConnection
+from tests.host.services.proxy import Fate, open_proxy
+from tests.host.services.redis_kit import own_redis, running
 from tests.waiting import eventually
-
-from .proxy import Fate, open_proxy
-from .redis_kit import own_redis, running
 
 
 @pytest.fixture(scope="module")

@@ -14,14 +14,13 @@ from host.services.redis.connection import open_connection
 from host.services.redis.rights import PLUGINS, user_rules
 from host.services.redis.url import parse_redis_url
 from host.testing import host_process
+from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, wait_until
 from tests.servers.redis_sentinel import redis_server
 from tests.waiting import eventually
 
-from .redis_kit import running
-
 TOKEN = "adm-0123456789abcdef0123456789abcdef"
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 
 
 @pytest.fixture(scope="module")

@@ -11,10 +11,9 @@ from host.base.errors import ServiceUnavailable
 from host.services.redis.examination import examine
 from host.services.redis.rights import PLUGINS, user_rules
 from tests.closed_port import CLOSED
+from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import redis_cluster
 from tests.servers.redis_sentinel import NAME, redis_sentinel, redis_server
-
-from .redis_kit import running
 
 
 @pytest.fixture(scope="module")

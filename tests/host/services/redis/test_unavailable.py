@@ -12,10 +12,9 @@ from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed
 from host.services.redis.connection import RECEIVE_BYTES
 from host.services.redis.replies import ErrorReplies
+from tests.host.services.proxy import open_proxy
+from tests.host.services.redis_kit import own_redis, running
 from tests.waiting import eventually
-
-from .proxy import open_proxy
-from .redis_kit import own_redis, running
 
 IN_SCRIPT = "ERR Error running script (call to f_7b6149474e93dc3661a8a719fd6876221f0e5f0c): @user_script:1: "
 # Loaded at 10 ms each, until the test says otherwise.

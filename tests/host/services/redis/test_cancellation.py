@@ -10,8 +10,7 @@ from trio.lowlevel import Abort
 
 from host.services.redis import Redis
 from host.services.redis.calls import Call
-
-from .redis_kit import own_redis, running
+from tests.host.services.redis_kit import own_redis, running
 
 TASKS = 60
 CALLS = 100

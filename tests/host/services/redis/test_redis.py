@@ -9,8 +9,7 @@ from redis.exceptions import DataError, NoScriptError, ResponseError, WatchError
 
 from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Redis
-
-from .redis_kit import own_redis, running
+from tests.host.services.redis_kit import own_redis, running
 
 
 @pytest.fixture(scope="module")

@@ -10,10 +10,9 @@ from host.services.redis import Missed, PubSubMessage, Redis
 from host.services.redis.connection import open_connection
 from host.services.redis.pubsub import PubSub
 from host.services.redis.url import parse_redis_url
+from tests.host.services.proxy import Fate, open_proxy
+from tests.host.services.redis_kit import own_redis, running
 from tests.waiting import eventually
-
-from .proxy import Fate, open_proxy
-from .redis_kit import own_redis, running
 
 
 @pytest.fixture(scope="module")

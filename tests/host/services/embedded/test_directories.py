@@ -25,7 +25,7 @@ from host.services.embedded.owner import Owner, server_user
 from tests.host.services.embedded_kit import PATIENCE_S, public_directory, query, running
 
 root_only = pytest.mark.skipif(os.geteuid() != 0, reason="needs root to be somebody else")
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 
 
 @pytest.fixture
