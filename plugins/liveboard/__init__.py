@@ -22,9 +22,11 @@ from host.api import (
     Task,
     WebSocketPolicy,
     hookimpl,
+    operations_of,
 )
 from plugins.liveboard import commands
-from plugins.liveboard.api import admin_routes, fault_routes, owner_routes, room_routes
+from plugins.liveboard.api import fault_routes, room_routes
+from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.pages import pages as board_pages
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.service import Liveboard
@@ -93,7 +95,7 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
     yield Mount(
         "/api/liveboard",
         state.router,
-        (*room_routes.OPERATIONS, *owner_routes.OPERATIONS, *fault_routes.OPERATIONS, *admin_routes.OPERATIONS),
+        (*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration)),
         content_types=("application/json", *IMAGE_TYPES),
         body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max),
         request_timeout_s=PROOF_TIMEOUT_S,

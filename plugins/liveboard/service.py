@@ -7,7 +7,16 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, next_tick
+from host.api import (
+    Figure,
+    OutageLog,
+    OutcomeUnknown,
+    PluginContext,
+    Router,
+    ServiceUnavailable,
+    next_tick,
+    run_polling,
+)
 from plugins.liveboard.access.demo_boards import LIFE_TTLS
 from plugins.liveboard.access.passwords import Passwords
 from plugins.liveboard.access.visitor_limits import Visitors
@@ -51,25 +60,29 @@ class Liveboard:
         self._simulator = routes.simulator
         self.faults = Faults(self.settings, ctx.siblings, ctx.require_admin)
         ctx.siblings.answer(self._on_worker_message)
-        self.router = Router()
         self.totals: dict[str, int] = {}
         self._measured_at: float | None = None
-        self._exported: Counter[str] = Counter()
+        self._tallied: Counter[str] = Counter()
         # Counted, and not in the database yet.
         self._fresh: Counter[str] = Counter()
+        ctx.metrics.read_at_scrape(self._metrics)
+        self.router = Router(
+            Administration(self.rooms, self.storage, ctx.require_admin),
+            self.faults,
+            BoardFaults(self.rooms, routes.admit_editor),
+        )
         routes.add_to(self.router)
-        Administration(self.rooms, self.storage, ctx.require_admin).add_to(self.router)
-        self.faults.add_to(self.router)
-        BoardFaults(self.rooms, routes.admit_editor).add_to(self.router)
         self.router.websocket("/api/liveboard/rooms/{room}/socket")(self.handler.serve)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve the rooms until cancelled; ask all clients to reconnect when the plugin drains."""
+        expire_s = min(EXPIRE_INTERVAL_S, self.settings.room_ttl / 4, self.settings.demo_ttl / 4)
+        outage = OutageLog(self.ctx.log, "expired rooms could not be deleted")
         async with trio.open_nursery() as nursery:
             await nursery.start(self.rooms.run)
             nursery.start_soon(self._leave_when_draining)
             nursery.start_soon(self._keep_counts)
-            nursery.start_soon(self._expire)
+            nursery.start_soon(run_polling, self._expire, expire_s, outage)
             nursery.start_soon(self.faults.run)
             nursery.start_soon(self._simulator.run)
             task_status.started()
@@ -115,12 +128,21 @@ class Liveboard:
     def _clients(self) -> int:
         return sum(len(room.fanout.subscribers) for room in self.rooms.open.values())
 
+    def _metrics(self) -> dict[str, int]:
+        return {
+            **{f"{name}_total": value for name, value in self.rooms.tally().items()},
+            "hints_dropped": self.rooms.hints_dropped,
+            "rooms": len(self.rooms.open),
+            "clients": self._clients(),
+            "uncommitted": sum(len(room.committer.waiting) for room in self.rooms.open.values()),
+        }
+
     async def _leave_when_draining(self) -> None:
         await self.ctx.draining.wait()
         self.rooms.leave()
 
     async def _keep_counts(self) -> None:
-        """Export hot-path counters and add them to the database totals, every second and at shutdown."""
+        """Add the rooms' counters to the totals in the database, every second and at shutdown."""
         try:
             while True:
                 await self._count()
@@ -130,16 +152,9 @@ class Liveboard:
                 await self._count()
 
     async def _count(self) -> None:
-        tally, metrics = self.rooms.tally(), self.ctx.metrics
-        for name, value in tally.items():
-            metrics[f"{name}_total"].inc(value - self._exported[name])
-            if name in TOTALS:
-                self._fresh[TOTALS[name]] += value - self._exported[name]
-        self._exported = tally
-        metrics["hints_dropped"].set(self.rooms.hints_dropped)
-        metrics["rooms"].set(len(self.rooms.open))
-        metrics["clients"].set(self._clients())
-        metrics["uncommitted"].set(sum(len(room.committer.waiting) for room in self.rooms.open.values()))
+        tally = self.rooms.tally()
+        self._fresh.update({total: tally[name] - self._tallied[name] for name, total in TOTALS.items()})
+        self._tallied = tally
         await self.storage.save()
         adding, self._fresh = self._fresh, Counter()
         try:
@@ -156,15 +171,9 @@ class Liveboard:
 
     async def _expire(self) -> None:
         settings = self.settings
-        while True:
-            try:
-                expired = await self.store.expire(self.settings.room_ttl, list(self.rooms.open))
-                if expired:
-                    self.ctx.log.info("rooms that nobody used were deleted", rooms=len(expired))
-                if settings.demo:
-                    await self.store.expire_demos(settings.demo_ttl, LIFE_TTLS * settings.demo_ttl)
-                # Connected sites are marked as seen once per `compact_interval`.
-                await self.store.usage.forget_unused_sites(max(UNUSED_SITE_S, 2 * settings.compact_interval))
-            except DOWN as error:
-                self.ctx.log.warning("rooms were not looked through", error=str(error))
-            await trio.sleep(min(EXPIRE_INTERVAL_S, settings.room_ttl / 4, settings.demo_ttl / 4))
+        if expired := await self.store.expire(settings.room_ttl, list(self.rooms.open)):
+            self.ctx.log.info("rooms that nobody used were deleted", rooms=len(expired))
+        if settings.demo:
+            await self.store.expire_demos(settings.demo_ttl, LIFE_TTLS * settings.demo_ttl)
+        # Connected sites are marked as seen once per `compact_interval`.
+        await self.store.usage.forget_unused_sites(max(UNUSED_SITE_S, 2 * settings.compact_interval))

@@ -7,14 +7,13 @@ as a keyed digest, so loading images needs no further hashing. A visitor hashes 
 
 import hmac
 import secrets
-from collections import OrderedDict
 from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-import trio
+from cachetools import LRUCache
 
-from host.api import ClientLimiter, GuessLimiter, HttpProblem, Request, Scope
+from host.api import ClientLimiter, GuessLimiter, PasswordHasher, Request, Scope
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.frames import EDIT
@@ -25,12 +24,12 @@ if TYPE_CHECKING:
 
 HASHES_AT_ONCE: Final = 2
 HASHES_WAITING_MAX: Final = 50
-"""Some 750 ms of waiting for two at a time; who comes then is asked to come back."""
+"""A full queue takes about 750 ms. Further clients get a 503."""
 REMEMBERED_MAX: Final = 1000
 
 
 class _LocalGuesses:
-    """Counts wrong guesses like `GuessLimiter`, but in memory."""
+    """Counts wrong guesses in memory, for the released constructor `Passwords()`, which has no database."""
 
     def __init__(self) -> None:
         self._failures = ClientLimiter()
@@ -48,16 +47,16 @@ class Passwords:
     def __init__(self, postgres: "Postgres | None" = None, visitors: Visitors | None = None) -> None:
         self._visitors = visitors or Visitors(lambda scope: True)
         self._guesses = _LocalGuesses() if postgres is None else GuessLimiter(postgres, "liveboard.guesses")
-        self._hashing = trio.CapacityLimiter(HASHES_AT_ONCE)
+        self._hasher = PasswordHasher(HASHES_AT_ONCE, HASHES_WAITING_MAX)
         self._key = secrets.token_bytes(32)
-        self._right: OrderedDict[bytes, None] = OrderedDict()
+        self._right: LRUCache[bytes, bool] = LRUCache(REMEMBERED_MAX)
 
     async def hash(self, password: str, scope: Scope | None = None) -> bytes:
         """Hash a password for storage. Raises `HttpProblem` 429 or 503 if there are too many."""
         scope = scope or {"type": "http", "headers": []}
         async with self._visitors.line(scope, "hash"):
-            self._check_room(scope)
-            return await trio.to_thread.run_sync(permissions.hash_password, password, limiter=self._hashing)
+            self._visitors.hashes.take(scope)
+            return await self._hasher.hash(password)
 
     async def opens(self, row: RoomRow, shown: str, key: str, request: Request) -> bool:
         """Whether the client of a request, which shows this password and this key, may enter.
@@ -76,19 +75,11 @@ class Passwords:
 
     async def _is_right(self, shown: str, kept: bytes, scope: Scope) -> bool:
         digest = hmac.digest(self._key, kept + shown.encode(), "sha256")
-        if digest in self._right:
-            self._right.move_to_end(digest)
+        if self._right.get(digest):
             return True
         async with self._visitors.line(scope, "hash"):
-            self._check_room(scope)
-            if not await trio.to_thread.run_sync(permissions.is_password, shown, kept, limiter=self._hashing):
+            self._visitors.hashes.take(scope)
+            if not await self._hasher.matches(shown, kept):
                 return False
-        self._right[digest] = None
-        if len(self._right) > REMEMBERED_MAX:
-            self._right.popitem(last=False)
+        self._right[digest] = True
         return True
-
-    def _check_room(self, scope: Scope) -> None:
-        self._visitors.hashes.take(scope)
-        if self._hashing.statistics().tasks_waiting >= HASHES_WAITING_MAX:
-            raise HttpProblem(503, "too many passwords are being checked", headers={"Retry-After": "1"})

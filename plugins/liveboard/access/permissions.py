@@ -1,20 +1,18 @@
-"""Access to a room: link keys, roles and the optional password."""
+"""A room's link keys, and the roles that they grant."""
 
 import base64
-import hashlib
 import hmac
 import re
 import secrets
 from typing import Final
 
+from host.api import hash_password as hash_password
+from host.api import is_password as is_password
 from plugins.liveboard.core.frames import EDIT, VIEW
 from plugins.liveboard.storage.store import LINKS, RoomRow
 
 ROOM_NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
 _ROLES: Final[dict[str | None, int]] = {"owner": EDIT, "edit": EDIT, "view": VIEW}
-_SALT_BYTES: Final = 16
-# RFC 7914 §2; some 30 ms and 16 MiB a try, which a thread takes.
-_SCRYPT: Final = {"n": 2**14, "r": 8, "p": 1}
 
 
 def new_room_name() -> str:
@@ -78,18 +76,6 @@ def why_refused(row: RoomRow, key: str) -> str:
         return "This board needs a link with a key. Ask its owner for one."
     cause = "was revoked or is incomplete" if _was_renewed(row) else "is wrong or incomplete"
     return f"This link {cause}. Ask the board's owner for a new one."
-
-
-def hash_password(password: str) -> bytes:
-    """Hash a password for storage. Run this in a thread."""
-    salt = secrets.token_bytes(_SALT_BYTES)
-    return salt + hashlib.scrypt(password.encode(), salt=salt, **_SCRYPT)
-
-
-def is_password(password: str, kept: bytes) -> bool:
-    """Whether it is the one that was hashed. For a thread."""
-    salt, digest = kept[:_SALT_BYTES], kept[_SALT_BYTES:]
-    return hmac.compare_digest(hashlib.scrypt(password.encode(), salt=salt, **_SCRYPT), digest)
 
 
 def _link_with(row: RoomRow, key: str) -> str | None:

@@ -3,31 +3,11 @@
 from collections.abc import Callable
 from contextlib import suppress
 from ipaddress import ip_address
-from typing import Final
 
-from host.api import HttpProblem, Operation, Request, Response, Router, Scope, client_in, json_response
+from host.api import HttpProblem, Operation, Request, Response, Scope, client_in, json_response
 from plugins.liveboard.api.owner_routes import delete_room
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.storage.quotas import Storage
-
-SHOW: Final = Operation(
-    "GET",
-    "/api/liveboard/storage",
-    "The storage in use, its limits, and the 100 largest boards and visitors.",
-    responses={200: "Bytes as they count towards the limits.", 400: "The visitor is no address."},
-    parameters=(
-        {"name": "visitor", "in": "query", "description": "An address or a pseudonym.", "schema": {"type": "string"}},
-    ),
-    admin=True,
-)
-DELETE: Final = Operation(
-    "DELETE",
-    "/api/liveboard/storage/{room}",
-    "Delete any board with its history and images, and disconnect its clients.",
-    responses={204: "Deleted.", 404: "The room does not exist."},
-    admin=True,
-)
-OPERATIONS: Final = (SHOW, DELETE)
 
 
 class Administration:
@@ -38,10 +18,21 @@ class Administration:
         self._storage = storage
         self._require_admin = require_admin
 
-    def add_to(self, router: Router) -> None:
-        router.add(SHOW.method, SHOW.path, self.show)
-        router.add(DELETE.method, DELETE.path, self.delete)
-
+    @Operation(
+        "GET",
+        "/api/liveboard/storage",
+        "The storage in use, its limits, and the 100 largest boards and visitors.",
+        responses={200: "Bytes as they count towards the limits.", 400: "The visitor is no address."},
+        parameters=(
+            {
+                "name": "visitor",
+                "in": "query",
+                "description": "An address or a pseudonym.",
+                "schema": {"type": "string"},
+            },
+        ),
+        admin=True,
+    )
     async def show(self, request: Request) -> Response:
         self._require_admin(request.scope)
         visitor = request.query.get("visitor")
@@ -62,6 +53,13 @@ class Administration:
             }
         )
 
+    @Operation(
+        "DELETE",
+        "/api/liveboard/storage/{room}",
+        "Delete any board with its history and images, and disconnect its clients.",
+        responses={204: "Deleted.", 404: "The room does not exist."},
+        admin=True,
+    )
     async def delete(self, request: Request) -> Response:
         self._require_admin(request.scope)
         return await delete_room(self._rooms, request.params["room"])

@@ -16,6 +16,7 @@ from host.api import (
     Scope,
     Siblings,
     json_response,
+    operations_of,
 )
 from plugins.liveboard.access.demo_boards import is_demo, require_demo
 from plugins.liveboard.access.visitor_limits import Share
@@ -24,36 +25,8 @@ from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage.store import RoomRow
 
 CRASH_PATH: Final = "/api/liveboard/faults/crash"
-BOARD_CRASH_PATH: Final = "/api/liveboard/rooms/{room}/crash"
-FAULTS_PATH: Final = "/api/liveboard/faults"
 BOARD_CRASHES_AT_ONCE: Final = 3
 """After these a visitor may crash a demo board once per `crash_interval`."""
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        FAULTS_PATH,
-        "Whether the caller may crash the service, and a demo board.",
-        responses={200: "may_crash_service and may_crash_board."},
-    ),
-    Operation(
-        "POST",
-        CRASH_PATH,
-        "Kill the service, to see that nothing saved is lost; the host starts it again.",
-        responses={202: "It dies now.", 403: "This host does not allow it.", 429: "The plugin started too recently."},
-        admin=True,
-    ),
-    Operation(
-        "POST",
-        BOARD_CRASH_PATH,
-        "Drop a demo board's memory, unsaved operations and sockets in every worker. This needs the edit role.",
-        responses={
-            202: "It dies now.",
-            403: "It is no demo board, the caller may not draw on it, or this host does not allow crashes.",
-            404: "The room does not exist.",
-            429: "Too many crashes from this address.",
-        },
-    ),
-)
 
 
 class KilledOnPurpose(HostError):
@@ -80,7 +53,7 @@ class Faults:
         self._killed.set()
 
     def add_to(self, router: Router) -> None:
-        router.post(CRASH_PATH)(self.crash)
+        router.include(self)
 
     async def run(self) -> None:
         """Wait to be killed.
@@ -92,6 +65,13 @@ class Faults:
         await self._killed.wait()
         raise KilledOnPurpose("killed by an administrator")
 
+    @Operation(
+        "POST",
+        CRASH_PATH,
+        "Kill the service, to see that nothing saved is lost; the host starts it again.",
+        responses={202: "It dies now.", 403: "This host does not allow it.", 429: "The plugin started too recently."},
+        admin=True,
+    )
     async def crash(self, request: Request) -> Response:
         require_demo(self.settings)
         self._require_admin(request.scope)
@@ -116,15 +96,28 @@ class BoardFaults:
         limit = RateLimit(1 / (self.settings.crash_interval or 1), BOARD_CRASHES_AT_ONCE)
         self._crashes = Share(limit, "crashes", rooms.visitors.is_admin)
 
-    def add_to(self, router: Router) -> None:
-        router.get(FAULTS_PATH)(self.show)
-        router.post(BOARD_CRASH_PATH)(self.crash_board)
-
+    @Operation(
+        "GET",
+        "/api/liveboard/faults",
+        "Whether the caller may crash the service, and a demo board.",
+        responses={200: "may_crash_service and may_crash_board."},
+    )
     async def show(self, request: Request) -> Response:
         is_allowed = self.settings.demo and self.settings.crash_interval > 0
         may_crash_service = is_allowed and self._rooms.visitors.is_admin(request.scope)
         return json_response({"may_crash_service": may_crash_service, "may_crash_board": is_allowed})
 
+    @Operation(
+        "POST",
+        "/api/liveboard/rooms/{room}/crash",
+        "Drop a demo board's memory, unsaved operations and sockets in every worker. This needs the edit role.",
+        responses={
+            202: "It dies now.",
+            403: "It is no demo board, the caller may not draw on it, or this host does not allow crashes.",
+            404: "The room does not exist.",
+            429: "Too many crashes from this address.",
+        },
+    )
     async def crash_board(self, request: Request) -> Response:
         require_demo(self.settings)
         row = await self._admit(request)
@@ -135,6 +128,9 @@ class BoardFaults:
         await self._rooms.store.count_crash(row.id)
         await self._rooms.changed(row.id)
         return json_response({}, status=202)
+
+
+OPERATIONS: Final = operations_of(Faults, BoardFaults)
 
 
 def _check_allowed(settings: Settings) -> None:

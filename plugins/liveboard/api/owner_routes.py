@@ -4,7 +4,7 @@ import re
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, Request, Response, json_response
 from plugins.liveboard.access import permissions
 from plugins.liveboard.api.models import LookupRequest
 from plugins.liveboard.rooms.registry import Rooms
@@ -15,14 +15,28 @@ _CHOSEN_KEY: Final = re.compile(r"[0-9a-f]{32}")
 KEPT_SHARES: Final = 4
 """One visitor may keep a quarter of `kept_rooms_max`."""
 _OWNER: Final = {403: "This needs the owner key, and the room's password.", 404: "The room does not exist."}
-OPERATIONS: Final = (
-    Operation(
+
+
+class OwnerRoutes:
+    """The handlers. `admit` returns the row of a request that may view its room, or raises `HttpProblem`."""
+
+    def __init__(self, rooms: Rooms, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
+        self._rooms = rooms
+        self._admit = admit
+
+    @Operation(
         "DELETE",
         "/api/liveboard/rooms/{room}",
         "Delete a room with its history and images, and disconnect its clients. The admin token may replace the key.",
         responses={204: "Deleted.", **_OWNER},
-    ),
-    Operation(
+    )
+    async def delete(self, request: Request) -> Response:
+        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
+        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
+            await self._owned(request)
+        return await delete_room(self._rooms, request.params["room"])
+
+    @Operation(
         "POST",
         "/api/liveboard/rooms/{room}/links/{link}",
         "Revoke the edit, view or owner link, disconnect its clients, and get a new link. To stay the owner when the "
@@ -33,49 +47,7 @@ OPERATIONS: Final = (
             **_OWNER,
             409: "Somebody renewed a link at the same time.",
         },
-    ),
-    Operation(
-        "PUT",
-        "/api/liveboard/rooms/{room}/kept",
-        "Keep a room from expiring.",
-        responses={200: "Kept.", **_OWNER, 409: "The host has reached kept_rooms_max, or the address its share."},
-    ),
-    Operation(
-        "DELETE",
-        "/api/liveboard/rooms/{room}/kept",
-        "Let a kept room expire again.",
-        responses={200: "When it expires.", **_OWNER},
-    ),
-    Operation(
-        "POST",
-        "/api/liveboard/lookups",
-        "For each room and key: the role and expiry, or why the key does not work. This does not count as a use.",
-        request=LookupRequest,
-        responses={200: "One answer per room, in the same order."},
-    ),
-)
-
-
-class OwnerRoutes:
-    """The handlers. `admit` returns the row of a request that may view its room, or raises `HttpProblem`."""
-
-    def __init__(self, rooms: Rooms, admit: Callable[[Request], Awaitable[RoomRow]]) -> None:
-        self._rooms = rooms
-        self._admit = admit
-
-    def add_to(self, router: Router) -> None:
-        router.add("DELETE", "/api/liveboard/rooms/{room}", self.delete)
-        router.add("POST", "/api/liveboard/rooms/{room}/links/{link}", self.renew)
-        router.add("PUT", "/api/liveboard/rooms/{room}/kept", self.keep)
-        router.add("DELETE", "/api/liveboard/rooms/{room}/kept", self.keep)
-        router.add("POST", "/api/liveboard/lookups", self.look_up)
-
-    async def delete(self, request: Request) -> Response:
-        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
-        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
-            await self._owned(request)
-        return await delete_room(self._rooms, request.params["room"])
-
+    )
     async def renew(self, request: Request) -> Response:
         row = await self._owned(request)
         link = request.params["link"]
@@ -90,6 +62,18 @@ class OwnerRoutes:
         await self._rooms.changed(row.id)
         return json_response(permissions.links_for(renewed, "owner"))
 
+    @Operation(
+        "PUT",
+        "/api/liveboard/rooms/{room}/kept",
+        "Keep a room from expiring.",
+        responses={200: "Kept.", **_OWNER, 409: "The host has reached kept_rooms_max, or the address its share."},
+    )
+    @Operation(
+        "DELETE",
+        "/api/liveboard/rooms/{room}/kept",
+        "Let a kept room expire again.",
+        responses={200: "When it expires.", **_OWNER},
+    )
     async def keep(self, request: Request) -> Response:
         row = await self._owned(request)
         settings = self._rooms.settings
@@ -102,6 +86,13 @@ class OwnerRoutes:
         await self._rooms.changed(row.id)
         return json_response(expiry_of(changed, settings))
 
+    @Operation(
+        "POST",
+        "/api/liveboard/lookups",
+        "For each room and key: the role and expiry, or why the key does not work. This does not count as a use.",
+        request=LookupRequest,
+        responses={200: "One answer per room, in the same order."},
+    )
     async def look_up(self, request: Request) -> Response:
         wish: LookupRequest = await request.json(LookupRequest)
         names = [each.room for each in wish.rooms]

@@ -38,9 +38,8 @@ def _embedded(origins: tuple[str, ...], demo: bool) -> Mount:
     policy = "default-src 'self'; base-uri 'none'; form-action 'self'; object-src 'none'; frame-ancestors "
     headers = {"content-security-policy": policy + " ".join(origins), "cache-control": "no-cache"}
 
+    @EMBED
     async def show(request: Request) -> Response:
         return html_response(html, headers=headers)
 
-    router = Router()
-    router.add(EMBED.method, EMBED.path, show)
-    return Mount("/liveboard/-/embed", router, (EMBED,))
+    return Mount("/liveboard/-/embed", Router(show), (EMBED,))

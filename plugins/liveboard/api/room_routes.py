@@ -19,6 +19,7 @@ from host.api import (
     ServiceUnavailable,
     Turns,
     json_response,
+    operations_of,
 )
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import is_demo, require_demo
@@ -55,77 +56,6 @@ _ENTRY: Final = {
     404: "The room or the item does not exist.",
     429: "Too many wrong passwords from this address; Retry-After says when to try again.",
 }
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        "/api/liveboard/rooms",
-        "Rooms that anybody may enter, the latest used first.",
-        responses={200: "Rooms."},
-    ),
-    Operation(
-        "POST",
-        "/api/liveboard/rooms",
-        "Make a room and get its links.",
-        request=RoomRequest,
-        responses={
-            201: RoomAnswer,
-            429: "The address has made too many rooms.",
-            503: "The host has reached rooms_max.",
-        },
-    ),
-    Operation(
-        "GET",
-        "/api/liveboard/rooms/{room}",
-        "A room: its name, revision, digest and expiry, and the caller's role and links.",
-        responses={200: "The room.", **_ENTRY},
-    ),
-    RENAME,
-    Operation(
-        "GET",
-        "/api/liveboard/rooms/{room}/digests/{rev}",
-        "The digest of the board as it stood at a revision.",
-        responses={200: "The digest.", **_ENTRY},
-    ),
-    Operation(
-        "GET",
-        "/api/liveboard/rooms/{room}/certificate",
-        "All operations with receipts, digest and root, signed.",
-        responses={200: "The certificate.", **_ENTRY},
-    ),
-    Operation(
-        "GET",
-        "/api/liveboard/rooms/{room}/archive/{rev}",
-        "The next operations after a revision that compaction has pruned, whole. This needs the edit role.",
-        responses={200: "Operations with their revisions; none at the end of the archive.", **_ENTRY},
-    ),
-    Operation(
-        "POST",
-        "/api/liveboard/rooms/{room}/images",
-        "Upload an image. Send the file as the body, with its content type.",
-        responses={
-            201: "Kept.",
-            **_ENTRY,
-            413: "Too large, too many, or the storage or the address's share of it is full.",
-            415: "The file does not match its content type.",
-        },
-    ),
-    Operation(
-        "GET", "/api/liveboard/rooms/{room}/images/{sha256}", "An image.", responses={200: "The image.", **_ENTRY}
-    ),
-    Operation("GET", "/api/liveboard/figures", "Totals of all boards.", responses={200: "Figures."}),
-    Operation(
-        "POST",
-        "/api/liveboard/proof",
-        "Run the network simulation for some seeds.",
-        request=ProofRequest,
-        responses={
-            200: ProofAnswer,
-            403: f"More than {VISITOR_SEEDS_MAX} seeds need the admin token.",
-            404: "The host runs without the demo.",
-            429: "This address has a proof running, or has used its share of time.",
-        },
-    ),
-)
 
 
 class RoomRoutes:
@@ -145,19 +75,15 @@ class RoomRoutes:
         self._storing = trio.Lock()
 
     def add_to(self, router: Router) -> None:
-        router.get("/api/liveboard/rooms")(self.list_rooms)
-        router.post("/api/liveboard/rooms")(self.create)
-        router.get("/api/liveboard/rooms/{room}")(self.show)
-        router.patch("/api/liveboard/rooms/{room}")(renamer(partial(self._enter, role=EDIT), self.rooms.store))
-        router.get("/api/liveboard/rooms/{room}/digests/{rev}")(self.digest)
-        router.get("/api/liveboard/rooms/{room}/certificate")(self.certificate)
-        router.get("/api/liveboard/rooms/{room}/archive/{rev}")(self.archive)
-        router.post("/api/liveboard/rooms/{room}/images")(self.put_image)
-        router.get("/api/liveboard/rooms/{room}/images/{sha256}")(self.image)
-        router.get("/api/liveboard/figures")(self.figures)
-        router.post("/api/liveboard/proof")(self.proof)
-        OwnerRoutes(self.rooms, self._admit).add_to(router)
+        rename = renamer(partial(self._enter, role=EDIT), self.rooms.store)
+        router.include(self, rename, OwnerRoutes(self.rooms, self._admit))
 
+    @Operation(
+        "GET",
+        "/api/liveboard/rooms",
+        "Rooms that anybody may enter, the latest used first.",
+        responses={200: "Rooms."},
+    )
     async def list_rooms(self, request: Request) -> Response:
         listed = await self.rooms.store.open_rooms(ROOMS_LISTED_MAX)
         here = {name: len(room.fanout.subscribers) for name, room in self.rooms.open.items()}
@@ -167,6 +93,17 @@ class RoomRoutes:
         ]
         return json_response({"rooms": rooms})
 
+    @Operation(
+        "POST",
+        "/api/liveboard/rooms",
+        "Make a room and get its links.",
+        request=RoomRequest,
+        responses={
+            201: RoomAnswer,
+            429: "The address has made too many rooms.",
+            503: "The host has reached rooms_max.",
+        },
+    )
     async def create(self, request: Request) -> Response:
         wish: RoomRequest = await request.json(RoomRequest)
         name = permissions.new_room_name()
@@ -190,6 +127,12 @@ class RoomRoutes:
         answer = {"room": name, "title": row.title, "access": row.access, **keys, **permissions.links_for(row, "owner")}
         return json_response(answer, status=201)
 
+    @Operation(
+        "GET",
+        "/api/liveboard/rooms/{room}",
+        "A room: its name, revision, digest and expiry, and the caller's role and links.",
+        responses={200: "The room.", **_ENTRY},
+    )
     async def show(self, request: Request) -> Response:
         row = await self._admit(request)
         room = await self._open(request)
@@ -221,6 +164,12 @@ class RoomRoutes:
             }
         )
 
+    @Operation(
+        "GET",
+        "/api/liveboard/rooms/{room}/digests/{rev}",
+        "The digest of the board as it stood at a revision.",
+        responses={200: "The digest.", **_ENTRY},
+    )
     async def digest(self, request: Request) -> Response:
         room = await self._enter(request)
         rev = _revision(request)
@@ -228,6 +177,12 @@ class RoomRoutes:
             raise HttpProblem(404, f"the board has revisions 0 to {room.log.rev}")
         return json_response({"rev": rev, "digest": room.log.digest_at(rev).hex()})
 
+    @Operation(
+        "GET",
+        "/api/liveboard/rooms/{room}/certificate",
+        "All operations with receipts, digest and root, signed.",
+        responses={200: "The certificate.", **_ENTRY},
+    )
     async def certificate(self, request: Request) -> None:
         """Everything that is needed to recompute the digest and the root without this server.
 
@@ -259,6 +214,12 @@ class RoomRoutes:
                 parts, size = [], 0
         await request.send({"type": "http.response.body", "body": "".join([*parts, "]}"]).encode(), "more_body": False})
 
+    @Operation(
+        "GET",
+        "/api/liveboard/rooms/{room}/archive/{rev}",
+        "The next operations after a revision that compaction has pruned, whole. This needs the edit role.",
+        responses={200: "Operations with their revisions; none at the end of the archive.", **_ENTRY},
+    )
     async def archive(self, request: Request) -> Response:
         row = await self._admit(request, role=EDIT)
         rev = _revision(request)
@@ -268,6 +229,17 @@ class RoomRoutes:
         found = await self.rooms.store.archived_after(row.id, rev)
         return json_response({"operations": [{"rev": at, "bytes": data.hex()} for at, data in found]})
 
+    @Operation(
+        "POST",
+        "/api/liveboard/rooms/{room}/images",
+        "Upload an image. Send the file as the body, with its content type.",
+        responses={
+            201: "Kept.",
+            **_ENTRY,
+            413: "Too large, too many, or the storage or the address's share of it is full.",
+            415: "The file does not match its content type.",
+        },
+    )
     async def put_image(self, request: Request) -> Response:
         row = await self._admit(request, role=EDIT)
         async with self.rooms.visitors.line(request.scope, "receive", TRANSFERS_AT_ONCE):
@@ -309,6 +281,9 @@ class RoomRoutes:
         self._storage.refund(row, visitor, size)
         return f"the images of a room may take {bytes_max} bytes"
 
+    @Operation(
+        "GET", "/api/liveboard/rooms/{room}/images/{sha256}", "An image.", responses={200: "The image.", **_ENTRY}
+    )
     async def image(self, request: Request) -> None:
         row = await self._admit(request)
         try:
@@ -321,9 +296,22 @@ class RoomRoutes:
                 raise HttpProblem(404, "there is no such image")
             await _send_image(request, *found)
 
+    @Operation("GET", "/api/liveboard/figures", "Totals of all boards.", responses={200: "Figures."})
     async def figures(self, request: Request) -> Response:
         return json_response(self._figures())
 
+    @Operation(
+        "POST",
+        "/api/liveboard/proof",
+        "Run the network simulation for some seeds.",
+        request=ProofRequest,
+        responses={
+            200: ProofAnswer,
+            403: f"More than {VISITOR_SEEDS_MAX} seeds need the admin token.",
+            404: "The host runs without the demo.",
+            429: "This address has a proof running, or has used its share of time.",
+        },
+    )
     async def proof(self, request: Request) -> Response:
         require_demo(self.rooms.settings)
         wish: ProofRequest = await request.json(ProofRequest)
@@ -365,6 +353,9 @@ class RoomRoutes:
         if not await self.passwords.opens(row, request.headers.get("x-liveboard-password", ""), key, request):
             raise HttpProblem(403, "this needs the room's password in the header x-liveboard-password")
         return row
+
+
+OPERATIONS: Final = (*operations_of(RoomRoutes, OwnerRoutes), RENAME)
 
 
 async def _send_image(request: Request, kind: str, data: bytes) -> None:

@@ -10,6 +10,8 @@ from host.api import (
     ClientDisconnected,
     HttpProblem,
     Request,
+    ServiceError,
+    TokenBucket,
     WebSocket,
     WebSocketClosed,
 )
@@ -17,7 +19,6 @@ from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import wants_demo
 from plugins.liveboard.access.passwords import Passwords
 from plugins.liveboard.api.authorship import Author
-from plugins.liveboard.api.buckets import Bucket
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.core.admission import Refused
 from plugins.liveboard.core.errors import CodecError, Refusal
@@ -29,7 +30,7 @@ from plugins.liveboard.core.versions import sorted_versions
 from plugins.liveboard.rooms.fanout import Goodbye, Subscriber
 from plugins.liveboard.rooms.presence import Present
 from plugins.liveboard.rooms.redactor import viewer_frames
-from plugins.liveboard.rooms.registry import DOWN, NoRoom, RoomEnded, Rooms, RoomsFull
+from plugins.liveboard.rooms.registry import NoRoom, RoomEnded, Rooms, RoomsFull
 from plugins.liveboard.rooms.room import CLOSE_BASE, Room
 from plugins.liveboard.storage.committer import Offered, disk_bytes
 from plugins.liveboard.storage.quotas import Full
@@ -42,6 +43,8 @@ VISITOR_SOCKETS_MIN: Final = 2000
 """A visitor may have this many sockets per worker, or two full rooms if that is more."""
 SITES_MAX: Final = 64
 """The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
+Bucket = TokenBucket
+"""The released name of the token bucket."""
 
 
 class WebSocketHandler:
@@ -116,7 +119,7 @@ class WebSocketHandler:
                 await self.rooms.changed(room.id)
             if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token):
                 raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
-        except DOWN as error:
+        except ServiceError as error:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
         except RoomEnded as ended:
             raise Goodbye(f.ByeReason.NO_ROOM, str(ended)) from None
@@ -167,8 +170,8 @@ class Session:
         self._author = Author(room, rooms.store, self.sites)
         self._may_change_others = permissions.may_change_others(room.row, hello.key)
         self._socket = socket
-        self._operations = Bucket(settings.operations_per_s, settings.operations_burst, now)
-        self._presence = Bucket(settings.presence_per_s, settings.presence_per_s, now)
+        self._operations = TokenBucket(settings.operations_per_s, settings.operations_burst, now)
+        self._presence = TokenBucket(settings.presence_per_s, settings.presence_per_s, now)
         self._present: Present
         # While a client that was told to resync says what it has.
         self._awaits_known = False
@@ -331,7 +334,7 @@ class Session:
         if not self._may_change_others:
             try:
                 await self._author.look_up(each.entry.operation for each in offered if each.may_change)
-            except DOWN:
+            except ServiceError:
                 raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         wait_s = self._operations.take(len(operations), trio.current_time())
         await self.room.committer.offer(await self._with_space(offered, is_restore=is_restore))
@@ -409,7 +412,7 @@ class Session:
         self.rooms.visitors.claims.take(self._socket.scope)
         try:
             is_ours = self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True)
-        except DOWN:
+        except ServiceError:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         if is_ours:
             self.sites.add(site)

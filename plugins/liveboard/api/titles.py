@@ -7,7 +7,7 @@ from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, OutcomeUnknown, Request, Response, ServiceUnavailable, json_response
+from host.api import Operation, Request, Response, ServiceError, json_response
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
 
@@ -31,7 +31,7 @@ RENAME: Final = Operation(
 
 async def refresh_title(room: Room, store: Store) -> None:
     """Read the title again, because another host or worker may have changed it."""
-    with suppress(ServiceUnavailable, OutcomeUnknown):
+    with suppress(ServiceError):
         title = await store.title(room.id)
         room.row = replace(room.row, title=title or room.row.title)
 
@@ -39,6 +39,7 @@ async def refresh_title(room: Room, store: Store) -> None:
 def renamer(enter: Callable[[Request], Awaitable[Room]], store: Store) -> Callable[[Request], Awaitable[Response]]:
     """The handler. `enter` finds the room of a request that may draw there, or raises `HttpProblem`."""
 
+    @RENAME
     async def rename(request: Request) -> Response:
         room = await enter(request)
         wish: TitleRequest = await request.json(TitleRequest)

@@ -11,13 +11,14 @@ import trio
 
 from plugins.liveboard.core.admission import Refused
 from plugins.liveboard.core.errors import Refusal
-from plugins.liveboard.core.ids import OpId
+from plugins.liveboard.core.ids import STAND_IN_SITE, OpId
 from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.core.stand_ins import StandIns
 from plugins.liveboard.storage.committer import Committer, Offered
 from plugins.liveboard.time_slices import TimeSlices
 
 INTERVAL_S: Final = 0.25
-"""The least time between two looks: what somebody types comes to old clients in words, not in letters."""
+"""The least time between two comparisons, so that old clients get typed text in words, not in letters."""
 
 
 class Translation(Protocol):
@@ -47,7 +48,7 @@ class OldClientWriter(Generic[T]):
         self._is_needed = is_needed
         self._site = site
         self._make = make
-        self._doubt = trio.Event()
+        self._changed = trio.Event()
         # None while no client needs it.
         self._translation: T | None = None
         self._rev = 0
@@ -55,14 +56,14 @@ class OldClientWriter(Generic[T]):
         self._offered = 0
 
     def look(self) -> None:
-        """See to it soon."""
-        self._doubt.set()
+        """Have the task compare the board with the old clients' view soon."""
+        self._changed.set()
 
     async def run(self) -> None:
         """Write for older clients, for ever. Nothing is kept in memory while there is none."""
         while True:
-            await self._doubt.wait()
-            self._doubt = trio.Event()
+            await self._changed.wait()
+            self._changed = trio.Event()
             if not self._is_needed():
                 self._translation, self._rev = None, 0
                 continue
@@ -96,3 +97,18 @@ class OldClientWriter(Generic[T]):
         # On a full board it would be refused again.
         if refused.reason is not Refusal.BOARD_FULL:
             self.look()
+
+
+class StandInWriter(OldClientWriter[StandIns]):
+    """Saves a room's stand-ins while a version 1 client is connected."""
+
+    def __init__(self, committer: Committer, slices: TimeSlices, is_needed: Callable[[], bool]) -> None:
+        super().__init__(committer, slices, is_needed, STAND_IN_SITE, StandIns)
+
+    def original_of(self, id: OpId) -> OpId:
+        """The original mark of a stand-in, or `id` itself for any other mark."""
+        if self._translation is None:
+            return id
+        while self._rev < self._committer.log.rev:
+            self._take_next(self._translation)
+        return self._translation.original_of(id)

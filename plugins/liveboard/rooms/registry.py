@@ -16,7 +16,7 @@ from weakref import WeakValueDictionary
 import trio
 from redis.exceptions import RedisError
 
-from host.api import HttpProblem, OutcomeUnknown, Redis, Scope, ServiceUnavailable, next_tick
+from host.api import HttpProblem, OutcomeUnknown, Redis, Scope, ServiceError, ServiceUnavailable, next_tick
 from plugins.liveboard.access.demo_boards import wants_demo
 from plugins.liveboard.access.permissions import ROOM_NAME
 from plugins.liveboard.access.visitor_limits import NEW_ROOMS as NEW_ROOMS
@@ -41,7 +41,7 @@ HINTS_MAX: Final = 4096
 PUBLISH_TOGETHER: Final = 64
 """The most hints per round trip. With one per round trip, a busy worker would fall ever further behind."""
 DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
-_NO_HINTS: Final = (*DOWN, RedisError)
+_NO_HINTS: Final = (ServiceError, RedisError)
 """Redis is down, or our user has no right to the channel."""
 _ENDINGS: Final = {
     "deleted": "The owner deleted this board.",
@@ -132,7 +132,7 @@ class Rooms:
         room = self.open.get(name)
         try:
             row = await self.store.room(name)
-        except DOWN:
+        except ServiceError:
             if room is None or room.is_closed:
                 raise
             return room.row
@@ -294,7 +294,7 @@ class Rooms:
             return
         try:
             rows = await self.store.rows(list(asked))
-        except DOWN:
+        except ServiceError:
             return
         # Of a room that was opened meanwhile the answer knows nothing.
         for name, room in asked.items():
@@ -308,7 +308,7 @@ class Rooms:
             return
         if row is None or row.secret != room.row.secret:
             ending = None
-            with suppress(*DOWN):
+            with suppress(ServiceError):
                 ending = (await self.store.endings([room.id])).get(room.id)
             room.close(ByeReason.NO_ROOM, str(RoomEnded(ending)), retry_ms=0 if ending else 1000)
         else:
@@ -317,7 +317,7 @@ class Rooms:
     async def _catch_up(self, room: Room, rev: int) -> None:
         try:
             await room.committer.catch_up(rev)
-        except DOWN:
+        except ServiceError:
             return
         except RevisionRegressed as error:
             self._logger.error("a board lost revisions in the database", room=room.id, error=str(error))

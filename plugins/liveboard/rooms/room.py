@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.liveboard.core.admission import Rules
 from plugins.liveboard.core.frames import (
     ByeReason,
@@ -25,10 +25,9 @@ from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
 from plugins.liveboard.core.old_moves import OldMoves
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.rooms.fanout import Fanout, Goodbye, Subscriber
-from plugins.liveboard.rooms.old_client_writer import OldClientWriter
+from plugins.liveboard.rooms.old_client_writer import OldClientWriter, StandInWriter
 from plugins.liveboard.rooms.presence import PresenceBoard, Present, RemotePresence
 from plugins.liveboard.rooms.redactor import Redactor
-from plugins.liveboard.rooms.stand_in_writer import StandInWriter
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage import compactor
 from plugins.liveboard.storage.board_log import BoardLog, memory_bytes
@@ -325,7 +324,7 @@ class Room:
             await trio.sleep(self.settings.compact_interval)
             try:
                 await self.compact()
-            except (ServiceUnavailable, OutcomeUnknown) as error:
+            except ServiceError as error:
                 self._logger.warning("a board was not pruned", room=self.id, error=str(error))
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.admission import Draft, Refused, Rules, admit
 from plugins.liveboard.core.opset import Entry, light_entry
@@ -144,7 +144,7 @@ class Committer:
                         await self._fetch()
                     batch = await self._try(batch)
                 self.failing_since = None
-            except (ServiceUnavailable, OutcomeUnknown) as error:
+            except ServiceError as error:
                 has_failed = True
                 self.counts.failures += 1
                 if self.failing_since is None:

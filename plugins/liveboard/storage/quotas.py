@@ -4,7 +4,7 @@ Postgres has the true amounts. A worker keeps an estimate of each, so that a str
 again after the estimate has grown by one step. So each other worker can exceed a limit by one step or one image.
 """
 
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
@@ -14,8 +14,9 @@ from math import inf
 from typing import Final
 
 import trio
+from cachetools import LRUCache
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError, ServiceUnavailable
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage.store import RoomRow
 from plugins.liveboard.storage.usage import Usage
@@ -75,7 +76,7 @@ class Storage:
         self.share_bytes = min(settings.visitor_bytes_max, settings.storage_bytes_max // 2)
         self._uncommitted = uncommitted
         self._total = _Account(Full.STORE, settings.storage_bytes_max, self._measure_total)
-        self._shares: OrderedDict[tuple[str, Full], _Account] = OrderedDict()
+        self._shares: LRUCache[tuple[str, Full], _Account] = LRUCache(ACCOUNTS_MAX)
         self._unsaved: Counter[tuple[str, str]] = Counter()
         self._measuring = trio.Lock()
 
@@ -103,7 +104,7 @@ class Storage:
     async def save(self) -> None:
         """Write the visitors' new amounts to the database, if it answers."""
         async with self._measuring:
-            with trio.move_on_after(MEASURE_S_MAX, shield=True), suppress(ServiceUnavailable, OutcomeUnknown):
+            with trio.move_on_after(MEASURE_S_MAX, shield=True), suppress(ServiceError):
                 await self._save()
 
     def _count(self, accounts: list[_Account], row: RoomRow, visitor: str, size: int) -> None:
@@ -125,15 +126,12 @@ class Storage:
         key = (visitor, full)
         if key not in self._shares:
             self._shares[key] = _Account(full, limit, partial(self._measure_share, visitor, full))
-            if len(self._shares) > ACCOUNTS_MAX:
-                self._shares.popitem(last=False)
-        self._shares.move_to_end(key)
         return self._shares[key]
 
     async def _measure(self, account: _Account) -> None:
         account.grown = 0
         # The shield keeps a client that leaves from losing the unsaved amounts.
-        with trio.move_on_after(MEASURE_S_MAX, shield=True), suppress(ServiceUnavailable, OutcomeUnknown):
+        with trio.move_on_after(MEASURE_S_MAX, shield=True), suppress(ServiceError):
             account.bytes = await account.measure() + account.grown
         account.measured_at = trio.current_time()
 
