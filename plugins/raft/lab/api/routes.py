@@ -17,6 +17,7 @@ from host.api import (
     Response,
     Router,
     json_response,
+    operations_of,
 )
 from plugins.raft.lab import actions
 from plugins.raft.lab.api import jobs
@@ -99,136 +100,10 @@ _BUSY: Final = "Your share of the lab is used up for now (Retry-After)"
 _NO_RECORDING: Final = "No such recording, or it is older than those that are kept"
 _BAD_RECORDING: Final = "Not a recording of this version of the lab"
 _DOWN: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
-
-OPERATIONS: Final = (
-    Operation("GET", f"{API}/state", "The lab as it is now", responses={200: "The state document"}),
-    Operation(
-        "GET",
-        f"{API}/events",
-        "The lab as it goes on: event “state”, then “delta”; resumes by Last-Event-ID",
-        responses={200: "text/event-stream"},
-    ),
-    Operation(
-        "POST",
-        f"{API}/actions",
-        "Break the lab, mend it, or use it",
-        request=actions.Wish,
-        responses={
-            200: actions.ActionResult,
-            409: "It cannot be done now; `detail` says why",
-            422: "Not an action, or no such node",
-            429: _BUSY,
-            503: _DOWN,
-        },
-        admin=True,
-    ),
-    Operation("GET", f"{API}/permissions", "What you may do to the shared lab", responses={200: Permissions}),
-    Operation("GET", f"{API}/topologies", "Scenarios", responses={200: "Topologies"}),
-    Operation(
-        "POST",
-        f"{API}/recordings",
-        "Keep the last seconds as a recording, replay it, and compare",
-        request=RecordRequest,
-        responses={
-            201: "The recording",
-            422: "Invalid duration",
-            429: _BUSY,
-        },
-    ),
-    Operation("GET", f"{API}/recordings", "The recordings, the newest first", responses={200: "Recordings"}),
-    Operation(
-        "GET",
-        f"{API}/recordings/{{id}}",
-        "A recording replayed, in frames",
-        responses={200: "The replay", 404: _NO_RECORDING, 422: _BAD_RECORDING, 429: _BUSY},
-    ),
-    Operation(
-        "GET",
-        f"{API}/recordings/{{id}}/steps",
-        "Single steps of a recording, in words",
-        parameters=(
-            {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
-            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
-        ),
-        responses={200: "Steps", 404: _NO_RECORDING, 422: "No such step, or of another version", 429: _BUSY},
-    ),
-    Operation(
-        "GET",
-        f"{API}/recordings/{{id}}/state",
-        "The state after a step of a recording",
-        parameters=({"name": "step", "in": "query", "schema": {"type": "integer", "minimum": 0}},),
-        responses={
-            200: "The state document",
-            404: _NO_RECORDING,
-            422: "No such step, or of another version",
-            429: _BUSY,
-        },
-    ),
-    Operation(
-        "GET",
-        f"{API}/recordings/{{id}}/block",
-        "The state after some steps, and the next steps with what each changed",
-        parameters=(
-            {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
-            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
-        ),
-        responses={200: "State and steps", 404: _NO_RECORDING, 422: "No such step", 429: _BUSY},
-    ),
-    Operation(
-        "POST",
-        f"{API}/runs",
-        "Make a recording of a run of the simulation, or of a lesson",
-        request=RunRequest,
-        responses={201: "The recording", 422: "Not a run or a lesson", 429: _BUSY},
-    ),
-    Operation(
-        "GET",
-        f"{API}/recordings/{{id}}/file",
-        "A recording as a file",
-        responses={200: "application/octet-stream", 404: _NO_RECORDING},
-    ),
-    Operation(
-        "POST",
-        f"{API}/recordings/{{id}}/branch",
-        "Branch a recording: continue from a step with other faults, in a simulated network",
-        request=BranchRequest,
-        responses={
-            201: "The branch, a recording of its own, replayed",
-            404: _NO_RECORDING,
-            422: "No such step or node, or not a branch",
-            429: _BUSY,
-        },
-    ),
+_STEPS_PARAMETERS: Final = (
+    {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
+    {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
 )
-FAILOVER_OPERATION: Final = Operation(
-    "POST",
-    FAILOVER,
-    "Kill the leader, wait for the next, and read what was written",
-    responses={
-        200: FailoverResult,
-        409: "The leader is being killed by somebody else",
-        429: _BUSY,
-        503: _DOWN,
-    },
-)
-REPLAY_OPERATION: Final = Operation(
-    "POST",
-    REPLAYS,
-    "Replay the file of a recording; with `keep=1`, make it one of the lab's recordings",
-    parameters=({"name": "keep", "in": "query", "schema": {"type": "integer"}},),
-    responses={
-        200: "The replay",
-        201: "The recording, with `keep=1`",
-        415: "Not application/octet-stream",
-        422: _BAD_RECORDING,
-        429: _BUSY,
-    },
-)
-
-
-def operations(*, visitors_may_break: bool) -> tuple[Operation, ...]:
-    """`OPERATIONS`, with the actions for everybody if visitors may break the lab."""
-    return tuple(replace(one, admin=False) if visitors_may_break else one for one in OPERATIONS)
 
 
 class LabRoutes:
@@ -256,23 +131,8 @@ class LabRoutes:
         self.nursery: trio.Nursery | None = None
 
     def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("GET", f"{API}/state", self.state)
-        router.add("GET", f"{API}/events", self.events)
-        router.add("GET", f"{API}/permissions", self.permissions)
-        router.add("POST", f"{API}/actions", self.act)
-        router.add("GET", f"{API}/topologies", self.topologies)
-        router.add("POST", FAILOVER, self.failover)
-        router.add("POST", f"{API}/recordings", self.record)
-        router.add("GET", f"{API}/recordings", self.recordings)
-        router.add("GET", f"{API}/recordings/{{id}}", self.replay)
-        router.add("GET", f"{API}/recordings/{{id}}/steps", self.steps)
-        router.add("GET", f"{API}/recordings/{{id}}/block", self.block)
-        router.add("GET", f"{API}/recordings/{{id}}/state", self.state_of)
-        router.add("POST", f"{API}/runs", self.run)
-        router.add("GET", f"{API}/recordings/{{id}}/file", self.file)
-        router.add("POST", f"{API}/recordings/{{id}}/branch", self.branch)
-        router.add("POST", REPLAYS, self.replay_file)
+        """Add the lab's routes to a router."""
+        router.include(self)
 
     def admit(self, request: Request) -> None:
         """Let an administrator's request in that changes the lab. Raises HttpProblem 401, 403 or 429."""
@@ -280,16 +140,34 @@ class LabRoutes:
         self.shares.take(request.scope)
         self._operator.touch()
 
+    @Operation("GET", f"{API}/state", "The lab as it is now", responses={200: "The state document"})
     async def state(self, request: Request) -> Response:
         return json_response(self._cluster.document(), headers={"Cache-Control": "no-store"})
 
+    @Operation(
+        "GET",
+        f"{API}/events",
+        "The lab as it goes on: event “state”, then “delta”; resumes by Last-Event-ID",
+        responses={200: "text/event-stream"},
+    )
     async def events(self, request: Request) -> None:
         async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
             await self._cluster.feed.serve(stream)
 
-    async def permissions(self, request: Request) -> Response:
-        return json_response(permissions_of(self._ctx, request), headers={"Cache-Control": "no-store"})
-
+    @Operation(
+        "POST",
+        f"{API}/actions",
+        "Break the lab, mend it, or use it",
+        request=actions.Wish,
+        responses={
+            200: actions.ActionResult,
+            409: "It cannot be done now; `detail` says why",
+            422: "Not an action, or no such node",
+            429: _BUSY,
+            503: _DOWN,
+        },
+        admin=True,
+    )
     async def act(self, request: Request) -> Response:
         scope = request.scope
         if not self._cluster.settings.visitors_may_break:
@@ -305,14 +183,32 @@ class LabRoutes:
             return json_response(await self._player.play(wish.name, self.nursery))
         return json_response(await self._operator.do(wish))
 
+    @Operation("GET", f"{API}/permissions", "What you may do to the shared lab", responses={200: Permissions})
+    async def permissions(self, request: Request) -> Response:
+        return json_response(permissions_of(self._ctx, request), headers={"Cache-Control": "no-store"})
+
+    @Operation("GET", f"{API}/topologies", "Scenarios", responses={200: "Topologies"})
     async def topologies(self, request: Request) -> Response:
         fields = ("name", "title", "text", "question", "answers")
         return json_response([{name: getattr(topology, name) for name in fields} for topology in TOPOLOGIES])
 
+    @Operation(
+        "POST",
+        FAILOVER,
+        "Kill the leader, wait for the next, and read what was written",
+        responses={200: FailoverResult, 409: "The leader is being killed by somebody else", 429: _BUSY, 503: _DOWN},
+    )
     async def failover(self, request: Request) -> Response:
         self.shares.take(request.scope)
         return json_response(await self.visitors.prove(request.scope))
 
+    @Operation(
+        "POST",
+        f"{API}/recordings",
+        "Keep the last seconds as a recording, replay it, and compare",
+        request=RecordRequest,
+        responses={201: "The recording", 422: "Invalid duration", 429: _BUSY},
+    )
     async def record(self, request: Request) -> Response:
         self.shares.take(request.scope)
         wish = await request.json(RecordRequest)
@@ -320,20 +216,63 @@ class LabRoutes:
         recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds, steps_max)
         return await self.workshop.keep(request.scope, jobs.make, recording)
 
+    @Operation("GET", f"{API}/recordings", "The recordings, the newest first", responses={200: "Recordings"})
     async def recordings(self, request: Request) -> Response:
         return json_response(await self.workshop.latest(request.scope))
 
+    @Operation(
+        "GET",
+        f"{API}/recordings/{{id}}",
+        "A recording replayed, in frames",
+        responses={200: "The replay", 404: _NO_RECORDING, 422: _BAD_RECORDING, 429: _BUSY},
+    )
     async def replay(self, request: Request) -> Response:
         return await self._show(request, jobs.replay, request.params["id"])
 
+    @Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/steps",
+        "Single steps of a recording, in words",
+        parameters=_STEPS_PARAMETERS,
+        responses={200: "Steps", 404: _NO_RECORDING, 422: "No such step, or of another version", 429: _BUSY},
+    )
     async def steps(self, request: Request) -> Response:
         query = request.query_as(_StepsQuery)
         return await self._show(request, steps_between, query.first, query.limit)
 
+    @Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/state",
+        "The state after a step of a recording",
+        parameters=({"name": "step", "in": "query", "schema": {"type": "integer", "minimum": 0}},),
+        responses={
+            200: "The state document",
+            404: _NO_RECORDING,
+            422: "No such step, or of another version",
+            429: _BUSY,
+        },
+    )
+    async def state_of(self, request: Request) -> Response:
+        return await self._show(request, jobs.state, request.query_as(_StateQuery).step)
+
+    @Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/block",
+        "The state after some steps, and the next steps with what each changed",
+        parameters=_STEPS_PARAMETERS,
+        responses={200: "State and steps", 404: _NO_RECORDING, 422: "No such step", 429: _BUSY},
+    )
     async def block(self, request: Request) -> Response:
         query = request.query_as(_StepsQuery)
         return await self._show(request, block_of, query.first, query.limit)
 
+    @Operation(
+        "POST",
+        f"{API}/runs",
+        "Make a recording of a run of the simulation, or of a lesson",
+        request=RunRequest,
+        responses={201: "The recording", 422: "Not a run or a lesson", 429: _BUSY},
+    )
     async def run(self, request: Request) -> Response:
         """Make a recording of a run of the simulation, or of a lesson: the same wish gives the same recording."""
         self.shares.take(request.scope)
@@ -352,21 +291,49 @@ class LabRoutes:
             raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
         return await self.workshop.keep(request.scope, jobs.make, recording_of, plan)
 
-    async def state_of(self, request: Request) -> Response:
-        return await self._show(request, jobs.state, request.query_as(_StateQuery).step)
-
+    @Operation(
+        "GET",
+        f"{API}/recordings/{{id}}/file",
+        "A recording as a file",
+        responses={200: "application/octet-stream", 404: _NO_RECORDING},
+    )
     async def file(self, request: Request) -> Response:
         data = await self.workshop.file(request)
         disposition = f'attachment; filename="raft-{request.params["id"]}.raft"'.encode()
         headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", disposition)]
         return Response(200, data, headers)
 
+    @Operation(
+        "POST",
+        f"{API}/recordings/{{id}}/branch",
+        "Branch a recording: continue from a step with other faults, in a simulated network",
+        request=BranchRequest,
+        responses={
+            201: "The branch, a recording of its own, replayed",
+            404: _NO_RECORDING,
+            422: "No such step or node, or not a branch",
+            429: _BUSY,
+        },
+    )
     async def branch(self, request: Request) -> Response:
         self.shares.take(request.scope, BRANCH_COST)
         wish = await request.json(BranchRequest, 16 * 1024)
         file = await self.workshop.file(request)
         return await self.workshop.keep(request.scope, jobs.branch, file, request.params["id"], wish)
 
+    @Operation(
+        "POST",
+        REPLAYS,
+        "Replay the file of a recording; with `keep=1`, make it one of the lab's recordings",
+        parameters=({"name": "keep", "in": "query", "schema": {"type": "integer"}},),
+        responses={
+            200: "The replay",
+            201: "The recording, with `keep=1`",
+            415: "Not application/octet-stream",
+            422: _BAD_RECORDING,
+            429: _BUSY,
+        },
+    )
     async def replay_file(self, request: Request) -> Response:
         self.shares.take(request.scope)
         file = await self.workshop.upload(request)
@@ -380,3 +347,13 @@ class LabRoutes:
     async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The page's initial content, shown before its script runs."""
         return {"raft": self._cluster.document(), "topologies": TOPOLOGIES}
+
+
+OPERATIONS: Final = operations_of(LabRoutes, without=[FAILOVER, REPLAYS])
+FAILOVER_OPERATION: Final = operations_of(LabRoutes.failover)[0]
+REPLAY_OPERATION: Final = operations_of(LabRoutes.replay_file)[0]
+
+
+def operations(*, visitors_may_break: bool) -> tuple[Operation, ...]:
+    """`OPERATIONS`, with the actions for everybody if visitors may break the lab."""
+    return tuple(replace(one, admin=False) if visitors_may_break else one for one in OPERATIONS)

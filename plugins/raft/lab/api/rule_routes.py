@@ -10,7 +10,7 @@ from typing import Any, Final
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
 from plugins.raft.lab.api.recording_service import Workshop
 from plugins.raft.sim.link import SEED_MAX, encode_link
 from plugins.raft.sim.rules import RULES, Rule, rule_named
@@ -45,21 +45,7 @@ class SearchResult(BaseModel):
 
 def operations(prefix: str) -> tuple[Operation, ...]:
     """The descriptions for the API document."""
-    return (
-        Operation("GET", prefix, "The rules that can be left out", responses={200: "Rules"}),
-        Operation(
-            "POST",
-            f"{prefix}/{{name}}/search",
-            "Run nodes without a rule through the simulation, seed after seed, until a promise breaks",
-            request=SearchRequest,
-            responses={
-                200: SearchResult,
-                404: "No such rule",
-                422: "Not a seed",
-                429: "Your share of the lab is used up for now (Retry-After)",
-            },
-        ),
-    )
+    return operations_of(RuleRoutes, prefix=prefix)
 
 
 class RuleRoutes:
@@ -81,13 +67,25 @@ class RuleRoutes:
         self._workshop = workshop
 
     def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("GET", self._prefix, self.rules)
-        router.add("POST", f"{self._prefix}/{{name}}/search", self.search)
+        """Add the rules' routes to a router."""
+        router.include(self, prefix=self._prefix)
 
+    @Operation("GET", "", "The rules that can be left out", responses={200: "Rules"})
     async def rules(self, request: Request) -> Response:
         return json_response([_document(rule) for rule in RULES])
 
+    @Operation(
+        "POST",
+        "/{name}/search",
+        "Run nodes without a rule through the simulation, seed after seed, until a promise breaks",
+        request=SearchRequest,
+        responses={
+            200: SearchResult,
+            404: "No such rule",
+            422: "Not a seed",
+            429: "Your share of the lab is used up for now (Retry-After)",
+        },
+    )
     async def search(self, request: Request) -> Response:
         try:
             rule = rule_named(request.params["name"])
