@@ -1,6 +1,6 @@
-"""The sections of config.toml that belong to the host, as frozen, typed models. config.toml describes each key.
+"""The sections of config.toml that belong to the host, as frozen, typed models.
 
-The defaults are here; config.toml repeats them, and a test keeps the two equal.
+Each key's default and description are here. The shipped config.toml and the key table are generated from them.
 """
 
 import re
@@ -66,28 +66,79 @@ _LIMITS: Final = Limits()
 
 
 class LimitsSettings(Section):
-    """`[server.limits]`: the sizes, counts and waits of `host.http.server.limits.Limits`, under the same names."""
+    """`[server.limits]`: limits for each client and for all clients together. A name ends in its unit (_s: seconds)."""
 
-    header_bytes_max: Bytes = _LIMITS.header_bytes_max
-    header_count_max: Items = _LIMITS.header_count_max
-    target_bytes_max: Bytes = _LIMITS.target_bytes_max
-    body_bytes_max: Bytes = _LIMITS.body_bytes_max
-    connections_max: Items = _LIMITS.connections_max
-    connections_per_peer_max: OptionalItems = _LIMITS.connections_per_peer_max
-    header_read_s: Seconds = _LIMITS.header_read_s
-    keep_alive_s: Seconds = _LIMITS.keep_alive_s
-    tls_handshake_s: Seconds = _LIMITS.tls_handshake_s
-    request_s: Seconds = _LIMITS.request_s
-    write_stall_s: Seconds = _LIMITS.write_stall_s
-    grace_s: Seconds = _LIMITS.grace_s
-    backlog_connections: Items = _LIMITS.backlog_connections
-    receive_queue_messages: Items = _LIMITS.receive_queue_messages
-    websocket_message_bytes_max: Bytes = _LIMITS.websocket_message_bytes_max
-    websocket_queue_bytes_max: Bytes = _LIMITS.websocket_queue_bytes_max
-    websocket_ping_s: OptionalSeconds = _LIMITS.websocket_ping_s
-    websocket_pong_s: Seconds = _LIMITS.websocket_pong_s
-    websocket_close_s: Seconds = _LIMITS.websocket_close_s
-    http2_streams_max: Items = _LIMITS.http2_streams_max
+    header_bytes_max: Bytes = Field(
+        default=_LIMITS.header_bytes_max,
+        description="The size of the request line and headers together, or of trailers; above it the answer is 431.",
+    )
+    header_count_max: Items = Field(
+        default=_LIMITS.header_count_max, description="The number of headers in a request; above it the answer is 431."
+    )
+    target_bytes_max: Bytes = Field(
+        default=_LIMITS.target_bytes_max, description="The length of path and query; above it the answer is 414."
+    )
+    body_bytes_max: Bytes = Field(
+        default=_LIMITS.body_bytes_max,
+        description="The size of a request body, unless its route has its own limit; above it the answer is 413.",
+    )
+    connections_max: Items = Field(
+        default=_LIMITS.connections_max, description="Open connections per worker; further ones get 503 and are closed."
+    )
+    connections_per_peer_max: OptionalItems = Field(
+        default=_LIMITS.connections_per_peer_max,
+        description='Open connections per address, or "off". Leave it off behind a proxy, where all have one address.',
+    )
+    header_read_s: Seconds = Field(
+        default=_LIMITS.header_read_s,
+        description="How long a new connection may take to send its first request's headers.",
+    )
+    keep_alive_s: Seconds = Field(
+        default=_LIMITS.keep_alive_s,
+        description="How long a connection may idle between requests, and take for the next one's headers.",
+    )
+    tls_handshake_s: Seconds = Field(default=_LIMITS.tls_handshake_s, description="How long a TLS handshake may take.")
+    request_s: Seconds = Field(
+        default=_LIMITS.request_s,
+        description="How long a handler may take to begin its answer, unless its route has its own limit; then the "
+        "answer is 503.",
+    )
+    write_stall_s: Seconds = Field(
+        default=_LIMITS.write_stall_s, description="How long a client may stop reading before the host disconnects it."
+    )
+    grace_s: Seconds = Field(
+        default=_LIMITS.grace_s,
+        description="How long a shutdown waits for answers, streams and sockets to end before it cuts them.",
+    )
+    backlog_connections: Items = Field(
+        default=_LIMITS.backlog_connections, description="Connections that the kernel holds until they are accepted."
+    )
+    receive_queue_messages: Items = Field(
+        default=_LIMITS.receive_queue_messages,
+        description="Parts of a body, or WebSocket messages, that wait for an app; then the peer waits.",
+    )
+    websocket_message_bytes_max: Bytes = Field(
+        default=_LIMITS.websocket_message_bytes_max,
+        description="The size of a WebSocket message, also decompressed; a larger one closes the socket with 1009.",
+    )
+    websocket_queue_bytes_max: Bytes = Field(
+        default=_LIMITS.websocket_queue_bytes_max,
+        description="The size of a WebSocket's send queue, unless its route has its own limit.",
+    )
+    websocket_ping_s: OptionalSeconds = Field(
+        default=_LIMITS.websocket_ping_s, description='How often a WebSocket is pinged, or "off".'
+    )
+    websocket_pong_s: Seconds = Field(
+        default=_LIMITS.websocket_pong_s,
+        description="How long a WebSocket's peer may stay silent after a ping before it is cut off.",
+    )
+    websocket_close_s: Seconds = Field(
+        default=_LIMITS.websocket_close_s, description="How long a WebSocket waits for its peer's close frame."
+    )
+    http2_streams_max: Items = Field(
+        default=_LIMITS.http2_streams_max,
+        description="Requests and WebSockets at a time on one HTTP/2 connection; further ones wait in the client.",
+    )
 
     def to_limits(self) -> Limits:
         """Convert to the `Limits` record used by the engines and the dispatcher."""
@@ -98,13 +149,30 @@ _RATES: Final = RateLimits()
 
 
 class RateLimitSettings(Section):
-    """`[server.rate_limit]`: how often one client may change something. None for `requests_per_s` is "off"."""
+    """`[server.rate_limit]`: how often one client may change something."""
 
-    requests_per_s: OptionalRate = SITE_LIMIT.per_s
-    burst_requests: Items = SITE_LIMIT.burst
-    clients_max: Items = _RATES.clients_max
-    exempt_loopback: bool = _RATES.exempt_loopback
-    open_requests_max: OptionalItems = None
+    requests_per_s: OptionalRate = Field(
+        default=SITE_LIMIT.per_s,
+        description="State-changing requests and new WebSockets per second and client, on average; above it the "
+        'answer is 429. A client is an IPv4 address or an IPv6 /64 network. "off" disables this limit and '
+        "those of plugins.",
+    )
+    burst_requests: Items = Field(
+        default=SITE_LIMIT.burst, description="How many such requests a client may send at once after a pause."
+    )
+    clients_max: Items = Field(
+        default=_RATES.clients_max,
+        description="How many clients the host tracks; above it, the host forgets the one that has been idle longest.",
+    )
+    exempt_loopback: bool = Field(
+        default=_RATES.exempt_loopback,
+        description="Whether programs on this machine are exempt. Requests that a proxy forwards are always limited.",
+    )
+    open_requests_max: OptionalItems = Field(
+        default=None,
+        description="How many requests, event streams and WebSockets a client may have open at once in each worker, "
+        'or "off". Set it on a public site; 500 is enough for a class behind one address.',
+    )
 
     def to_rates(self) -> RateLimits:
         """Convert to the `RateLimits` record used by the dispatcher."""
@@ -128,22 +196,80 @@ class CertificateSettings(Section):
 class ServerSettings(Section):
     """`[server]`: where the site listens and who may talk to it."""
 
-    host: Listener = "127.0.0.1"
-    port: Annotated[int, Field(ge=0, le=65535)] = 8000
-    socket_mode: SocketMode | None = None
-    workers: Workers = 1
-    engine: EngineName = "native"
-    certfile: FilePath | None = None
-    keyfile: FilePath | None = None
-    keyfile_password: Secret | None = None
-    certificates: Annotated[tuple[CertificateSettings, ...], Field(strict=False)] = ()
-    allowed_hosts: HostNames = ()
-    cors_origins: Origins = ()
-    trusted_proxies: Proxies = ()
-    forwarded_header: ForwardedHeader = "x-forwarded"
-    path_prefix: PathPrefix = ""
-    hsts_max_age: OptionalAge = 30 * 86_400.0
-    drain_delay: Duration = 0.0
+    host: Listener = Field(
+        default="127.0.0.1",
+        description='The address to listen on, "*" for all addresses of this machine (IPv4 and IPv6), or "unix:/path" '
+        "for a socket. Except on loopback, administrators need the [admin] token. Sockets that systemd "
+        "hands over replace this address.",
+    )
+    port: Annotated[int, Field(ge=0, le=65535)] = Field(
+        default=8000, description="The port to listen on; 0 picks a free port."
+    )
+    socket_mode: SocketMode | None = Field(
+        default=None,
+        description='The permissions of a unix socket, such as "0660". Not set by default: the umask of the process '
+        "decides.",
+    )
+    workers: Workers = Field(
+        default=1,
+        description='How many processes serve the site together: a number, or "auto" for one per core. Plugins share '
+        "their state through Postgres and Redis.",
+    )
+    engine: EngineName = Field(default="native", description='The HTTP server: "native" (fast) or "hypercorn".')
+    certfile: FilePath | None = Field(
+        default=None,
+        description="The certificate chain in PEM; with it and its key, the site is served over TLS. The host uses "
+        "renewed files within seconds. Not set by default.",
+    )
+    keyfile: FilePath | None = Field(
+        default=None, description="The private key of the certificate, in PEM. Not set by default."
+    )
+    keyfile_password: Secret | None = Field(
+        default=None, description="The password of the key, when it has one. Not set by default."
+    )
+    certificates: Annotated[tuple[CertificateSettings, ...], Field(strict=False)] = Field(
+        default=(),
+        description='Certificates for further names, such as [{ certfile = "/etc/quartet/b.pem", keyfile = '
+        '"/etc/quartet/b-key.pem" }]. Clients get the one for the name that they ask for (SNI), and the '
+        "first when there is none.",
+    )
+    allowed_hosts: HostNames = Field(
+        default=(),
+        description='The host names that the site answers to (Host header), such as ["quartet.example", '
+        '"*.quartet.example"]. If empty, a host on loopback accepts only localhost and IP addresses, '
+        "which prevents DNS rebinding; any other host accepts every name.",
+    )
+    cors_origins: Origins = Field(
+        default=(),
+        description='The origins of other sites whose pages may call the API (CORS), such as ["https://app.example"]; '
+        '"*" allows every site.',
+    )
+    trusted_proxies: Proxies = Field(
+        default=(),
+        description='The proxies whose forwarding headers the host trusts: addresses, networks such as "10.0.0.0/8", '
+        'or "unix" for those on a unix socket.',
+    )
+    forwarded_header: ForwardedHeader = Field(
+        default="x-forwarded",
+        description='The headers of these proxies: "x-forwarded" (X-Forwarded-For and X-Forwarded-Proto) or '
+        '"forwarded" (RFC 7239). The other kind is ignored, because a client could have sent it.',
+    )
+    path_prefix: PathPrefix = Field(
+        default="",
+        description='The path below which a proxy serves the site, such as "/quartet"; the proxy may strip it from '
+        'the requests or not. "x-forwarded-prefix" takes it from that header of trusted_proxies. Empty: '
+        'the site is at "/".',
+    )
+    hsts_max_age: OptionalAge = Field(
+        default=30 * 86_400.0,
+        description='How long browsers use only https for this site after an answer over https (HSTS). "0s" makes '
+        'them forget it, and "off" sends no header. The header is never sent for localhost.',
+    )
+    drain_delay: Duration = Field(
+        default=0.0,
+        description="How long a stopping host answers 503 on /readyz before it refuses connections. Behind a "
+        "balancer, set it to longer than the balancer needs to notice.",
+    )
     limits: LimitsSettings = LimitsSettings()
     rate_limit: RateLimitSettings = RateLimitSettings()
 
@@ -184,7 +310,12 @@ class ServerSettings(Section):
 class AdminSettings(Section):
     """`[admin]`: who may break and administer things."""
 
-    token: Secret | None = None
+    token: Secret | None = Field(
+        default=None,
+        description="The token that an administrator sends as `Authorization: Bearer …`, 20 random characters or "
+        "more. Not set by default: then the user of this machine is the administrator, as long as neither "
+        "trusted_proxies nor allowed_hosts is set.",
+    )
 
 
 def _scheme(*schemes: str) -> AfterValidator:
@@ -215,11 +346,29 @@ _PostgresUrl = Annotated[
 class PostgresSettings(Section):
     """`[postgres]`: the database provided to plugins, and the per-plugin limits."""
 
-    url: Annotated[ServiceUrl, _scheme("postgresql", "postgres")] = ServiceUrl("embedded")
-    session_url: _PostgresUrl | None = None
-    connections_max: Count = 10
-    acquire_timeout: Duration = 5.0
-    response_timeout: Duration = 30.0
+    url: Annotated[ServiceUrl, _scheme("postgresql", "postgres")] = Field(
+        default=ServiceUrl("embedded"),
+        description='"embedded" starts a private server under [data] dir; or the URL of a server, '
+        "postgresql://user:password@host/database. Use a secret reference to keep the password out of "
+        "this file.",
+    )
+    session_url: _PostgresUrl | None = Field(
+        default=None,
+        description="A direct or session-mode address of the same database, for when `url` leads through a "
+        "transaction pooler. `quartet dump`, `restore` and `psql` use it, and so do plugins that need a "
+        "session, such as for LISTEN. Not set by default.",
+    )
+    connections_max: Count = Field(
+        default=10,
+        description="The most connections per plugin; a plugin's `postgres_connections_max` overrides it.",
+    )
+    acquire_timeout: Duration = Field(
+        default=5.0,
+        description='How long a plugin\'s request waits for a free connection before it fails as "unavailable".',
+    )
+    response_timeout: Duration = Field(
+        default=30.0, description="How long a plugin waits for the answer to one statement, which is then cancelled."
+    )
 
     def reveal_session_url(self) -> str | None:
         """The address for sessions, None if `url` serves them. An embedded database has no second address."""
@@ -229,46 +378,85 @@ class PostgresSettings(Section):
 class RedisSettings(Section):
     """`[redis]`: the Redis server provided to plugins."""
 
-    url: Annotated[ServiceUrl, _scheme("redis", "rediss", "unix", "redis+sentinel", "rediss+sentinel")] = ServiceUrl(
-        "embedded"
+    url: Annotated[ServiceUrl, _scheme("redis", "rediss", "unix", "redis+sentinel", "rediss+sentinel")] = Field(
+        default=ServiceUrl("embedded"),
+        description='"embedded" starts a private server under [data] dir; or the URL of a server, '
+        "redis://user:password@host:6379/0 (rediss:// for TLS, unix:///path for a socket). A cluster is "
+        "redis://node1:6379,node2:6379, and Sentinels are "
+        "redis+sentinel://user:password@sentinel1:26379,sentinel2:26379/NAME?sentinel_password=PASSWORD.",
     )
-    timeout: Duration = 5.0
+    timeout: Duration = Field(
+        default=5.0, description="How long a command waits for its reply before the connection counts as lost."
+    )
 
 
 class DataSettings(Section):
     """`[data]`: where the host and its plugins keep files."""
 
-    dir: FilePath = Path("data")
+    dir: FilePath = Field(
+        default=Path("data"),
+        description="The folder for the embedded servers' data and the plugins' files; the host creates it.",
+    )
 
 
 class OverviewSettings(Section):
     """`[overview]`: the first page of the site."""
 
-    prove_at_start: bool = True
+    prove_at_start: bool = Field(
+        default=True,
+        description="Run each system's proof once after the start, so that the first page shows measured results. The "
+        "proofs take a few seconds and count in the metrics. They use no real event, board or provider.",
+    )
 
 
 class LogSettings(Section):
     """`[log]`: how much is logged, and in which form."""
 
-    format: Literal["auto", "console", "json"] = "auto"
-    level: Literal["debug", "info", "warning", "error"] = "info"
-    access: AccessMode = "off"
+    format: Literal["auto", "console", "json"] = Field(
+        default="auto",
+        description='"console" for people, "json" for machines; "auto" is console on a terminal and JSON elsewhere, '
+        'except for "Ready on …", which scripts wait for.',
+    )
+    level: Literal["debug", "info", "warning", "error"] = Field(
+        default="info", description='The lowest level that is logged: "debug", "info", "warning" or "error".'
+    )
+    access: AccessMode = Field(
+        default="off",
+        description='A line for each request: "off", "sampled" (one in a hundred, and every 5xx answer) or "full".',
+    )
 
 
 class PluginSettings(Section):
-    """The keys of every `[plugins.NAME]` that belong to the host; a plugin's own model may not declare them.
+    """The keys of every `[plugins.NAME]` that belong to the host; a plugin's own model may not declare them."""
 
-    `enabled` and `required` None mean: built-in plugins are, others are not. `postgres_connections_max` None means that
-    of `[postgres]`.
-    """
-
-    enabled: bool | None = None
-    required: bool | None = None
-    on_failure: Literal["restart", "stop", "exit"] = "restart"
-    restart_intensity: Annotated[int, Field(ge=0, le=1000)] = 5
-    restart_window: Duration = 60.0
-    threads_max: Annotated[int, Field(ge=1, le=1000)] = 8
-    postgres_connections_max: Count | None = None
+    enabled: bool | None = Field(
+        default=None,
+        description="Whether the plugin runs. Without the key, built-in plugins run and installed ones do not.",
+    )
+    required: bool | None = Field(
+        default=None,
+        description="Whether the host is ready only while the plugin is up. While a required plugin is down, /readyz "
+        "answers 503, so a balancer avoids the host and a rolling upgrade stops. `check-config`, and with "
+        "it the systemd unit, fails if a required plugin cannot be loaded. Without the key, only "
+        "built-in plugins are required. Set it for each installed plugin that your site needs.",
+    )
+    on_failure: Literal["restart", "stop", "exit"] = Field(
+        default="restart",
+        description='What the host does when the plugin fails: "restart" it with back-off, "stop" it alone, or "exit".',
+    )
+    restart_intensity: Annotated[int, Field(ge=0, le=1000)] = Field(
+        default=5,
+        description="How many failures within `restart_window` the host restarts. After one more it gives up.",
+    )
+    restart_window: Duration = Field(default=60.0, description="How long a failure counts.")
+    threads_max: Annotated[int, Field(ge=1, le=1000)] = Field(
+        default=8, description="How many threads the plugin may use at a time."
+    )
+    postgres_connections_max: Count | None = Field(
+        default=None,
+        description="How many connections to Postgres the plugin may hold. Without the key, `connections_max` of "
+        "[postgres] applies.",
+    )
 
 
 class Settings(Section):

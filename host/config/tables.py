@@ -1,11 +1,7 @@
-"""Markdown tables of all configuration keys: type, default, bounds and purpose.
-
-Types, defaults and bounds are read off the models. The words are those of the shipped config.toml, which describes each
-key of the host and of the built-in plugins; of other keys they are the descriptions in the models.
-"""
+"""Markdown tables of all configuration keys. Types, defaults, bounds and descriptions come from the models."""
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, TypeGuard, Union, get_args, get_origin
 
@@ -14,7 +10,7 @@ from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 
 from host.base.units import format_duration, format_size
-from host.config.loading import Models, shipped_config
+from host.config.loading import Models
 from host.config.settings import SECTIONS, PluginSettings
 from host.config.sources import Keys
 from host.config.toml_text import toml_value
@@ -27,9 +23,7 @@ configuration; [configuration.md](configuration.md) says how it is read. A durat
 reference: `{ env = "NAME" }` or `{ file = "PATH" }`. Names in capitals are yours to choose.
 """
 _COLUMNS: Final = "| key | type | default | bounds | what it is |\n| --- | --- | --- | --- | --- |"
-_TABLE: Final = re.compile(r"\[([\w.]+)\]")
-_KEY: Final = re.compile(r"(?:# )?(\w+) = (?:.*?\S)(?:  +(.*))?")
-_UNITS: Final = {"_per_s": "a second", "_per_minute": "a minute", "_usd": "US dollars"}
+_UNITS: Final = {"_per_s": "per second", "_per_minute": "per minute", "_usd": "US dollars"}
 _SPELLED: Final = {"bool": "`true` or `false`", "int": "whole number", "float": "number", "str": "text", "Path": "path"}
 _MARKS: Final = {
     "'1h30m'": "duration",
@@ -45,51 +39,32 @@ _LENGTHS: Final = {"min_length": "at least {} long", "max_length": "at most {} l
 
 def markdown(models: Models) -> str:
     """The tables of the host's sections and of these plugins' ones."""
-    words = _words_of(shipped_config().read_text(encoding="utf-8").splitlines())
     lines = [HEAD]
     for name, section in SECTIONS.items():
-        lines += _section((name,), section, words)
-    lines.append("## Every `[plugins.NAME]`\n\nWhat the host itself knows of each plugin.\n")
-    lines += [_COLUMNS, *_rows(("plugins",), PluginSettings, words), ""]
+        lines += _section((name,), section)
+    lines.append(
+        "## Every `[plugins.NAME]`\n\nThese keys belong to the host, and work in the section of every plugin.\n"
+    )
+    lines += [_COLUMNS, *_rows(PluginSettings), ""]
     for name, model in models.items():
         if model is not None:
-            lines += _section(("plugins", name), model, words)
+            lines += _section(("plugins", name), model)
     return "\n".join(lines)
 
 
-def _words_of(lines: list[str]) -> dict[Keys, str]:
-    """Extract each key's description from the comments in the shipped config.toml."""
-    found: dict[Keys, str] = {}
-    table: Keys = ()
-    comment: list[str] = []
-    for line in lines:
-        if (header := _TABLE.fullmatch(line)) is not None:
-            table, comment = tuple(header[1].split(".")), []
-        elif (key := _KEY.fullmatch(line)) is not None and (line[0] != "#" or comment or key[2]):
-            # Comments behind a key are those of the table of the keys that every plugin has.
-            is_shared = line[0] == "#" and key[2] is not None
-            found[("plugins", key[1]) if is_shared else (*table, key[1])] = key[2] or " ".join(comment)
-            comment = []
-        elif line.startswith("# "):
-            comment.append(line[2:])
-        else:
-            comment = []
-    return found
-
-
-def _section(keys: Keys, model: type[BaseModel], words: Mapping[Keys, str]) -> Iterator[str]:
+def _section(keys: Keys, model: type[BaseModel]) -> Iterator[str]:
     """A heading, the table of a model's own keys, and the sections of the models inside."""
     about = " ".join((model.__doc__ or "").split("\n\n")[0].split())
     about = re.sub(r"^`[^`]*`: ", "", about)
     yield f"## `[{'.'.join(keys)}]`\n\n{about[:1].upper()}{about[1:]}\n"
     yield _COLUMNS
-    yield from _rows(keys, model, words)
+    yield from _rows(model)
     yield ""
     for name, inner in _inner_models(model):
-        yield from _section((*keys, *name), inner, words)
+        yield from _section((*keys, *name), inner)
 
 
-def _rows(keys: Keys, model: type[BaseModel], words: Mapping[Keys, str]) -> Iterator[str]:
+def _rows(model: type[BaseModel]) -> Iterator[str]:
     for name, field in model.model_fields.items():
         if _is_model(field.annotation):
             continue
@@ -99,7 +74,7 @@ def _rows(keys: Keys, model: type[BaseModel], words: Mapping[Keys, str]) -> Iter
             _type_of(_annotated(field)) + unit,
             _default_of(field),
             ", ".join(_bounds_of(field)),
-            words.get((*keys, name)) or field.description or "",
+            field.description or "",
         )
         yield f"| {' | '.join(columns)} |"
 

@@ -59,7 +59,7 @@ class ProviderSettings(Part):
     api_version: str = Field(default="v1", description='For Azure OpenAI: "v1", or a dated API version.')
     aws: AwsSettings = Field(default=AwsSettings(), description="The region and credentials, for Amazon Bedrock.")
     headers: dict[str, Header] = Field(default={}, description="Sent with every request; each is text or a secret.")
-    enabled: bool = True
+    enabled: bool = Field(default=True, description="Whether the gateway uses this provider.")
     api_keys: tuple[Secret, ...] = Field(
         default=(), max_length=API_KEYS_MAX, description="Several keys, which take turns. They follow `api_key`."
     )
@@ -83,8 +83,13 @@ class ProviderSettings(Part):
 class TargetSettings(Part):
     """One model of one provider, as a member of a group."""
 
-    model: Annotated[str, Field(pattern=r"^[^/\s]+/\S+$")]
-    weight: float = Field(default=1.0, ge=0)
+    model: Annotated[str, Field(pattern=r"^[^/\s]+/\S+$")] = Field(description="The target, as provider/model.")
+    weight: float = Field(
+        default=1.0,
+        ge=0,
+        description='Its share of the requests, relative to the other targets, with the strategies "weighted" and '
+        '"canary".',
+    )
     context: int | None = Field(default=None, gt=0, description="Its context window, in tokens.")
     lacks: frozenset[Need] = Field(default=frozenset(), description="Requests that need these skip the target.")
     overrides: OverrideSettings = OverrideSettings()
@@ -106,11 +111,13 @@ Target = Annotated[TargetSettings, BeforeValidator(_to_target)]
 class GroupSettings(Part):
     """A name that clients may ask for, and the targets behind it in their order."""
 
-    targets: Annotated[tuple[Target, ...], Field(min_length=1, max_length=32)]
-    strategy: Strategy = "priority"
+    targets: Annotated[tuple[Target, ...], Field(min_length=1, max_length=32)] = Field(
+        description="The targets, each as provider/model or as a table."
+    )
+    strategy: Strategy = Field(default="priority", description="How the gateway orders the targets for a request.")
     hedge: bool = Field(default=False, description="Ask a second target when the first is slow to begin.")
     shadow: str = Field(default="", description="A target that gets a copy of each request, its answers thrown away.")
-    cache: bool = True
+    cache: bool = Field(default=True, description="Whether answers for this name may be cached.")
     overrides: OverrideSettings = OverrideSettings()
 
 

@@ -36,9 +36,11 @@ LIMIT_MAX: Final = 10**18
 class PriceSettings(Part):
     """US dollars for a million tokens."""
 
-    input: float = Field(default=0.0, ge=0)
-    output: float = Field(default=0.0, ge=0)
-    cached: float | None = Field(default=None, ge=0)
+    input: float = Field(default=0.0, ge=0, description="The price of input tokens.")
+    output: float = Field(default=0.0, ge=0, description="The price of output tokens.")
+    cached: float | None = Field(
+        default=None, ge=0, description="The price of input tokens that the provider reads from its cache."
+    )
 
 
 class LimitedSettings(Part):
@@ -50,11 +52,19 @@ class LimitedSettings(Part):
     tools: tuple[str, ...] = Field(
         default=(), description="Tools of `tool_servers` that it may call, such as github_*. Empty allows all."
     )
-    requests_per_minute: int | None = Field(default=None, gt=0, le=LIMIT_MAX)
-    tokens_per_minute: int | None = Field(default=None, gt=0, le=LIMIT_MAX)
-    parallel_requests_max: int | None = Field(default=None, gt=0, le=LIMIT_MAX)
-    budget_usd: float | None = Field(default=None, ge=0, le=LIMIT_MAX)
-    budget_period: Literal["day", "month", "total"] = "month"
+    requests_per_minute: int | None = Field(
+        default=None, gt=0, le=LIMIT_MAX, description="The most requests per minute."
+    )
+    tokens_per_minute: int | None = Field(default=None, gt=0, le=LIMIT_MAX, description="The most tokens per minute.")
+    parallel_requests_max: int | None = Field(
+        default=None, gt=0, le=LIMIT_MAX, description="The most calls to providers in progress at one time."
+    )
+    budget_usd: float | None = Field(
+        default=None, ge=0, le=LIMIT_MAX, description="The most that may be spent in one budget period."
+    )
+    budget_period: Literal["day", "month", "total"] = Field(
+        default="month", description="The budget applies per day or month (UTC), or in total."
+    )
 
 
 class TeamSettings(LimitedSettings):
@@ -64,7 +74,7 @@ class TeamSettings(LimitedSettings):
 class KeySettings(LimitedSettings):
     """A virtual key. What it uses counts for its team, too."""
 
-    key: Secret
+    key: Secret = Field(description="The key that clients send.")
     team: str = Field(default="", description="The team that it belongs to.")
     expires: str = Field(default="", description="A date, 2027-01-31, after which it is refused.")
 
@@ -73,42 +83,74 @@ class LimitsSettings(Part):
     """The limits of keys, with `use_redis` those of all hosts together."""
 
     without_redis: Literal["open", "closed"] = Field(
-        default="open", description="open: by the host's own counts; closed: refuse."
+        default="open",
+        description='What to do while Redis is unavailable. "open": each host counts for itself. "closed": keys with '
+        "limits get 503.",
     )
-    redis_timeout: Duration = Field(default=0.25, gt=0, le=10)
-    wait: Duration = Field(default=5.0, ge=0, le=600)
+    redis_timeout: Duration = Field(
+        default=0.25, gt=0, le=10, description="How long Redis may take to answer for a request."
+    )
+    wait: Duration = Field(
+        default=5.0,
+        ge=0,
+        le=600,
+        description="How long a request waits for others of its key to end, when they have reserved its budget or its "
+        "parallel requests.",
+    )
 
 
 class SimulatedSettings(Part):
     """The simulated providers: real servers on loopback with the real wire formats, and invented answers."""
 
-    enabled: Literal["auto", "on", "off"] = Field(default="auto", description="auto: when no real provider is there.")
-    first_token: Duration = Field(default=0.04, le=60, description="Until the first token.")
-    token_interval: Duration = Field(default=0.008, le=60, description="Between two tokens.")
+    enabled: Literal["auto", "on", "off"] = Field(
+        default="auto",
+        description='Simulated providers are servers on loopback that invent their answers: "on", "off", or "auto", '
+        "which offers them while there is no real provider.",
+    )
+    first_token: Duration = Field(default=0.04, le=60, description="The delay before the first token.")
+    token_interval: Duration = Field(default=0.008, le=60, description="The delay between two tokens.")
     price_per_million: float = Field(
-        default=1.0, ge=0, description="A pretended price in USD, so that savings can be watched."
+        default=1.0,
+        ge=0,
+        description="A made-up price in US dollars per million tokens, so that the page can show savings.",
     )
 
 
 class SemanticSettings(Part):
     """The semantic cache. It needs an embedder from another package."""
 
-    embedder: str = Field(default="", description="The entry point of quartet.gateway.embedders; none: off.")
-    threshold: float = Field(default=0.95, gt=0, le=1, description="The least cosine of two questions.")
-    timeout: Duration = Field(default=0.5, gt=0, le=60)
-    entries_max: int = Field(default=10_000, ge=1, le=1_000_000)
+    embedder: str = Field(
+        default="",
+        description="The embedder that compares questions: the name of an entry point in the group "
+        'quartet.gateway.embedders. "" turns the semantic cache off.',
+    )
+    threshold: float = Field(
+        default=0.95, gt=0, le=1, description="The lowest cosine similarity at which two questions count as the same."
+    )
+    timeout: Duration = Field(
+        default=0.5, gt=0, le=60, description="How long an embedding may take. After that the request counts as a miss."
+    )
+    entries_max: int = Field(default=10_000, ge=1, le=1_000_000, description="How many questions are remembered.")
 
 
 class CacheSettings(Part):
     """The exact-match cache."""
 
-    enabled: bool = True
-    ttl: Duration = Field(default=3600.0, gt=0)
-    bytes_max: Size = Field(default=64 * 2**20, ge=2**20)
-    entry_bytes_max: Size = Field(default=4 * 2**20, ge=1024)
-    sampled: bool = False
-    temperature_max: float = Field(default=2.0, ge=0, description="Hotter requests are not cached.")
-    single_flight: bool = True
+    enabled: bool = Field(default=True, description="Whether equal requests are answered from memory.")
+    ttl: Duration = Field(default=3600.0, gt=0, description="How long an answer is kept.")
+    bytes_max: Size = Field(
+        default=64 * 2**20, ge=2**20, description="The size of the cache in memory; the least recently used go first."
+    )
+    entry_bytes_max: Size = Field(default=4 * 2**20, ge=1024, description="The largest answer that is kept.")
+    sampled: bool = Field(
+        default=False,
+        description="Whether to cache randomly sampled answers, too. Otherwise the cache takes only embeddings and "
+        "requests with temperature 0, a seed, or a Cache-Control header that asks for it.",
+    )
+    temperature_max: float = Field(default=2.0, ge=0, description="Requests of a higher temperature are never cached.")
+    single_flight: bool = Field(
+        default=True, description="Whether identical requests in progress share one upstream call."
+    )
     semantic: SemanticSettings = SemanticSettings()
 
 
@@ -136,47 +178,121 @@ class ToolServerSettings(Part):
 class RequestLogSettings(Part):
     """The log of requests."""
 
-    enabled: bool = True
-    kept: Duration = Field(default=7 * 86_400.0, gt=0)
-    bodies: bool = False
-    body_bytes_max: Size = Field(default=64 * 1024, ge=1)
-    entries_max: int = Field(default=5_000, ge=1, le=1_000_000)
+    enabled: bool = Field(
+        default=True,
+        description="Whether to log the key, model, duration and cost of each request. Administrators search the log "
+        "at /gateway/requests.",
+    )
+    kept: Duration = Field(default=7 * 86_400.0, gt=0, description="How long entries are kept.")
+    bodies: bool = Field(
+        default=False, description="Whether prompts and answers are kept with them, for all administrators to read."
+    )
+    body_bytes_max: Size = Field(
+        default=64 * 1024, ge=1, description="How much of each prompt and each answer is kept."
+    )
+    entries_max: int = Field(
+        default=5_000, ge=1, le=1_000_000, description="How many requests are kept without use_postgres, in memory."
+    )
 
 
 class BatchSettings(Part):
     """Files and batches."""
 
-    concurrency: int = Field(default=8, ge=1, le=1000)
-    requests_max: int = Field(default=50_000, ge=1)
-    file_bytes_max: Size = Field(default=100 * 2**20, ge=1024)
-    files_bytes_max: Size = Field(default=512 * 2**20, ge=1024)
-    kept: Duration = Field(default=30 * 86_400.0, gt=0)
+    concurrency: int = Field(default=8, ge=1, le=1000, description="How many requests of batches run at the same time.")
+    requests_max: int = Field(default=50_000, ge=1, description="The most requests per batch.")
+    file_bytes_max: Size = Field(default=100 * 2**20, ge=1024, description="The largest file.")
+    files_bytes_max: Size = Field(
+        default=512 * 2**20,
+        ge=1024,
+        description="The size of all files together. Further uploads are refused. Without use_postgres, files are in "
+        "memory.",
+    )
+    kept: Duration = Field(default=30 * 86_400.0, gt=0, description="How long files and finished batches are kept.")
 
 
 class TracesSettings(Part):
     """OpenTelemetry: a span for each request, without prompt or answer, to a collector that speaks OTLP over HTTP."""
 
-    endpoint: Url = Field(default=UrlSecret(""), description="http://127.0.0.1:4318/v1/traces; none: no spans.")
-    headers: dict[str, Header] = Field(default={}, description="Sent to the collector, for one its key.")
-    service_name: str = "quartet-gateway"
-    ratio: float = Field(default=1.0, ge=0, le=1, description="Of the requests whose clients did not decide it.")
+    endpoint: Url = Field(
+        default=UrlSecret(""),
+        description='Where OpenTelemetry spans go, without prompts and answers: "http://127.0.0.1:4318/v1/traces". '
+        "Needs `pip install 'quartet-host[otel]'`; \"\" makes none.",
+    )
+    headers: dict[str, Header] = Field(
+        default={}, description='Sent to the collector: { authorization = { env = "OTLP_KEY" } }.'
+    )
+    service_name: str = Field(default="quartet-gateway", description="The service name in the spans.")
+    ratio: float = Field(
+        default=1.0,
+        ge=0,
+        le=1,
+        description="The share of requests that get a span, unless the client's traceparent decides.",
+    )
 
 
 class Settings(Part):
     """All settings of the gateway."""
 
-    providers: dict[Name, ProviderSettings] = {}
-    providers_from_environment: bool = True
-    demo: bool = True
-    models: dict[ModelName, Group] = {}
-    virtual_keys: dict[Name, KeySettings] = {}
-    teams: dict[Name, TeamSettings] = {}
-    require_keys: RequireKeys = "auto"
-    prices: dict[ModelName, PriceSettings] = {}
-    body_bytes_max: Size = Field(default=32 * 2**20, ge=1024)
-    upstream_connections_max: int = Field(default=2000, ge=1, le=60_000)
-    use_postgres: bool = True
-    use_redis: bool = False
+    providers: dict[Name, ProviderSettings] = Field(
+        default={},
+        description='Providers by name: { groq = {}, mine = { base_url = "http://10.0.0.5:8000/v1" } }. Known '
+        "providers (openai, anthropic, gemini, groq, mistral, …) need only their key. See "
+        "docs/gateway/providers.md.",
+    )
+    providers_from_environment: bool = Field(
+        default=True,
+        description="Whether a known provider is on when its key is in the environment (OPENAI_API_KEY, "
+        "ANTHROPIC_API_KEY, …).",
+    )
+    demo: bool = Field(
+        default=True,
+        description="Whether visitors get the proofs, the fault buttons and a demo gateway of their own. These never "
+        "touch real work.",
+    )
+    models: dict[ModelName, Group] = Field(
+        default={},
+        description="Names that clients may ask for and the targets behind them, tried in this order: { fast = "
+        '["groq/llama-3.3-70b-versatile", "openai/gpt-4o-mini"] }; a table instead of the list sets '
+        "strategy, weights, hedging, a shadow copy.",
+    )
+    virtual_keys: dict[Name, KeySettings] = Field(
+        default={},
+        description='Virtual keys by name: { alice = { key = { env = "ALICE_KEY" }, requests_per_minute = 60, '
+        "budget_usd = 5 } }. A key with a budget may only use models that have a price.",
+    )
+    teams: dict[Name, TeamSettings] = Field(
+        default={},
+        description="Teams by name: { search = { budget_usd = 100, requests_per_minute = 600 } }. A key names its "
+        'team, { team = "search", … }, and what all keys of a team use together stays within the team\'s '
+        "limits, too.",
+    )
+    require_keys: RequireKeys = Field(
+        default="auto",
+        description='Whether every request needs a key: true, false (the administrator needs none), or "auto", which '
+        "is true from the first key on, also when that key is revoked.",
+    )
+    prices: dict[ModelName, PriceSettings] = Field(
+        default={},
+        description="Overrides of the published prices, in US dollars per million tokens, by model or provider/model: "
+        '{ "openai/gpt-4o-mini" = { input = 0.15, output = 0.6 } }.',
+    )
+    body_bytes_max: Size = Field(
+        default=32 * 2**20, ge=1024, description="The largest request, including its images and documents."
+    )
+    upstream_connections_max: int = Field(
+        default=2000, ge=1, le=60_000, description="The most connections to all providers together."
+    )
+    use_postgres: bool = Field(
+        default=True,
+        description="Whether to store keys, teams, usage, responses, files, batches and the request log in "
+        "[postgres]. Without it a restart deletes them. Hosts that share keys and budgets must share that "
+        "server. If you set this key to true, the gateway does not start while Postgres is away.",
+    )
+    use_redis: bool = Field(
+        default=False,
+        description="Whether to share the cache and the rate limits of keys with other hosts through [redis]. Without "
+        "use_postgres, budgets too.",
+    )
     limits: LimitsSettings = LimitsSettings()
     simulated: SimulatedSettings = SimulatedSettings()
     clocks: ClockSettings = ClockSettings()
@@ -185,7 +301,12 @@ class Settings(Part):
     hedge: HedgeSettings = HedgeSettings()
     cache: CacheSettings = CacheSettings()
     request_log: RequestLogSettings = RequestLogSettings()
-    tool_servers: dict[ToolServerName, ToolServerSettings] = {}
+    tool_servers: dict[ToolServerName, ToolServerSettings] = Field(
+        default={},
+        description="MCP servers by name, whose tools are offered together at /mcp: { github = { url = "
+        '"https://mcp.example/mcp", headers = { authorization = { env = "GITHUB_MCP" } } }, files = { '
+        'command = ["mcp-server-filesystem", "/srv"] } }. Needs `pip install \'quartet-host[mcp]\'`.',
+    )
     batches: BatchSettings = BatchSettings()
     stored_responses: StoredResponsesSettings = StoredResponsesSettings()
     traces: TracesSettings = TracesSettings()

@@ -13,5 +13,7 @@ class StoredResponsesSettings(Part):
 
     kept: Duration = Field(default=30 * 86_400.0, gt=0, description="How long the gateway stores a response.")
     unknown_ids: Literal["refuse", "pass"] = Field(
-        default="refuse", description="Whether a key may continue a response that was made outside the gateway."
+        default="refuse",
+        description="Whether a key may continue a response that was made outside the gateway, and whose owner is "
+        'unknown: "refuse" or "pass".',
     )

@@ -1,48 +1,40 @@
-"""The page of every key: fresh, whole, and in the words of whoever reads it."""
+"""The key table is current and complete, and has the models' descriptions."""
 
-from pathlib import Path
 from typing import Annotated, Literal
 
 import pytest
 from pydantic import BaseModel, Field
 
 from host.api import Duration, Secret, Size
-from host.config.loading import load_settings, shipped_config
 from host.config.tables import markdown
-from host.loader.inventory import take_inventory
-
-PAGE = Path(__file__).parents[3] / "docs/operating/configuration-keys.md"
-REGENERATE = "quartet schema --markdown --safe-mode > docs/operating/configuration-keys.md"
+from tests.host.config.regenerate import KEY_TABLE, ROOT, key_table
 
 
 @pytest.fixture(scope="module")
 def built_in() -> str:
-    inventory = take_inventory(load_settings(shipped_config(), {}), safe_mode=True)
-    return markdown(inventory.models)
+    return key_table()
 
 
 def test_the_page_is_what_the_models_say(built_in: str) -> None:
-    assert PAGE.read_text(encoding="utf-8") == built_in + "\n", f"it is stale: {REGENERATE}"
+    assert (ROOT / KEY_TABLE).read_text(encoding="utf-8") == built_in, "run python -m tests.host.config.regenerate"
 
 
 def test_the_page_names_the_command_that_writes_it(built_in: str) -> None:
-    assert REGENERATE in built_in
+    assert f"quartet schema --markdown --safe-mode > {KEY_TABLE}" in built_in
 
 
-def test_keys_of_the_host_and_of_built_in_plugins_have_the_words_of_config_toml(built_in: str) -> None:
+def test_every_key_of_the_host_and_of_built_in_plugins_has_a_description(built_in: str) -> None:
     for row in (
         "| `port` | whole number | `8000` | ≥ 0, ≤ 65,535 | The port to listen on; 0 picks a free port. |",
         '| `header_bytes_max` | size | `"32KiB"` | > 0B | The size of the request line and headers together',
-        '| `restart_window` | duration | `"1m"` |  | how long a failure counts |',
+        '| `restart_window` | duration | `"1m"` |  | How long a failure counts. |',
         "| `nodes` | whole number | `5` | ≥ 1, ≤ 7 | Number of nodes in a fresh lab. |",
         "## `[plugins.gateway.cache.semantic]`",
         "| `providers` | table by NAME | `{}` |",
         "| `virtual_keys` | table by NAME | `{}` |",
     ):
         assert row in built_in
-    for section in built_in.split("## ")[1:]:
-        if ".NAME" not in section.splitlines()[0]:
-            assert [line for line in section.splitlines() if line.startswith("| `") and line.endswith("|  |")] == []
+    assert [line for line in built_in.splitlines() if line.startswith("| `") and line.endswith("|  |")] == []
 
 
 class Station(BaseModel):
@@ -73,7 +65,7 @@ def test_keys_of_another_plugin_have_the_words_of_their_model() -> None:
     assert own[6:11] == [
         '| `unit` | `"C"`, `"F"` | `"C"` |  | Of temperatures. |',
         "| `cache` | size | not set |  | How much is kept. |",
-        "| `calls_per_s` | number, a second | `2.5` | > 0, ≤ 1,000 | To the service. |",
+        "| `calls_per_s` | number, per second | `2.5` | > 0, ≤ 1,000 | To the service. |",
         "| `stations` | table by NAME | `{}` |  |  |",
         "| `roof` | table | not set |  |  |",
     ]

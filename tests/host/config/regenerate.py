@@ -1,0 +1,121 @@
+"""Writes config.toml and the key table from the settings models: `python -m tests.host.config.regenerate`.
+
+The models hold each key's default and description. This module only chooses the keys that config.toml shows.
+"""
+
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+from pydantic import BaseModel
+
+from host.config.loading import load_settings
+from host.config.settings import SECTIONS, PluginSettings
+from host.config.tables import markdown
+from host.config.toml_text import toml_value
+from host.loader.inventory import take_inventory
+
+ROOT: Final = Path(__file__).parents[3]
+KEY_TABLE: Final = "docs/operating/configuration-keys.md"
+BUILT_IN: Final = take_inventory(load_settings(None, {}), safe_mode=True)
+
+HEAD: Final = f"""\
+# The configuration of Quartet. It shows the keys that people usually set, at their defaults; you can leave any out.
+# `quartet schema --markdown` and {KEY_TABLE} list all keys.
+#
+# A key can also be set from outside. Later sources win:
+#   this file
+#   the environment   QUARTET__SERVER__PORT=80                (sections and keys joined by two underscores)
+#   the command line  quartet run --set server.port=80
+#
+# Durations carry their unit ("250ms", "5s", "1h30m"), and so do sizes ("64KiB", "16MiB").
+# Secrets are given by reference: {{ env = "NAME_OF_VARIABLE" }} or {{ file = "/path/to/file" }}.
+# Relative paths start at the folder that `quartet` is run in.
+#
+# `quartet check-config` finds every mistake in here at once; `quartet schema` prints a JSON Schema for editors.
+"""
+
+SHOWN: Final = {
+    "server": "host port workers certfile keyfile allowed_hosts cors_origins trusted_proxies path_prefix drain_delay",
+    "server.limits": "body_bytes_max connections_max",
+    "server.rate_limit": "requests_per_s burst_requests open_requests_max",
+    "admin": "token",
+    "postgres": "url session_url connections_max",
+    "redis": "url",
+    "data": "dir",
+    "overview": "prove_at_start",
+    "log": "format level access",
+    "plugins.NAME": "enabled required on_failure",
+    "plugins.frontrow": "demo samples hold_ttl payment_ttl hold_total_max public_url stripe_key stripe_webhook_secret "
+    "mail_server mail_security mail_username mail_password mail_from",
+    "plugins.raft": "nodes visitors_may_break",
+    "plugins.gateway": "demo providers providers_from_environment models virtual_keys teams tool_servers require_keys "
+    "prices use_postgres use_redis",
+    "plugins.gateway.cache": "enabled ttl",
+    "plugins.gateway.request_log": "enabled kept bodies",
+    "plugins.liveboard": "demo embed_origins rooms_max room_ttl storage_bytes_max memory_bytes_max",
+}
+"""The keys of config.toml, by section. All other keys are in the key table only."""
+
+EXAMPLES: Final[dict[str, Any]] = {
+    "server.certfile": "/etc/quartet/cert.pem",
+    "server.keyfile": "/etc/quartet/key.pem",
+    "admin.token": {"env": "QUARTET_ADMIN_TOKEN"},
+    "postgres.session_url": {"env": "QUARTET_POSTGRES_SESSION_URL"},
+    "plugins.NAME.enabled": True,
+    "plugins.NAME.required": True,
+    "plugins.NAME.on_failure": "restart",
+    "plugins.frontrow.stripe_key": {"env": "STRIPE_KEY"},
+    "plugins.frontrow.stripe_webhook_secret": {"env": "STRIPE_WEBHOOK_SECRET"},
+    "plugins.frontrow.mail_password": {"env": "QUARTET_MAIL_PASSWORD"},
+    # Setting this key to its default means more than leaving it out.
+    "plugins.gateway.use_postgres": True,
+}
+"""The keys that are commented out, with the value that each shows."""
+
+
+def config_toml() -> str:
+    """The text of the shipped config.toml."""
+    return "\n".join([HEAD, *("\n".join(_section(name)) + "\n" for name in SHOWN)])
+
+
+def key_table() -> str:
+    """The text of the key table, as `quartet schema --markdown --safe-mode` prints it."""
+    return markdown(BUILT_IN.models) + "\n"
+
+
+def _section(name: str) -> Iterator[str]:
+    summaries = {f"plugins.{plugin.name}": plugin.info.summary for plugin in BUILT_IN.loaded}
+    if name == "plugins.NAME":
+        yield from _comment("Each plugin has a section [plugins.NAME]. These keys work in every such section.")
+        yield "#"
+    else:
+        yield f"[{name}]"
+    if name in summaries:
+        yield from _comment(summaries[name])
+        yield "enabled = true"
+    model = _model_of(name)
+    defaults = model().model_dump(mode="json")
+    for key in SHOWN[name].split():
+        yield from _comment(model.model_fields[key].description or "")
+        example = EXAMPLES.get(f"{name}.{key}")
+        yield f"{key} = {toml_value(defaults[key])}" if example is None else f"# {key} = {toml_value(example)}"
+
+
+def _model_of(section: str) -> type[BaseModel]:
+    first, *inner = section.split(".")
+    model: Any = (BUILT_IN.models | {"NAME": PluginSettings})[inner.pop(0)] if first == "plugins" else SECTIONS[first]
+    for name in inner:
+        model = model.model_fields[name].annotation
+    assert issubclass(model, BaseModel)
+    return model  # type: ignore[no-any-return]
+
+
+def _comment(text: str) -> list[str]:
+    return textwrap.wrap(text, 120, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False)
+
+
+if __name__ == "__main__":
+    (ROOT / "config.toml").write_text(config_toml(), encoding="utf-8")
+    (ROOT / KEY_TABLE).write_text(key_table(), encoding="utf-8")
