@@ -42,7 +42,7 @@ SELECT asked.name, account.id, account.password
 """
 _BEGIN: Final = """
 INSERT INTO frontrow.sessions (digest, account_id, expires_at)
-VALUES (%s, %s, clock_timestamp() + make_interval(secs => %s))
+SELECT %s, id, clock_timestamp() + make_interval(secs => %s) FROM frontrow.accounts WHERE id = %s FOR KEY SHARE
 """
 _PRUNE: Final = "DELETE FROM frontrow.sessions WHERE expires_at < clock_timestamp()"
 _SIGNED_IN: Final = """
@@ -120,8 +120,8 @@ class Accounts:
             return None
         cookie = secrets.token_urlsafe(32)
         await self._postgres.execute(_PRUNE)
-        await self._postgres.execute(_BEGIN, [_digest(cookie), account_id, SESSION_S])
-        return cookie
+        # The account may have been removed while the password was checked.
+        return cookie if await self._postgres.execute(_BEGIN, [_digest(cookie), SESSION_S, account_id]) else None
 
     async def signed_in(self, scope: "Scope") -> Account | None:
         """The account identified by the request's cookie, or None if not signed in."""

@@ -27,7 +27,7 @@ from plugins.frontrow.orders.payments import KeyRefused, NotStarted, PaymentProv
 from plugins.frontrow.orders.pricing import Pricing
 from plugins.frontrow.orders.refunds import Refunds
 from plugins.frontrow.orders.sale_ends import SaleEnds
-from plugins.frontrow.orders.store import Order, OrderStore, Transition
+from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.orders.tally import CheckoutTally
 from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.sale.hold_service import HoldService
@@ -206,7 +206,7 @@ class Checkout:
         for report, answer in zip(reports, answers, strict=True):
             try:
                 taken.append(answer if isinstance(answer, Exception) else await self._accept_report(report, *answer))
-            except _AWAY as error:
+            except (NoOrder, *_AWAY) as error:
                 taken.append(error)
         return taken
 
@@ -371,6 +371,8 @@ class Checkout:
                 await self._look(order)
             else:
                 await self.advance(order)
+        except NoOrder:
+            self._log.debug("an order was deleted meanwhile", order=order_id)
         except _AWAY as error:
             self._log.warning("an order is left for later", order=order_id, error=str(error))
         except Exception:

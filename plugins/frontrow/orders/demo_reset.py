@@ -2,9 +2,15 @@
 
 Only ids in `demo_sales` are deleted, so a real order on a sample event stays. A sample that an organiser has taken
 over is left as it is. Each sale is one transaction that skips locked rows, so any number of hosts may reset at once.
+
+A statement that adds rows to a sale must first lock its order or booking, at least `FOR KEY SHARE`. It then finds a
+sale that was deleted meanwhile missing, and does not violate a foreign key.
 """
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
+
+from psycopg import errors as sql_error
 
 from plugins.frontrow.core.checkout import FINAL
 from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX
@@ -21,6 +27,9 @@ INTERVAL_S: Final = 10.0
 QUIET_S: Final = 300.0
 """How long an order must be unchanged. Until then the provider may still be reporting its payment."""
 
+# The reset gives way to any transaction that it waits for, before Postgres looks for a deadlock after one second.
+_GIVE_WAY: Final = "SET LOCAL lock_timeout = '500ms'"
+# The event's lock makes an organiser who takes the sample over wait for this transaction.
 # An order that is under way ends by itself, and is deleted then. Rows are locked as in a refund: the order first.
 # A host of an earlier release knows no demo sales, and may have sent one to the real provider. That order stays.
 _NEXT: Final = """
@@ -31,7 +40,7 @@ SELECT sale.id::text, sale.event_id, sale.hold_nonce
                       AND (state <> ALL(%s) OR changed_at > clock_timestamp() - make_interval(secs => %s)
                            OR NOT starts_with(payment_id, %s)))
    AND NOT EXISTS (SELECT FROM frontrow.stripe_sessions WHERE order_id = sale.id)
- ORDER BY sale.created_at LIMIT 1 FOR UPDATE OF sale SKIP LOCKED
+ ORDER BY sale.created_at LIMIT 1 FOR UPDATE OF sale SKIP LOCKED FOR SHARE OF event SKIP LOCKED
 """
 _LOCK: Final = (
     "SELECT FROM frontrow.orders WHERE id = %(id)s FOR UPDATE",
@@ -64,13 +73,15 @@ class DemoReset:
     async def delete_due(self) -> int:
         """Delete at most `AT_ONCE_MAX` demo sales that are older than `DEMO_SALE_S`. Returns how many."""
         deleted = 0
-        while deleted < AT_ONCE_MAX and await self._delete_one():
-            deleted += 1
+        with suppress(sql_error.LockNotAvailable, sql_error.DeadlockDetected):
+            while deleted < AT_ONCE_MAX and await self._delete_one():
+                deleted += 1
         return deleted
 
     async def _delete_one(self) -> bool:
         """Returns whether a sale was due."""
         async with self._postgres.transaction() as connection:
+            await connection.execute(_GIVE_WAY)
             values = [DEMO_SALE_S, list(FINAL), QUIET_S, DEMO_PAYMENT_PREFIX]
             due = await (await connection.execute(_NEXT, values)).fetchone()
             if due is None:

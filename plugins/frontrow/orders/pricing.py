@@ -12,7 +12,7 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.models import OrderRequest, QuoteRequest
 from plugins.frontrow.orders.payments import PaymentProvider
-from plugins.frontrow.orders.store import NewOrder, Order, OrderStore, find_by_hold, insert_order
+from plugins.frontrow.orders.store import NewOrder, Order, OrderStore, find_by_hold, insert_order, made_or_found
 from plugins.frontrow.orders.vouchers import Vouchers
 from plugins.frontrow.sale.hold_service import price_of
 from plugins.frontrow.sale.reductions import PricedPlace, keep_places, priced_places
@@ -83,8 +83,7 @@ class Pricing:
             return await self._store.make(at(new.price))
         async with self._postgres.transaction() as connection:
             order = await insert(connection, new.price) or await find_by_hold(connection, new.hold)
-        assert order is not None, "the insert only fails when the hold has an order"
-        return order
+        return made_or_found(order)
 
     async def _event(self, hold: Hold) -> SeatMap:
         event = await self._venues.seat_map(hold.event_id)

@@ -21,7 +21,7 @@ from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused
 from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, refunds_of
 from plugins.frontrow.orders.refund_states import Refund, moved, renewed, sum_of
-from plugins.frontrow.orders.store import Order, OrderStore, Transition
+from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.sale.hold_service import HoldService
 
 if TYPE_CHECKING:
@@ -245,6 +245,8 @@ class Refunds:
     async def _settle_quietly(self, order_id: str) -> None:
         try:
             await self.settle(order_id)
+        except NoOrder:
+            self._log.debug("an order was deleted meanwhile", order=order_id)
         except (ServiceUnavailable, OutcomeUnknown) as error:
             self._log.warning("a refund is left for later", order=order_id, error=str(error))
         except Exception:

@@ -39,6 +39,8 @@ FIND_MANY: Final = f"SELECT {_COLUMNS} FROM frontrow.orders AS known WHERE known
 # LATERAL, and BETWEEN for =: by these an order or a booking can only be looked up by its id. The planner takes any JSON
 # for a hundred rows and a young table for a small one. Left to itself it reads all rows at each step, and keeps that
 # plan when they are many.
+# A report that tells nothing new only keeps its order from being deleted. An order that is deleted meanwhile is in
+# neither `locked` nor `unchanged`, and gets no row.
 STEP_MANY: Final = f"""
 WITH given AS MATERIALIZED (
     SELECT * FROM json_to_recordset(%s::json)
@@ -51,12 +53,15 @@ WITH given AS MATERIALIZED (
             WHERE known.id = given.id AND (given.event = '' OR known.state = ANY(string_to_array(given.of, ','))
                                            OR {_TELLS_MORE.format("given")})
               FOR NO KEY UPDATE) AS locked
+), unchanged AS MATERIALIZED (
+    SELECT known.*
+      FROM given, LATERAL (SELECT * FROM frontrow.orders WHERE id = given.id FOR KEY SHARE) AS known
+     WHERE given.id NOT IN (SELECT id FROM locked)
 ), news AS (
     INSERT INTO frontrow.payment_events (id, order_id, kind, amount)
-    SELECT given.event, known.id, given.kind, given.amount
-      FROM given, LATERAL (SELECT id FROM frontrow.orders WHERE id = given.id OFFSET 0) AS known
-     WHERE given.event <> '' AND (SELECT count(*) FROM locked) >= 0
-     ORDER BY given.event
+    SELECT event, id, kind, amount FROM given
+     WHERE event <> '' AND id IN (SELECT id FROM locked UNION ALL SELECT id FROM unchanged)
+     ORDER BY event
     ON CONFLICT (id) DO NOTHING
     RETURNING id
 ), able AS MATERIALIZED (
@@ -103,9 +108,7 @@ SELECT {_COLUMNS}, known.moves FROM stepped AS known
 UNION ALL
 SELECT {_COLUMNS}, false FROM locked AS known WHERE id NOT IN (SELECT id FROM stepped)
 UNION ALL
-SELECT {_COLUMNS}, false
-  FROM given, LATERAL (SELECT * FROM frontrow.orders WHERE id = given.id OFFSET 0) AS known
- WHERE given.id NOT IN (SELECT id FROM locked)
+SELECT {_COLUMNS}, false FROM unchanged AS known
 """
 # The seats of an order that had them, back on sale: behind the step, in the same transaction. Rows are locked in the
 # order of a claim: seats, areas, buyers.

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 import trio
 from psycopg import errors as sql_error
 
-from host.api import HostError
+from host.api import HostError, ServiceUnavailable
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.models import BuyerDetails
@@ -136,8 +136,8 @@ class OrderStore:
             task_status.started()
 
     async def make(self, new: NewOrder) -> Order:
-        """Make an order, or find the one that this hold has already."""
-        return await self._makes.ask(new)
+        """Make an order, or find the one that this hold has already. Raises as `made_or_found` does."""
+        return made_or_found(await self._makes.ask(new))
 
     async def find(self, order_id: str) -> Order:
         """An order. Raises `NoOrder`."""
@@ -183,7 +183,7 @@ class OrderStore:
             yield [_order(row) for row in rows]
             after = rows[-1][0]
 
-    async def _make(self, news: Sequence[NewOrder]) -> list[Order]:
+    async def _make(self, news: Sequence[NewOrder]) -> list[Order | None]:
         orders = list(map(_order, await self._postgres.fetch_all(NEW_MANY, [records(map(_columns_of_new, news))])))
         if len(orders) < len(news):
             # Theirs are there already; whoever made them has committed, or this statement would have waited.
@@ -191,7 +191,7 @@ class OrderStore:
             others = [new.hold.nonce for new in news if new.hold.nonce not in made]
             orders += map(_order, await self._postgres.fetch_all(OF_HOLDS, [others]))
         by_nonce = {order.hold_nonce: order for order in orders}
-        return [by_nonce[new.hold.nonce] for new in news]
+        return [by_nonce.get(new.hold.nonce) for new in news]
 
     async def _find(self, ids: Sequence[str]) -> list[Order | None]:
         rows = await self._postgres.fetch_all(FIND_MANY, [list(ids)])
@@ -234,6 +234,13 @@ async def lock_order(connection: Any, order_id: str) -> Order:
 async def step_in(connection: Any, transition: Transition) -> None:
     """Take a step that frees no seats, in the caller's transaction."""
     await connection.execute(STEP_MANY, [records([_columns_of(transition)])])
+
+
+def made_or_found(order: Order | None) -> Order:
+    """Raises `ServiceUnavailable` for None: an earlier order of the hold stopped the insert, and was then deleted."""
+    if order is None:
+        raise ServiceUnavailable("the earlier order of this hold was deleted just now; try again")
+    return order
 
 
 def _no_order() -> NoOrder:

@@ -76,12 +76,14 @@ UPDATE frontrow.outbox SET sent_at = clock_timestamp(), batch = %s
  WHERE position = ANY(%s) AND sent_at IS NULL AND (SELECT true FROM pg_advisory_xact_lock({LOCK}))
 RETURNING position
 """
-_OWED: Final = """
+# The lock skips a subscription that is being deleted, whose deliveries would violate their foreign key.
+_ACTIVE: Final = "SELECT id, kinds FROM frontrow.subscriptions WHERE state = 'active' FOR KEY SHARE"
+_OWED: Final = f"""
 INSERT INTO frontrow.deliveries (subscription_id, position, booking_id)
 SELECT subscription.id, told.position, told.booking_id
-  FROM frontrow.outbox AS told, frontrow.subscriptions AS subscription
- WHERE told.position IN (SELECT position FROM sent) AND subscription.state = 'active'
-   AND (subscription.kinds = '{}' OR told.kind = ANY(subscription.kinds))
+  FROM frontrow.outbox AS told, ({_ACTIVE}) AS subscription
+ WHERE told.position IN (SELECT position FROM sent)
+   AND (subscription.kinds = '{{}}' OR told.kind = ANY(subscription.kinds))
     ON CONFLICT DO NOTHING
 """
 # Buyers who gave an address hear of every change. A cancelled performance has one e-mail for its orders' end.
@@ -107,15 +109,15 @@ SELECT told.position, told.booking_id, mail.kind
     ON CONFLICT DO NOTHING
 """
 # The same for events that wait, from a position on; up to where.
-_OWED_MEANWHILE: Final = """
+_OWED_MEANWHILE: Final = f"""
 WITH told AS MATERIALIZED (
     SELECT position, booking_id, kind FROM frontrow.outbox
      WHERE sent_at IS NULL AND position > %s ORDER BY position LIMIT %s
 ), owed AS (
     INSERT INTO frontrow.deliveries (subscription_id, position, booking_id)
     SELECT subscription.id, told.position, told.booking_id
-      FROM told, frontrow.subscriptions AS subscription
-     WHERE subscription.state = 'active' AND (subscription.kinds = '{}' OR told.kind = ANY(subscription.kinds))
+      FROM told, ({_ACTIVE}) AS subscription
+     WHERE subscription.kinds = '{{}}' OR told.kind = ANY(subscription.kinds)
         ON CONFLICT DO NOTHING
 )
 SELECT max(position) FROM told

@@ -182,8 +182,7 @@ class WaitingRooms:
             return room
         await self._open(event_id)
         row = await self._postgres.fetch_one(_ROOM, [event_id])
-        assert row is not None
-        return _room(event_id, row)
+        return None if row is None else _room(event_id, row)
 
     async def enter(self, event_id: int, buyer: str) -> tuple[WaitingRoom, Ticket] | None:
         """A place for a buyer, the same one however often it is asked for; None when there is no room.

@@ -50,9 +50,11 @@ _ONE_LIVE_SALE: Final = "booking_seats_one_live_sale"
 _NOBODY: Final = "00000000-0000-0000-0000-000000000000"
 _BOOKING_STATE: Final = "SELECT state FROM frontrow.bookings WHERE id = %s"
 # The primary key makes this wait for a claim of the same id that is under way, and either finds what it committed or
-# keeps it from ever committing.
+# keeps it from ever committing. The event of an abandoned run may have been deleted.
 _SETTLE: Final = """
-INSERT INTO frontrow.bookings (id, event_id, buyer, state) VALUES (%s, %s, %s, 'void') ON CONFLICT (id) DO NOTHING
+INSERT INTO frontrow.bookings (id, event_id, buyer, state)
+SELECT %s, id, %s, 'void' FROM frontrow.events WHERE id = %s FOR KEY SHARE
+ON CONFLICT (id) DO NOTHING
 """
 
 RETRYABLE: Final = (sql_error.SerializationFailure, sql_error.DeadlockDetected, sql_error.LockNotAvailable)
@@ -145,7 +147,7 @@ class SeatClaims:
         Raises:
             ServiceUnavailable, OutcomeUnknown: nothing is settled yet; try again.
         """
-        await self._postgres.execute(_SETTLE, [claim.booking_id, claim.event_id, claim.buyer])
+        await self._postgres.execute(_SETTLE, [claim.booking_id, claim.buyer, claim.event_id])
         return await self.state_of(claim.booking_id)
 
 

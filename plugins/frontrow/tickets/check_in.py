@@ -18,9 +18,10 @@ Verdict = Literal["admitted", "used", "invalid", "ask-keeper"]
 Reason = Literal["", "cancelled", "other-performance", "exchanged", "refunded"]
 
 _TICKET: Final = "(booking_id, place_id, nth) = (%(booking)s, %(place)s, %(nth)s)"
+# The lock keeps the reset of demo sales from deleting the booking before its admission is written.
 _WHY_INVALID: Final = f"""
 SELECT CASE
-    WHEN NOT EXISTS (SELECT FROM frontrow.bookings WHERE id = %(booking)s AND event_id = %(event)s)
+    WHEN NOT EXISTS (SELECT FROM frontrow.bookings WHERE id = %(booking)s AND event_id = %(event)s FOR KEY SHARE)
          THEN 'other-performance'
     WHEN EXISTS (SELECT FROM frontrow.performances WHERE event_id = %(event)s AND cancelled_at IS NOT NULL)
          THEN 'cancelled'
@@ -57,7 +58,7 @@ SELECT FROM frontrow.offline_admissions WHERE {_TICKET} AND device = %(device)s 
 _REPORT: Final = """
 INSERT INTO frontrow.offline_admissions (booking_id, place_id, nth, device, admitted_at, event_id, door, verdict)
 SELECT id, %(place)s, %(nth)s, %(device)s, %(at)s, event_id, %(door)s, %(verdict)s
-  FROM frontrow.bookings WHERE id = %(booking)s AND event_id = %(event)s
+  FROM frontrow.bookings WHERE id = %(booking)s AND event_id = %(event)s FOR KEY SHARE
 """
 _ADMISSIONS: Final = """
 SELECT booking_id::text, place_id, nth, state = 'admitted', door, admitted_at, position, scan FROM frontrow.admissions

@@ -29,6 +29,7 @@ from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.app.ticket_pages import TicketPages
 from plugins.frontrow.office.app.voucher_pages import VoucherPages
 from plugins.frontrow.office.sent_forms import SentForms
+from plugins.frontrow.orders.store import NoOrder
 
 OFFICE: Final = "/frontrow/office"
 WEB: Final = Path(__file__).parents[4] / "web" / "frontrow" / "office"
@@ -66,6 +67,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     async def refuse(problem: HttpProblem) -> ResponseReturnValue:
         return await refusal(problem.status, problem.detail)
 
+    @app.errorhandler(NoOrder)
     @app.errorhandler(404)
     @app.errorhandler(405)
     async def miss(error: Exception) -> ResponseReturnValue:

@@ -9,6 +9,7 @@ from http import HTTPStatus
 from typing import Any, Final
 
 import httptools
+import structlog
 import trio
 from pydantic_core import to_json
 
@@ -86,6 +87,10 @@ async def _serve_connection(stream: trio.SocketStream, handler: Handler) -> None
             answer = await handler(method, request.target.decode("latin-1"), request.headers, bytes(request.body))
         except (ServiceUnavailable, OutcomeUnknown) as error:
             answer = 503, {"reason": str(error)}
+        except Exception:
+            # One request's fault must not end the server, and the plugin with it.
+            structlog.get_logger("plugin.frontrow").exception("a request to the simulated provider failed")
+            answer = 500, {"reason": "internal error"}
         if answer is None:
             return
         status, document = answer

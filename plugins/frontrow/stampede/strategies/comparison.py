@@ -59,8 +59,10 @@ SELECT seat.position FROM frontrow.booking_seats AS sale JOIN frontrow.seats AS 
 """
 _SAVE: Final = "UPDATE frontrow.trials SET result = %s WHERE id = %s"
 _FORGET_SCRATCH: Final = "DELETE FROM frontrow.trial_seats WHERE trial_id = %s"
+# A recent comparison without a result may be running on another host.
 _PRUNE: Final = f"""
-DELETE FROM frontrow.trials WHERE result IS NULL AND id <> %(newest)s OR id IN ({surplus("frontrow.trials")})
+DELETE FROM frontrow.trials
+ WHERE result IS NULL AND started_at < clock_timestamp() - interval '1 hour' OR id IN ({surplus("frontrow.trials")})
 """
 _LATEST: Final = (
     "SELECT result FROM frontrow.trials WHERE result IS NOT NULL ORDER BY started_at DESC, id DESC LIMIT %s"
@@ -209,7 +211,7 @@ class Comparisons:
             await self._postgres.execute(_SAVE, [Jsonb(live.document), comparison_id])
             await self._postgres.execute(_FORGET_SCRATCH, [comparison_id])
             kept = {"kept": TRIALS_KEPT, "kept_each": VISITORS_TRIALS_KEPT}
-            await self._postgres.execute(_PRUNE, {"newest": comparison_id, **kept})
+            await self._postgres.execute(_PRUNE, kept)
         except _AWAY as error:
             live.document["state"] = live.error = f"cut short: {error}"
             self._log.warning("comparison was cut short", comparison=comparison_id, error=str(error))
