@@ -11,9 +11,21 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Final
 
-from host.api import Card, Command, HealthCheck, Metric, Mount, Page, PluginContext, PluginInfo, Task, hookimpl
+from host.api import (
+    Card,
+    Command,
+    HealthCheck,
+    Metric,
+    Mount,
+    Page,
+    PluginContext,
+    PluginInfo,
+    Task,
+    hookimpl,
+    operations_of,
+)
 from plugins.raft import kv_routes
-from plugins.raft.figures import routes as figure_routes
+from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.lab.api import routes, rule_routes
 from plugins.raft.lab.recording.archive import FILE_BYTES_MAX
 from plugins.raft.process.command import NODE
@@ -60,7 +72,7 @@ def quartet_routes(ctx: PluginContext, state: RaftLab) -> Iterable[Mount | Page]
     """The API, and the page."""
     operations = routes.operations(visitors_may_break=state.settings.visitors_may_break)
     operations += kv_routes.operations(f"{routes.API}/kv", admin=True)
-    operations += rule_routes.operations(f"{routes.API}/rules") + figure_routes.OPERATIONS
+    operations += rule_routes.operations(f"{routes.API}/rules") + operations_of(FigureRoutes)
     yield Mount(routes.API, state.serve_api, operations, body_bytes_max=BODY_BYTES_MAX)
     yield Mount(routes.FAILOVER, state.serve_api, (routes.FAILOVER_OPERATION,), body_bytes_max=BODY_BYTES_MAX)
     yield Mount(

@@ -4,12 +4,13 @@ Reads are linearizable unless `?stale=1`. A session (`Raft-Session`, `Raft-Seque
 commands of a session from 1, one under way at a time, and send one whose outcome is unknown again with its number.
 """
 
+from dataclasses import replace
 from typing import Any, Final, Protocol
 from urllib.parse import quote
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
 from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from quartet_raft.core import kv
@@ -60,22 +61,16 @@ _SESSION: Final = (
     {"name": "Raft-Session", "in": "header", "schema": {"type": "integer"}, "description": "The session"},
     {"name": "Raft-Sequence", "in": "header", "schema": {"type": "integer"}, "description": "The command's number"},
 )
+_BAD: Final = {422: "Not a key, a node or a session", 429: "Too much", 503: _UNAVAILABLE}
+_DOWN: Final = {409: "The node is down"}
+_CONFLICT: Final = {
+    409: "The session is not known or has gone on, the node is down, or the expected value is not there"
+}
 
 
 def operations(prefix: str, *, admin: bool) -> tuple[Operation, ...]:
     """The descriptions for the API document; `admin` says whether changes are for administrators."""
-    bad: dict[int, str | type[BaseModel]] = {422: "Not a key, a node or a session", 429: "Too much", 503: _UNAVAILABLE}
-    conflict = {409: "The session is not known or has gone on, the node is down, or the expected value is not there"}
-    return (
-        Operation("POST", f"{prefix}/sessions", "Open a session", parameters=(_NODE,), admin=admin,
-                  responses={201: SessionAnswer, 409: "The node is down", **bad}),
-        Operation("GET", f"{prefix}/{{key}}", "Read a key, linearizably", parameters=(_NODE, _STALE),
-                  responses={200: KeyAnswer, 404: "No such key", 409: "The node is down", **bad}),
-        Operation("PUT", f"{prefix}/{{key}}", "Write a key", request=PutRequest, parameters=(_NODE, *_SESSION),
-                  admin=admin, responses={200: KeyAnswer, **conflict, **bad}),
-        Operation("DELETE", f"{prefix}/{{key}}", "Delete a key", parameters=(_NODE, *_SESSION), admin=admin,
-                  responses={200: KeyAnswer, 404: "No such key", **conflict, **bad}),
-    )  # fmt: skip
+    return tuple(replace(one, admin=admin and one.admin) for one in operations_of(KvRoutes, prefix=prefix))
 
 
 class KvRoutes:
@@ -89,15 +84,27 @@ class KvRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("POST", f"{self._prefix}/sessions", self.register)
-        router.add("GET", f"{self._prefix}/{{key}}", self.get)
-        router.add("PUT", f"{self._prefix}/{{key}}", self.put)
-        router.add("DELETE", f"{self._prefix}/{{key}}", self.delete)
+        router.include(self, prefix=self._prefix)
 
+    @Operation(
+        "POST",
+        "/sessions",
+        "Open a session",
+        parameters=(_NODE,),
+        admin=True,
+        responses={201: SessionAnswer, **_DOWN, **_BAD},
+    )
     async def register(self, request: Request) -> Response:
         self._may(request)
         return json_response({"session": await self._store.register(_node_of(request))}, 201)
 
+    @Operation(
+        "GET",
+        "/{key}",
+        "Read a key, linearizably",
+        parameters=(_NODE, _STALE),
+        responses={200: KeyAnswer, 404: "No such key", **_DOWN, **_BAD},
+    )
     async def get(self, request: Request) -> Response:
         if self._count is not None:
             self._count(request.scope)
@@ -105,6 +112,15 @@ class KvRoutes:
         is_stale = request.query.get("stale", "") not in ("", "0")
         return answer_of(key, await self._store.read(key, _node_of(request), is_stale=is_stale))
 
+    @Operation(
+        "PUT",
+        "/{key}",
+        "Write a key",
+        request=PutRequest,
+        parameters=(_NODE, *_SESSION),
+        admin=True,
+        responses={200: KeyAnswer, **_CONFLICT, **_BAD},
+    )
     async def put(self, request: Request) -> Response:
         self._may(request)
         key = self.key_of(request)
@@ -118,6 +134,14 @@ class KvRoutes:
             raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
         return answer_of(key, answer, wish.value)
 
+    @Operation(
+        "DELETE",
+        "/{key}",
+        "Delete a key",
+        parameters=(_NODE, *_SESSION),
+        admin=True,
+        responses={200: KeyAnswer, 404: "No such key", **_CONFLICT, **_BAD},
+    )
     async def delete(self, request: Request) -> Response:
         self._may(request)
         key = self.key_of(request)

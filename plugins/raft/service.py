@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Final
 
 import trio
 
@@ -44,13 +44,14 @@ class RaftLab:
         self.routes.add_to(self.router)
         KvRoutes(self.store, f"{API}/kv", self.routes.admit, self.routes.shares.take).add_to(self.router)
         RuleRoutes(f"{API}/rules", workshop=self.workshop).add_to(self.router)
-        FigureRoutes(ctx.is_admin).add_to(self.router)
+        self.router.include(FigureRoutes(ctx.is_admin))
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run the lab until cancelled."""
         async with trio.open_nursery() as nursery:
             self.routes.nursery = nursery
             await nursery.start(self.cluster.run)
+            self.ctx.metrics.read_at_scrape(self._metrics)
             nursery.start_soon(self.store.run_probe, self.settings.probe_interval)
             nursery.start_soon(self._keep)
             nursery.start_soon(self.visitors.run)
@@ -86,13 +87,11 @@ class RaftLab:
             raise RuntimeError("; ".join(f"{name} is broken: {detail}" for name, detail in found.items()))
 
     async def _keep(self) -> None:
-        """Once per second, heal the lab if it is idle, let it rest if it is unused, and export the metrics."""
-        exported: dict[str, int] = {}
+        """Once per second, heal the lab if it is idle, and let it rest if it is unused."""
         while True:
             await self._heal_if_idle()
             if not self.visitors.has_keys:
                 self.rest.begin_if_due()
-            self._export(exported)
             if self.cluster.time.is_stopped:
                 await self.cluster.time.wait_until_running()
             else:
@@ -114,21 +113,12 @@ class RaftLab:
             cluster.heals_at_us = None
             cluster.say(LabEvent("heal", 0, 0, "nobody touched the lab for a while: it healed"))
 
-    def _export(self, exported: dict[str, int]) -> None:
-        cluster, metrics = self.cluster, self.ctx.metrics
-        totals: dict[str, int] = {
-            "elections_total": cluster.elections,
+    def _metrics(self) -> dict[str, int]:
+        cluster = self.cluster
+        return {
+            **cluster.totals(),
             "steps_total": cluster.recorder.steps,
-            "acknowledged_total": cluster.history.acknowledged,
-            "lost_total": cluster.history.lost,
-            "violations_total": len(cluster.watch.found),
             "frames_total": cluster.feed.frames_sent,
-            "leaderless_milliseconds_total": cluster.leaderless_total_us // 1000,
-        }
-        for name, now in totals.items():
-            metrics[name].inc(max(0, now - exported.get(name, 0)))
-            exported[name] = now
-        gauges: dict[str, Any] = {
             "term": max(
                 (lab_node.core.term for lab_node in cluster.nodes.values() if lab_node.core is not None), default=0
             ),
@@ -137,5 +127,3 @@ class RaftLab:
             "viewers": cluster.feed.viewers,
             "resting": int(cluster.time.is_stopped),
         }
-        for name, value in gauges.items():
-            metrics[name].set(value)

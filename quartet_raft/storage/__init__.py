@@ -19,8 +19,7 @@ Invariants, and what stands on them:
 - The first write or fsync that fails poisons the store: it takes nothing more, and tells nobody that anything is
   durable. Retrying an fsync can lie, because the kernel may have dropped the pages (PostgreSQL's "fsyncgate", 2018).
 
-`Storage` owns one folder, and makes its calls to the system through `Files`, so that the lab and the tests can make them
-fail.
+`Storage` owns one folder. Its system calls go through `Files`, so that the lab and the tests can make them fail.
 """
 
 from quartet_raft.storage.errors import StorageDamaged, StorageError, StorageFailed, StorageInUse

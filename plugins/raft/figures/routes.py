@@ -5,17 +5,7 @@ from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import (
-    ClientLimiter,
-    HttpProblem,
-    Operation,
-    RateLimit,
-    Request,
-    Response,
-    Router,
-    Scope,
-    json_response,
-)
+from host.api import ClientLimiter, HttpProblem, Operation, RateLimit, Request, Response, Scope, json_response
 from plugins.raft.figures.logs import MOVES_MAX, ImpossibleMove, commit, partition
 from plugins.raft.figures.vote import DELAY_MS_MAX, delayed_vote
 
@@ -41,11 +31,6 @@ class MovesRequest(BaseModel):
 
 
 _ANSWERS: Final = {200: "What the figure shows", 422: "Not a possible choice", 429: "Too many runs (Retry-After)"}
-OPERATIONS: Final = (
-    Operation("POST", f"{PREFIX}/vote", "Run an election with a delayed vote", VoteRequest, _ANSWERS),
-    Operation("POST", f"{PREFIX}/commit", "Deliver the messages of one write", MovesRequest, _ANSWERS),
-    Operation("POST", f"{PREFIX}/partition", "Cut a leader off, and write to both sides", MovesRequest, _ANSWERS),
-)
 
 
 class FigureRoutes:
@@ -55,19 +40,16 @@ class FigureRoutes:
         self._is_admin = is_admin
         self._runs = ClientLimiter(RUNS_OF_A_VISITOR, "runs of figures")
 
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("POST", f"{PREFIX}/vote", self.vote)
-        router.add("POST", f"{PREFIX}/commit", self.commit)
-        router.add("POST", f"{PREFIX}/partition", self.partition)
-
+    @Operation("POST", f"{PREFIX}/vote", "Run an election with a delayed vote", VoteRequest, _ANSWERS)
     async def vote(self, request: Request) -> Response:
         self._count(request)
         return json_response(delayed_vote((await request.json(VoteRequest)).delay_ms))
 
+    @Operation("POST", f"{PREFIX}/commit", "Deliver the messages of one write", MovesRequest, _ANSWERS)
     async def commit(self, request: Request) -> Response:
         return await self._play(request, commit)
 
+    @Operation("POST", f"{PREFIX}/partition", "Cut a leader off, and write to both sides", MovesRequest, _ANSWERS)
     async def partition(self, request: Request) -> Response:
         return await self._play(request, partition)
 
