@@ -4,7 +4,7 @@ import secrets
 import shutil
 import statistics
 import time
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
@@ -70,6 +70,7 @@ class Cluster:
         self._takes: list[int] = []
         self._leader = 0
         self._generation = 0
+        self._earlier_totals: Counter[str] = Counter()
         self.picture = Picture(self)
         self.feed = Feed(self.epoch, self._frame, self.document)
         self._nursery: trio.Nursery | None = None
@@ -96,6 +97,7 @@ class Cluster:
     async def start_fresh(self) -> None:
         """Begin with new nodes that know nothing; the old ones must be gone."""
         group = Configuration(tuple(range(1, self.settings.nodes + 1)))
+        self._earlier_totals = self.totals()
         self.watch, self.history = Watch(), History()
         self._mark({"fresh": True})
         self.elections, self.failover_count = 0, 0
@@ -104,6 +106,18 @@ class Cluster:
         for number in group.voters:
             self.make_node(number)
             await self.start(number, Durable.first(group))
+
+    def totals(self) -> Counter[str]:
+        """Return the counts that `start_fresh` resets, summed over all resets, under the names of their metrics."""
+        totals = Counter(
+            elections_total=self.elections,
+            acknowledged_total=self.history.acknowledged,
+            lost_total=self.history.lost,
+            violations_total=len(self.watch.found),
+            leaderless_milliseconds_total=self.leaderless_total_us // 1000,
+        )
+        totals.update(self._earlier_totals)
+        return totals
 
     def make_node(self, number: int) -> LabNode:
         """A place for a node, with an empty disk of its own."""

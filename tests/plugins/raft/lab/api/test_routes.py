@@ -370,3 +370,13 @@ async def test_api_document_and_metrics_and_card_are_there(shared_lab: RunningHo
 async def shared_lab(tmp_path: Path) -> AsyncIterator[RunningHost]:
     async with lab(tmp_path) as host:
         yield host
+
+
+async def test_metrics_count_writes_that_a_reset_cleared_before_the_scrape(tmp_path: Path) -> None:
+    async with lab(tmp_path) as host:
+        for value in "abc":
+            await done(host, action="propose", key="letter", value=value)
+        await done(host, action="reset")
+        lines = (await host.http.get("/metrics")).text.splitlines()
+        (count,) = (line.split()[-1] for line in lines if "raft_acknowledged_total" in line.split()[0])
+        assert float(count) >= 3
