@@ -279,6 +279,17 @@ async def test_those_who_join_resume_and_are_merged_are_counted(host) -> None:
     assert (here["joined"], here["resumed"], here["resynced"]) == (1, 1, 1)
 
 
+async def test_metrics_are_current_at_each_scrape(host) -> None:
+    client = Client()
+    async with client.connected(host.url, "room"):
+        for saved in (1, 2):
+            await client.draw(stroke(saved))
+            await client.saved()
+            metrics = (await host.http.get("/metrics")).text
+            assert f"liveboard_saved_total {saved}.0" in metrics
+            assert "liveboard_clients 1.0" in metrics
+
+
 async def test_proof_holds(host) -> None:
     answer = (await host.http.post("/api/liveboard/proof", json={"seed": 7, "seeds": 5})).json()
     assert (answer["verdict"], answer["converged"]) == ("holds", 5)
