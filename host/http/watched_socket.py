@@ -39,7 +39,8 @@ class WatchedSocket:
         self.may_have_bytes = self.has_ended = self.is_watched = False
         self.on_ended: Callable[[], None] | None = None
         self._reader: trio.lowlevel.Task | None = None
-        self._deadline = math.inf
+        # The end of the reader's current wait. `on_news` may move it.
+        self.deadline = math.inf
         # While it is set, the watch calls this with the time, and wakes the reader only if it returns False.
         self.on_news: Callable[[float], bool] | None = None
 
@@ -62,7 +63,7 @@ class WatchedSocket:
             return self._wait_by_trio(deadline)
         if self._reader is not None:
             raise trio.BusyResourceError("another task receives from this connection")
-        self._deadline = deadline
+        self.deadline = deadline
         self._reader = current_task()
         return wait_task_rescheduled(self._forget_reader)  # noqa: ASYNC105  Saves each request a coroutine.
 
@@ -84,7 +85,7 @@ class WatchedSocket:
 
     def expire(self, now_s: float) -> None:
         """End the wait whose deadline has passed."""
-        if now_s >= self._deadline:
+        if now_s >= self.deadline:
             self.wake(outcome.Error(trio.TooSlowError()))
 
     def unwatch(self) -> None:
@@ -158,10 +159,11 @@ class SocketWatch:
             if not self.sockets:
                 await self._unused_clock.park()
             await trio.sleep(TICK_S)
-            for count, sock in enumerate(list(self.sockets.values()), 1):
+            now_s = trio.current_time()
+            for count, sock in enumerate([sock for sock in self.sockets.values() if sock.deadline <= now_s], 1):
                 if not count % _LOOKS_PER_TURN:
                     await trio.lowlevel.checkpoint()
-                sock.expire(trio.current_time())
+                sock.expire(now_s)
 
     async def _tell(self) -> NoReturn:
         epoll = self._epoll

@@ -9,6 +9,7 @@ import trio
 
 from host.http.client.clocks import Timer
 from host.http.client.connection import Connection
+from host.http.client.response import ResponseParser
 from host.http.client.wire import LOST, PlainWire, RaggedEof
 
 
@@ -79,12 +80,10 @@ class Reply(httpx.AsyncByteStream):
         if connection is None:
             return
         wire, parser = connection.wire, connection.parser
-        if not isinstance(wire, PlainWire) or not wire.is_watched:
-            return
-        if wire.may_have_bytes or parser.parts or parser.fault:
+        if wire is None or not wire.is_watched or wire.may_have_bytes or parser.parts or parser.fault:
             return
         try:
-            await _pass_on(connection, wire, self.timer, take)
+            await self._wait_for_relay(connection, wire, take)
         except BaseException as error:
             self._break_off(connection, error)
             raise
@@ -116,6 +115,19 @@ class Reply(httpx.AsyncByteStream):
         """`close`, by httpx's name."""
         self.close()
 
+    async def _wait_for_relay(self, connection: Connection, wire: PlainWire, take: Callable[[bytes], bool]) -> None:
+        timer = self.timer
+        seconds = timer.clocks.between_chunks_s
+        news = wire.wait_for_news(timer.deadline(seconds))
+        wire.on_news = _Relay(wire, connection.parser, timer, take).on_news
+        try:
+            await news
+        except trio.TooSlowError:
+            waiting = "waiting for more of the body"
+            raise timer.expired(httpx.ReadTimeout, "between_chunks", seconds, waiting) from None
+        except (RaggedEof, *LOST) as error:
+            connection.note_loss(error)
+
     def _break_off(self, connection: Connection, error: BaseException) -> None:
         # Otherwise another task has closed the response, and that is why reading failed.
         if self._connection is connection:
@@ -136,21 +148,28 @@ class Reply(httpx.AsyncByteStream):
             warnings.warn(f"A response from {connection.origin} was neither read nor closed", ResourceWarning, 1, self)
 
 
-async def _pass_on(connection: Connection, wire: PlainWire, timer: Timer, take: Callable[[bytes], bool]) -> None:
-    parser, seconds = connection.parser, timer.clocks.between_chunks_s
+class _Relay:
+    """Reads a body in the watch's task, and hands its parts to `take`."""
 
-    def feed(data: bytes) -> bool:
+    __slots__ = ("_parser", "_silence_s", "_take", "_total_at", "_wire")
+
+    def __init__(self, wire: PlainWire, parser: ResponseParser, timer: Timer, take: Callable[[bytes], bool]) -> None:
+        seconds = timer.clocks.between_chunks_s
+        self._wire, self._parser, self._take = wire, parser, take
+        self._silence_s, self._total_at = math.inf if seconds is None else seconds, timer.total_at
+
+    def on_news(self, now_s: float) -> bool:
+        """Read once, and return whether the reader's task may sleep on."""
+        wire, parser = self._wire, self._parser
+        data = wire.receive_now()
+        if data is None:
+            return not wire.may_have_bytes
         if not data:
             parser.feed_eof()
             return False
+        deadline = now_s + self._silence_s
+        wire.deadline = deadline if deadline < self._total_at else self._total_at
         parser.feed(data)
         if parser.complete or parser.fault:
             return False
-        return not parser.parts or take(parser.take())
-
-    try:
-        await wire.pass_on(feed, math.inf if seconds is None else seconds, timer.total_at)
-    except trio.TooSlowError:
-        raise timer.expired(httpx.ReadTimeout, "between_chunks", seconds, "waiting for more of the body") from None
-    except (RaggedEof, *LOST) as error:
-        connection.note_loss(error)
+        return (not parser.parts or self._take(parser.take())) and not wire.may_have_bytes

@@ -8,7 +8,7 @@ import httpx
 import trio
 
 from host.http.client.watched_tls_wire import WatchedTlsWire
-from host.http.client.wire import LOST, NotingStream, PlainWire, TlsWire, Wire, reason_of
+from host.http.client.wire import LOST, PlainWire, Wire, reason_of
 from host.http.watched_socket import SocketWatch
 
 SocketOption = tuple[int, int, int | bytes]
@@ -104,20 +104,16 @@ class Connector:
         try:
             context = self._tls_context()
             name = origin.sni or origin.host.decode("ascii")
-            if self._watch.is_running:
-                wire = WatchedTlsWire(stream, self._watch, context, name)
-                close = wire.close
-                await wire.shake_hands()
-                return wire
-            tls = trio.SSLStream(NotingStream(stream), context, server_hostname=name)
-            await tls.do_handshake()
+            wire = WatchedTlsWire(stream, self._watch, context, name)
+            close = wire.close
+            await wire.shake_hands()
         except (*LOST, ValueError) as error:
             close()
             raise httpx.ConnectError(f"TLS handshake with {origin} failed: {reason_of(error)}") from error
         except BaseException:
             close()
             raise
-        return TlsWire(tls)
+        return wire
 
     def _tls_context(self) -> ssl.SSLContext:
         # Made when first needed: loading the roots takes tens of milliseconds, and most clients here stay on loopback.

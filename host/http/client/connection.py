@@ -7,7 +7,6 @@ only when the reader of the body asks, so that a slow reader slows the server do
 An exchange that is cancelled or fails leaves the connection in an unknown place: its owner must `abandon` it.
 """
 
-import contextlib
 import math
 from collections.abc import AsyncIterator
 from typing import Any
@@ -24,8 +23,6 @@ from host.http.client.wire import LOST, RaggedEof, Wire, reason_of
 
 # A body up to this size goes out in one piece with the headers; copying it costs less than a second system call.
 _JOINED_BYTES_MAX = 256 * 1024
-# So much of a request fits into the socket's buffer, whether the server reads or not.
-_BUFFERED_BYTES_MAX = 65536
 # Reads in a row that found data waiting before other tasks get their turn.
 _READS_PER_TURN = 16
 # A server's idle limit counts from its last byte, ours from its arrival: be gone this much earlier.
@@ -136,11 +133,7 @@ class Connection:
             if not more and self._sent_bytes == len(first):
                 self._is_sent = True
             else:
-                left = memoryview(first)[self._sent_bytes :]
-                if more or not wire.is_tls or len(left) > _BUFFERED_BYTES_MAX:
-                    await self._upload(left, rest, request, timer)
-                else:
-                    await self._send_head(left, timer)
+                await self._upload(memoryview(first)[self._sent_bytes :], rest, request, timer)
         await self._receive_head(timer)
 
     def died_idle(self, request: EncodedRequest) -> bool:
@@ -209,7 +202,7 @@ class Connection:
         return self._wire is None or self._wire.is_readable()
 
     async def has_surplus(self) -> bool:
-        """Whether bytes lie in the wire before a request has been sent. A checkpoint on TLS only."""
+        """Whether bytes lie in the wire before a request has been sent."""
         return self._wire is not None and await self._wire.has_surplus()
 
     def get_extra_info(self, name: str) -> Any:
@@ -251,12 +244,6 @@ class Connection:
         parser = self.parser
         if not (self._is_sent or self._write_error or parser.head_complete or parser.fault):
             raise timer.expired(httpx.WriteTimeout, "total", None, "sending the request")
-
-    async def _send_head(self, data: memoryview, timer: Timer) -> None:
-        """Send data over TLS that fits in the socket buffer, without watching for a response."""
-        with contextlib.suppress(_SendFailed):
-            await self._send(data, timer)
-            self._is_sent = True
 
     async def _listen(self, upload: trio.CancelScope) -> None:
         parser = self.parser

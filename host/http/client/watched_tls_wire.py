@@ -1,4 +1,4 @@
-"""TLS over a watched socket, for transports whose watch runs.
+"""The client's TLS. It also works while no watch runs.
 
 OpenSSL works in memory, so a read takes one system call and no task, as without TLS. `trio.SSLStream` can only be read
 by a task that waits for it, and each of its calls passes several locks and checkpoints.
@@ -55,7 +55,7 @@ class WatchedTlsWire(PlainWire):
         self.may_have_bytes = True
 
     def send_now(self, data: bytes | memoryview) -> int:
-        """See `Wire.send_now`. After 0, the next call must offer the same bytes, which may be encrypted already."""
+        """Encrypt and send. After 0, the next call must offer the same bytes, which may be encrypted already."""
         if not self._encrypted_bytes:
             self._encrypted_bytes = self._tls.write(memoryview(data)[:_WRITE_BYTES])
         if not self._flush():
@@ -64,7 +64,7 @@ class WatchedTlsWire(PlainWire):
         return sent
 
     def receive_now(self) -> bytes | None:
-        """See `Wire.receive_now`. Also raises `RaggedEof`."""
+        """The decrypted bytes that have arrived: None if there are none, b"" at the end. Raises `LOST`, `RaggedEof`."""
         encrypted = None
         if not (self._has_close_notify or self._fault):
             if encrypted := super().receive_now():

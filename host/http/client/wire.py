@@ -1,14 +1,12 @@
-"""A connection's byte transport: a plain socket, or Trio's TLS over a socket.
+"""A connection's byte stream over a plain socket. `WatchedTlsWire` adds TLS.
 
-A bare socket is a `WatchedSocket` rather than a `trio.SocketStream`, whose every call is a checkpoint, even when the
-data is there. Closing is synchronous for both kinds, so that a cancelled exchange can always let go of its socket.
+The socket is a `WatchedSocket`, because each call of a `trio.SocketStream` is a checkpoint even when the data is there.
+Closing is synchronous, so that a cancelled exchange can always release its socket.
 """
 
 import math
 import select
 import socket
-import ssl
-from collections.abc import Callable
 from typing import Any, ClassVar, Protocol, cast
 
 import outcome
@@ -18,10 +16,8 @@ from host.http.watched_socket import SocketWatch, WatchedSocket
 
 # One read; also what a response may hold in memory before its reader takes it.
 READ_BYTES = 65536
-# One TLS write: encrypting happens before sending, so a large body goes piece by piece.
-_TLS_WRITE_BYTES = 65536
 
-# What a lost connection looks like, from either kind of wire.
+# What a lost connection looks like, with or without TLS.
 LOST = (OSError, trio.BrokenResourceError, trio.ClosedResourceError)
 
 
@@ -37,44 +33,8 @@ class RaggedEof(Exception):
     """TLS ended without close_notify: somebody may have cut the stream (RFC 9112 section 9.8)."""
 
 
-class Wire(Protocol):
-    """A connected byte stream. One task may send while another receives."""
-
-    is_tls: ClassVar[bool]
-
-    def send_now(self, data: bytes | memoryview) -> int:
-        """Hand over what goes without waiting; the number of bytes taken, 0 for none. Raises `LOST`."""
-
-    async def send_some(self, data: bytes | memoryview) -> int:
-        """Wait until some bytes are taken; how many. Raises `LOST`. Cancelled: unknown how many, close the wire."""
-
-    @property
-    def may_have_bytes(self) -> bool:
-        """Whether `receive_now` is worth its call."""
-
-    def receive_now(self) -> bytes | None:
-        """Bytes that are there already; None when there are none; b"" at the end. Raises `LOST`."""
-
-    async def receive(self, deadline: float = math.inf) -> bytes:
-        """Wait for bytes; b"" at the end. Raises `LOST`, `RaggedEof`, and `trio.TooSlowError` when the deadline came
-        first. A cancellation loses nothing.
-        """
-
-    def is_readable(self) -> bool:
-        """Whether something has come, or the end: an idle connection on which it has is of no more use."""
-
-    async def has_surplus(self) -> bool:
-        """Whether decrypted bytes, or the end, wait inside the wire where `is_readable` cannot see them."""
-
-    def close(self) -> None:
-        """Close immediately; tasks waiting on the wire get one of `LOST`. Idempotent."""
-
-    def extra_info(self, name: str) -> Any:
-        """httpx's `network_stream.get_extra_info`: client_addr, server_addr, socket, ssl_object; else None."""
-
-
 class PlainWire(WatchedSocket):
-    """TCP or a unix socket. One task may receive at a time."""
+    """TCP or a unix socket. One task may send while another receives."""
 
     is_tls: ClassVar[bool] = False
 
@@ -88,18 +48,24 @@ class PlainWire(WatchedSocket):
         watch.add(self)
 
     def send_now(self, data: bytes | memoryview) -> int:
+        """Send what the kernel takes without waiting, and return the number of bytes. Raises `LOST`."""
         try:
             return self.sock.send(data)
         except BlockingIOError:
             return 0
 
     async def send_some(self, data: bytes | memoryview) -> int:
+        """Wait until some bytes are sent, and return their number. Raises `LOST`. If cancelled, close the wire."""
         while True:
             await trio.lowlevel.wait_writable(self.sock)
             if sent := self.send_now(data):
                 return sent
 
     async def receive(self, deadline: float = math.inf) -> bytes:
+        """Wait for bytes, and return b"" at the end. A cancellation loses nothing.
+
+        Raises `LOST`, `RaggedEof`, and `trio.TooSlowError` at the deadline.
+        """
         while True:
             if not self.may_have_bytes:
                 await self.wait_for_news(deadline)
@@ -107,32 +73,16 @@ class PlainWire(WatchedSocket):
             if data is not None:
                 return data
 
-    async def pass_on(self, take: Callable[[bytes], bool], silence_s: float, total_at: float) -> None:
-        """Wait while the watch calls `take` with the bytes that arrive, b"" at the end. The wire must be watched.
-
-        Returns when `take` returns False, or when the next bytes need `receive`. Raises like `receive`, after a silence
-        of `silence_s` or at `total_at`, and raises what `take` raises. A cancellation loses nothing.
-        """
-
-        def on_news(now_s: float) -> bool:
-            data = self.receive_now()
-            if data is None:
-                return not self.may_have_bytes
-            deadline = now_s + silence_s
-            self._deadline = deadline if deadline < total_at else total_at
-            return take(data) and not self.may_have_bytes
-
-        news = self.wait_for_news(min(trio.current_time() + silence_s, total_at))
-        self.on_news = on_news
-        await news
-
     def is_readable(self) -> bool:
+        """Whether bytes or the end have arrived. An idle connection is then unusable."""
         return bool(self._poll.poll(0))
 
     async def has_surplus(self) -> bool:
+        """Whether bytes or the end wait inside TLS, where `is_readable` cannot see them."""
         return False
 
     def close(self) -> None:
+        """Close immediately. Waiting tasks get one of `LOST`. A second call does nothing."""
         if self.sock.fileno() >= 0:
             self._watch.discard(self)
             self.wake(outcome.Error(trio.ClosedResourceError("this connection was closed")))
@@ -140,102 +90,11 @@ class PlainWire(WatchedSocket):
             self.sock.close()
 
     def extra_info(self, name: str) -> Any:
+        """httpx's `network_stream.get_extra_info`: client_addr, server_addr, socket or ssl_object, else None."""
         return None if name == "ssl_object" else _socket_info(self.sock, name)
 
 
-class TlsWire:
-    """TLS by `trio.SSLStream`; the handshake is done."""
-
-    __slots__ = ("_poll", "_stream", "_transport")
-    is_tls: ClassVar[bool] = True
-
-    def __init__(self, stream: "trio.SSLStream[NotingStream]") -> None:
-        self._stream = stream
-        self._transport = stream.transport_stream
-        self._poll = _poll_for_input(self._transport.socket)
-
-    def send_now(self, data: bytes | memoryview) -> int:
-        return 0
-
-    async def send_some(self, data: bytes | memoryview) -> int:
-        piece = data[:_TLS_WRITE_BYTES]
-        await self._stream.send_all(piece)
-        return len(piece)
-
-    @property
-    def may_have_bytes(self) -> bool:
-        return False
-
-    def receive_now(self) -> bytes | None:
-        return None
-
-    async def receive(self, deadline: float = math.inf) -> bytes:
-        try:
-            with trio.fail_at(deadline):
-                data = await self._stream.receive_some(READ_BYTES)
-        except trio.BrokenResourceError as error:
-            if isinstance(error.__cause__, ssl.SSLEOFError):
-                raise RaggedEof from error
-            raise
-        # A context with OP_IGNORE_UNEXPECTED_EOF makes a cut stream look like a closed one; but after a close_notify
-        # the TLS layer has no reason to read on to the end of the socket.
-        if not data and self._transport.has_ended:
-            raise RaggedEof
-        return bytes(data)
-
-    def is_readable(self) -> bool:
-        return bool(self._poll.poll(0))
-
-    async def has_surplus(self) -> bool:
-        """Check for buffered bytes without reading the socket. Any found are lost, so close the wire."""
-        self._transport.is_shut = True
-        try:
-            await self._stream.receive_some(1)
-        except _WouldWait:
-            return False
-        except LOST:
-            return True
-        finally:
-            self._transport.is_shut = False
-        return True
-
-    def close(self) -> None:
-        self._transport.socket.close()
-
-    def extra_info(self, name: str) -> Any:
-        # Trio's stream has the methods of the `ssl.SSLObject` inside it.
-        return self._stream if name == "ssl_object" else _socket_info(self._transport.socket, name)
-
-
-class _WouldWait(Exception):
-    """TLS asked for more bytes from a socket that is held shut."""
-
-
-class NotingStream(trio.abc.Stream):
-    """The stream under TLS. Notes the end of the socket, and can be held shut to see what TLS has inside."""
-
-    def __init__(self, stream: trio.SocketStream) -> None:
-        self._stream = stream
-        self.socket = stream.socket
-        self.has_ended = False
-        self.is_shut = False
-
-    async def send_all(self, data: bytes | bytearray | memoryview) -> None:
-        await self._stream.send_all(data)
-
-    async def wait_send_all_might_not_block(self) -> None:
-        await self._stream.wait_send_all_might_not_block()
-
-    async def receive_some(self, max_bytes: int | None = None) -> bytes:
-        if self.is_shut:
-            raise _WouldWait
-        data = await self._stream.receive_some(READ_BYTES)
-        if not data:
-            self.has_ended = True
-        return bytes(data)
-
-    async def aclose(self) -> None:
-        self.socket.close()
+Wire = PlainWire
 
 
 class _Poll(Protocol):
@@ -272,3 +131,12 @@ def _socket_info(sock: "socket.socket | trio.socket.SocketType", name: str) -> A
     if name == "server_addr":
         return sock.getpeername()
     return None
+
+
+def __getattr__(name: str) -> Any:
+    """Find the classes that release 0.1.1 had in this module."""
+    if name not in ("TlsWire", "NotingStream"):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    from host.http.client import released_wire
+
+    return getattr(released_wire, name)

@@ -85,8 +85,8 @@ class ChatReader:
         if data.startswith(b"[DONE]"):
             return self.finish()
         framed = frame(data)
-        if self.text_known(framed) is not None:
-            return [framed]
+        if (frames := self.quick(framed)) is not None:
+            return frames
         chunk = parse_object(data)
         is_changed, is_kept = self.regulate(chunk)
         if not is_kept:
@@ -103,6 +103,14 @@ class ChatReader:
         if text is not None:
             self.output_bytes += len(text)
         return text
+
+    def quick(self, framed: bytes) -> list[bytes] | None:
+        """Like `text_known`, but return the frames for the client."""
+        text = self._shape.text_of(framed)
+        if text is None:
+            return None
+        self.output_bytes += len(text)
+        return [framed]
 
     def regulate(self, chunk: dict[str, Any]) -> tuple[bool, bool]:
         """Mend a chunk in place. Whether it changed, and whether anything of it is left for a client.

@@ -1,7 +1,7 @@
 """A provider's response: a complete answer, or a stream whose first token has arrived."""
 
 import time
-from collections.abc import AsyncGenerator, AsyncIterator
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
@@ -63,6 +63,10 @@ class UpstreamResponse:
     left_out: tuple[str, ...] = ()
     _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
     _parts: AsyncIterator[bytes] | None = None
+    _quick: Callable[[bytes], list[bytes] | None] | None = None
+    """Recognises a read that is one event of a known shape. It is None while the decoder holds part of an event."""
+    _frames_now: FramesNow | None = None
+    _held: list[bytes] = field(default_factory=list)
 
     def passed_on(self) -> tuple[tuple[bytes, bytes], ...]:
         """Headers of the upstream that clients may see, and the names of hints that it was not given."""
@@ -85,7 +89,9 @@ class UpstreamResponse:
         try:
             while not self.reader.is_done:
                 if frames_now is not None and self._parts is self.reply:
-                    held = await self._pass_on(frames_now)
+                    self._frames_now = frames_now
+                    await self.reply.pass_on(self._pass_on)
+                    held, self._held = self._held, []
                     if held or self.reader.is_done:
                         return held
                 frames = await self._read_on()
@@ -140,44 +146,39 @@ class UpstreamResponse:
             async for _ in self._parts:
                 pass
 
-    async def _pass_on(self, frames_now: FramesNow) -> list[bytes]:
-        """Hand frames on as they arrive, without waking this task. Return those that need it, if any."""
-        reader, decoder = self.reader, self._decoder
-        assert reader is not None
-        assert decoder is not None
-        held: list[bytes] = []
-
-        def take(data: bytes) -> bool:
-            nonlocal held
-            frames = self._known(data)
-            if frames is None:
-                frames = self._frames_of(decoder.feed(data))
-                if reader.is_done:
-                    held = frames
-                    return False
-                if not frames:
-                    return True
-            held = frames_now(frames)
-            return not held
-
-        await self.reply.pass_on(take)
-        return held
+    def _pass_on(self, data: bytes) -> bool:
+        """Hand the frames of one read on. If some need the call's own task, keep them in `_held` and return False."""
+        assert self._frames_now is not None
+        frames = self._quick and self._quick(data)
+        if frames is None:
+            assert self.reader is not None
+            frames = self._decode(data)
+            if self.reader.is_done:
+                self._held = frames
+                return False
+            if not frames:
+                return True
+        if held := self._frames_now(frames):
+            self._held = held
+        return not held
 
     async def _read_on(self) -> list[bytes] | None:
-        """Frames out of one read, None at the end of the stream."""
+        """The frames of one read, or None at the end of the stream."""
         assert self._decoder is not None
         assert self._parts is not None
-        assert self.reader is not None
         try:
             data = await self._parts.__anext__()
         except StopAsyncIteration:
             events = self._decoder.end()
-            if not events:
-                return None
-        else:
-            if (known := self._known(data)) is not None:
-                return known
-            events = self._decoder.feed(data)
+            return self._frames_of(events) if events else None
+        return (self._quick and self._quick(data)) or self._decode(data)
+
+    def _decode(self, data: bytes) -> list[bytes]:
+        reader, decoder = self.reader, self._decoder
+        assert decoder is not None
+        events = decoder.feed(data)
+        if isinstance(decoder, EventDecoder) and isinstance(reader, ChatReader | TranslatedReader):
+            self._quick = reader.quick if decoder.is_between_events else None
         return self._frames_of(events)
 
     def _frames_of(self, events: list[Event]) -> list[bytes]:
@@ -190,15 +191,6 @@ class UpstreamResponse:
             clean = self.target.provider.without_secrets
             frames = [clean(frame.decode()).encode() for frame in frames]
         return frames
-
-    def _known(self, data: bytes) -> list[bytes] | None:
-        """The frames of a read that brought one event and nothing else, of a kind that needs no look inside."""
-        reader, decoder = self.reader, self._decoder
-        if not isinstance(decoder, EventDecoder) or not decoder.is_between_events:
-            return None
-        if isinstance(reader, ChatReader):
-            return None if reader.text_known(data) is None else [data]
-        return reader.quick(data) if isinstance(reader, TranslatedReader) else None
 
 
 def passed_on_of(reply: Reply) -> tuple[tuple[bytes, bytes], ...]:

@@ -9,17 +9,11 @@ import trio.testing
 import trustme
 
 from host.http.client.transport import PoolLimits, TrioTransport, open_client
-from host.http.watched_socket import SocketWatch
+from host.http.client.wire import NotingStream, TlsWire
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
 
 AUTHORITY = trustme.CA()
 OTHER_AUTHORITY = trustme.CA()
-
-
-@pytest.fixture(autouse=True, params=["trio's stream", "watched wire"])
-def wire(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Run each test on both wires. The watched one also works without a watch."""
-    monkeypatch.setattr(SocketWatch, "is_running", request.param == "watched wire")
 
 
 def server_context(*names: str, authority: trustme.CA = AUTHORITY) -> ssl.SSLContext:
@@ -261,3 +255,14 @@ async def test_requests_cancelled_within_tls_leave_nothing_behind() -> None:
             left = transport.statistics()
             assert (left.open, left.waiting) == (0, 0)
     assert open_sockets() <= before
+
+
+async def test_the_released_wire_still_sends_and_receives() -> None:
+    async with serving(answering(OK), server_context()) as peer:
+        plain = NotingStream(await trio.open_tcp_stream("127.0.0.1", peer.port))
+        stream = trio.SSLStream(plain, trusting(), server_hostname="localhost")
+        await stream.do_handshake()
+        wire = TlsWire(stream)
+        await wire.send_some(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+        assert await wire.receive() == OK
+        wire.close()
