@@ -39,11 +39,11 @@ class RaftLab:
         self.player = Player(self.cluster, self.operator)
         archive = Archive(ctx.data_dir / "recordings", settings.recordings_kept)
         self.routes = LabRoutes(ctx, self.cluster, self.operator, self.store, self.player, archive)
-        self.visitors, self.workshop = self.routes.visitors, self.routes.workshop
+        self.visitors = self.routes.visitors
         self.router = Router()
         self.routes.add_to(self.router)
         KvRoutes(self.store, f"{API}/kv", self.routes.admit, self.routes.shares.take).add_to(self.router)
-        RuleRoutes(f"{API}/rules", workshop=self.workshop).add_to(self.router)
+        RuleRoutes(f"{API}/rules", service=self.routes.recording_service).add_to(self.router)
         self.router.include(FigureRoutes(ctx.is_admin))
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -55,7 +55,7 @@ class RaftLab:
             nursery.start_soon(self.store.run_probe, self.settings.probe_interval)
             nursery.start_soon(self._keep)
             nursery.start_soon(self.visitors.run)
-            nursery.start_soon(self.workshop.run)
+            nursery.start_soon(self.routes.recording_service.run)
             task_status.started()
 
     async def serve_api(self, scope: Scope, receive: Receive, send: Send) -> None:

@@ -36,7 +36,7 @@ _JSON: Final = (b"content-type", b"application/json")
 Result = TypeVar("Result")
 
 
-class Workshop:
+class RecordingService:
     """Visitors share one worker and administrators another, so neither waits for the other."""
 
     def __init__(self, archive: Archive, visitors_folder: Path, shares: Shares, disk: trio.CapacityLimiter) -> None:

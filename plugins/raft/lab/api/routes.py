@@ -22,7 +22,7 @@ from host.api import (
 from plugins.raft.lab import actions
 from plugins.raft.lab.api import jobs
 from plugins.raft.lab.api.recording_service import REPLAYS_OF_A_CLIENT as REPLAYS_OF_A_CLIENT
-from plugins.raft.lab.api.recording_service import Workshop
+from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.lab.branch.request import BranchRequest
 from plugins.raft.lab.live.clients import LabStore
 from plugins.raft.lab.live.cluster import Cluster
@@ -107,7 +107,10 @@ _STEPS_PARAMETERS: Final = (
 
 
 class LabRoutes:
-    """The handlers. Their owner runs `visitors.run` and `workshop.run`. A `bucket` limits all callers together."""
+    """The lab's handlers. Their owner runs `visitors.run` and `recording_service.run`.
+
+    A `bucket` limits all callers together.
+    """
 
     def __init__(
         self,
@@ -127,7 +130,9 @@ class LabRoutes:
         self.shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst), bucket)
         self.visitors = Visitors(ctx, operator, store, self.shares)
         self.computing = trio.CapacityLimiter(1)
-        self.workshop = Workshop(archive, ctx.data_dir / "recordings" / "visitors", self.shares, self.computing)
+        self.recording_service = RecordingService(
+            archive, ctx.data_dir / "recordings" / "visitors", self.shares, self.computing
+        )
         self.nursery: trio.Nursery | None = None
 
     def add_to(self, router: Router) -> None:
@@ -214,11 +219,11 @@ class LabRoutes:
         wish = await request.json(RecordRequest)
         steps_max = None if self.shares.is_admin(request.scope) else VISITORS_STEPS_MAX
         recording = self._cluster.recorder.export(self._cluster.now_us(), wish.seconds, steps_max)
-        return await self.workshop.keep(request.scope, jobs.make, recording)
+        return await self.recording_service.keep(request.scope, jobs.make, recording)
 
     @Operation("GET", f"{API}/recordings", "The recordings, the newest first", responses={200: "Recordings"})
     async def recordings(self, request: Request) -> Response:
-        return json_response(await self.workshop.latest(request.scope))
+        return json_response(await self.recording_service.latest(request.scope))
 
     @Operation(
         "GET",
@@ -280,7 +285,7 @@ class LabRoutes:
         if wish.lesson:
             if wish.lesson not in LESSONS:
                 raise HttpProblem(422, f"there is no lesson {wish.lesson[:40]!r}; there are {', '.join(LESSONS)}")
-            return await self.workshop.keep(request.scope, jobs.make, jobs.lesson, wish.lesson, is_lesson=True)
+            return await self.recording_service.keep(request.scope, jobs.make, jobs.lesson, wish.lesson, is_lesson=True)
         try:
             plan = decode_link(wish.link)
         except LinkError as error:
@@ -289,7 +294,7 @@ class LabRoutes:
             raise HttpProblem(422, "the page cannot show a wide run: use `quartet raft sim --link`")
         if plan.duration_ms + plan.settle_ms > RUN_MS_MAX:
             raise HttpProblem(422, f"the page shows runs of up to {RUN_MS_MAX:,} ms")
-        return await self.workshop.keep(request.scope, jobs.make, recording_of, plan)
+        return await self.recording_service.keep(request.scope, jobs.make, recording_of, plan)
 
     @Operation(
         "GET",
@@ -298,7 +303,7 @@ class LabRoutes:
         responses={200: "application/octet-stream", 404: _NO_RECORDING},
     )
     async def file(self, request: Request) -> Response:
-        data = await self.workshop.file(request)
+        data = await self.recording_service.file(request)
         disposition = f'attachment; filename="raft-{request.params["id"]}.raft"'.encode()
         headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", disposition)]
         return Response(200, data, headers)
@@ -318,8 +323,8 @@ class LabRoutes:
     async def branch(self, request: Request) -> Response:
         self.shares.take(request.scope, BRANCH_COST)
         wish = await request.json(BranchRequest, 16 * 1024)
-        file = await self.workshop.file(request)
-        return await self.workshop.keep(request.scope, jobs.branch, file, request.params["id"], wish)
+        file = await self.recording_service.file(request)
+        return await self.recording_service.keep(request.scope, jobs.branch, file, request.params["id"], wish)
 
     @Operation(
         "POST",
@@ -336,13 +341,15 @@ class LabRoutes:
     )
     async def replay_file(self, request: Request) -> Response:
         self.shares.take(request.scope)
-        file = await self.workshop.upload(request)
+        file = await self.recording_service.upload(request)
         if request.query.get("keep", "") not in ("", "0"):
-            return await self.workshop.keep(request.scope, jobs.make, parsed, file)
-        return await self.workshop.show(request.scope, jobs.replay, file, None)
+            return await self.recording_service.keep(request.scope, jobs.make, parsed, file)
+        return await self.recording_service.show(request.scope, jobs.replay, file, None)
 
     async def _show(self, request: Request, view: Callable[..., Any], *arguments: Any) -> Response:
-        return await self.workshop.show(request.scope, view, await self.workshop.file(request), *arguments)
+        return await self.recording_service.show(
+            request.scope, view, await self.recording_service.file(request), *arguments
+        )
 
     async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The page's initial content, shown before its script runs."""

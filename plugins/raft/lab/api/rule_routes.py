@@ -1,6 +1,7 @@
-"""The rules of Raft over HTTP, and the search for what breaks without one: in the simulation, never in the lab.
+"""Lists Raft's rules, and searches for a run that violates an invariant when the nodes lack one rule.
 
-A search is asked for in bouts, each bounded in time: whoever asks sees how it goes on, and may stop.
+The search runs in the simulation, never in the lab. Each request runs one short round of it (`bout`), so the caller
+sees the progress and can stop.
 """
 
 import time
@@ -11,13 +12,13 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
-from plugins.raft.lab.api.recording_service import Workshop
+from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.sim.link import SEED_MAX, encode_link
 from plugins.raft.sim.rules import RULES, Rule, rule_named
 from plugins.raft.sim.soak import soak
 
 BOUT_S: Final = 1.0
-"""A bout begins no further run after so long; one takes a few hundred milliseconds at most."""
+"""A round starts no further run after this time. One run takes a few hundred milliseconds at most."""
 RUNS_MAX: Final = 100
 
 
@@ -49,9 +50,9 @@ def operations(prefix: str) -> tuple[Operation, ...]:
 
 
 class RuleRoutes:
-    """The handlers. `take` is called before each bout, and raises HttpProblem 429 when there were too many.
+    """The handlers. `take` is called before each round, and raises HttpProblem 429 when there were too many.
 
-    A bout computes in the `workshop`, within the caller's share. Without one, it computes in a thread of `limiter`.
+    A round computes in the `service`, within the caller's share. Without one, it computes in a thread of `limiter`.
     """
 
     def __init__(
@@ -59,12 +60,12 @@ class RuleRoutes:
         prefix: str,
         take: Callable[[], None] | None = None,
         limiter: trio.CapacityLimiter | None = None,
-        workshop: Workshop | None = None,
+        service: RecordingService | None = None,
     ) -> None:
         self._prefix = prefix
         self._take = take
         self._limiter = limiter
-        self._workshop = workshop
+        self._service = service
 
     def add_to(self, router: Router) -> None:
         """Add the rules' routes to a router."""
@@ -93,16 +94,16 @@ class RuleRoutes:
             raise HttpProblem(404, str(error)) from None
         if self._take is not None:
             self._take()
-        if self._workshop is not None:
-            self._workshop.shares.take(request.scope)
+        if self._service is not None:
+            self._service.shares.take(request.scope)
         wish = await request.json(SearchRequest)
-        if self._workshop is None:
+        if self._service is None:
             return json_response(await trio.to_thread.run_sync(bout, rule, wish.first, limiter=self._limiter))
-        return json_response(await self._workshop.compute(request.scope, bout, rule, wish.first))
+        return json_response(await self._service.compute(request.scope, bout, rule, wish.first))
 
 
 def bout(rule: Rule, first: int) -> dict[str, Any]:
-    """Try seeds from `first` on until one breaks a promise, or the bout's time or runs are over. Computes, and blocks.
+    """Try seeds from `first` on until one violates an invariant, or the round reaches its limits. This call blocks.
 
     The specification is left out: it objects to what a node does, not to what comes of it.
     """

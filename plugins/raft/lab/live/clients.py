@@ -25,7 +25,7 @@ Result = TypeVar("Result")
 
 
 class LabStore:
-    """The store of the lab, as `kv_routes` wants it."""
+    """A client of the lab's key-value store, with the interface that `kv_routes` needs."""
 
     def __init__(self, cluster: Cluster, timeout_s: float) -> None:
         self._cluster = cluster

@@ -40,7 +40,7 @@ FAILOVERS_KEPT: Final = 1000
 
 
 class Cluster:
-    """Five nodes and what lies between them. `run` first, then everything else, on one loop."""
+    """The lab's nodes and their network. Start `run` before any other call, and use it from one Trio loop."""
 
     def __init__(self, settings: Settings, folder: Path, threads: trio.CapacityLimiter) -> None:
         self.settings = settings

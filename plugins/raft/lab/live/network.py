@@ -18,7 +18,7 @@ IN_FLIGHT_MAX: Final = 20_000
 class Network(Links):
     """Delivers messages by `deliver`, after the time that their link takes, while `run` runs.
 
-    `sent` is told of every message and how long it will take (`LOST`: for ever); of a doubled one twice.
+    `sent` is called with each message and its delay or `LOST`, and again for a duplicate.
     """
 
     def __init__(self, usual: Link, seed: int) -> None:

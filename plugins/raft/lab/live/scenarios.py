@@ -26,7 +26,7 @@ STEP_TIMEOUT_S: Final = 1.5
 
 @dataclass(frozen=True, slots=True)
 class Topology:
-    """One of them. `question` and `answers` are for who wants to guess first."""
+    """A scenario. `question` and `answers` let a visitor guess its outcome first."""
 
     name: str
     title: str
@@ -96,11 +96,11 @@ HOWARD_LINKS: Final = ((1, 2), (2, 3), (1, 3), (2, 4), (3, 5))
 
 
 class _Missed(Exception):
-    """A step did not come about."""
+    """The cluster did not reach the state that a step of the scenario waits for."""
 
 
 class Player:
-    """Plays one topology at a time."""
+    """Plays one scenario at a time."""
 
     def __init__(self, cluster: Cluster, operator: Operator) -> None:
         self._cluster = cluster

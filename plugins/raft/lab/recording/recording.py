@@ -1,12 +1,12 @@
-"""Every input of the live cluster, in a ring of some 30 seconds, and as a file.
+"""Keeps the last 30 seconds of the live cluster's inputs in a ring buffer, and defines the file format.
 
-A step is what one node was fed, at which reading of its own clock, or that a node started from its disk, or stopped. A
-chain of SHA-256 runs over all steps and what they brought about:
+A step is one input of a node with the reading of its clock, or the start or stop of a node. A SHA-256 hash chain covers
+all steps and their effects:
 
     hash(n) = SHA-256(hash(n - 1), step n, effects of step n)
 
-The ring is a row of segments; each begins with a copy of all nodes and of the hash. A recording is the last few of
-them: whoever feeds their steps to the nodes at their beginning must come to the hash at their end (`replay`).
+The buffer consists of segments. Each begins with a copy of all nodes and of the hash. A recording joins the last few
+segments. A replay feeds its steps to the copied nodes, and must arrive at the recorded hash.
 """
 
 import hashlib
@@ -53,7 +53,7 @@ class Step(NamedTuple):
 
 
 class RecordedNode(NamedTuple):
-    """A node at the beginning of a segment; `core` is None when it never ran. `is_up`: it is fed."""
+    """A node at the beginning of a segment; `core` is None when it never ran. `is_up` says whether it runs."""
 
     core: Node | None
     machine: Sessions | None
@@ -73,7 +73,7 @@ class Segment:
 
 @dataclass(slots=True)
 class Recording:
-    """A stretch of the cluster's life. `hash` is that after the last step."""
+    """An initial state and the steps that followed. `hash` is the hash after the last step."""
 
     segment: Segment
     hash: bytes
@@ -129,7 +129,7 @@ def encode_boot(durable: Durable, seed: int, settings: tuple[Any, ...]) -> bytes
 
 
 class Recorder:
-    """The ring. All methods are for the lab's loop."""
+    """The ring buffer of segments. Call its methods only from the lab's loop."""
 
     def __init__(self, seconds: float) -> None:
         self.hash = bytes(32)

@@ -33,7 +33,7 @@ class Played(NamedTuple):
 
 
 class Replay:
-    """Nodes that go through a recording again. Not for concurrent use; knows no clock and no loop."""
+    """Feeds a recording's steps to copies of its nodes. It uses no clock, and is not for concurrent use."""
 
     def __init__(self, recording: Recording) -> None:
         """Raises NotFrozen if the recording needs a node that this version does not have."""

@@ -1,4 +1,4 @@
-"""A replay as a page sees it: the same documents as of the live lab, for any step."""
+"""Builds the page's documents for any step of a replay. They have the same form as those of the live lab."""
 
 import json
 from collections.abc import Callable, Mapping

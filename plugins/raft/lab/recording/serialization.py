@@ -72,7 +72,7 @@ _ATOMS: Final = frozenset({int, bool, bytes, str, type(None), Role})
 
 
 class NotFrozen(ValueError):
-    """Bytes that hold no value of these types, in words."""
+    """The bytes are not a valid serialized value. The message gives the reason."""
 
 
 def slots_of(kind: type[Any]) -> tuple[str, ...]:

@@ -31,7 +31,7 @@ STEPS_MAX = 20_000
 
 
 class StepWriter:
-    """Takes down steps in their order."""
+    """Builds a recording from steps that are added in order."""
 
     def __init__(self, numbers: Sequence[int], settings: Settings, rule: str, node_version: int = NODE_VERSION) -> None:
         cluster: dict[str, Any] = {"leader": 0, "led": False, "term": 0, "commit": 0, "viewers": 0}

@@ -1,7 +1,7 @@
 """Broadcasts frames to all pages. Encodes each once, keeps recent ones for resuming, and limits the rate.
 
-Every viewer has a cursor into one ring of frames. One who is late by more than the ring gets the whole state instead:
-nobody has a queue of his own, and a slow viewer costs nothing but his own time.
+Every viewer has a cursor into one ring buffer of frames, and no queue of its own. A viewer that falls behind by more
+than the buffer gets the whole state instead.
 """
 
 import json

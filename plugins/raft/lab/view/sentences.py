@@ -11,7 +11,7 @@ from quartet_raft.core.node import Node
 
 
 class Before(NamedTuple):
-    """Where a node stood before a step."""
+    """A node's role and commit index before a step."""
 
     role: Role = Role.FOLLOWER
     commit: int = 0

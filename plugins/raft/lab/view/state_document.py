@@ -28,7 +28,7 @@ ROLES: Final = ("follower", "precandidate", "candidate", "leader")
 
 @dataclass(slots=True)
 class Look:
-    """A node as the picture needs it. `deadline_ms` is on the lab's clock, None when no timer runs."""
+    """What the state document shows of a node. `deadline_ms` is on the lab's clock, None when no timer runs."""
 
     state: str
     core: Node | None
@@ -82,7 +82,7 @@ class _Seen:
 
 
 class Picture:
-    """One line of frames: `state` gives all, `delta` what changed since the last `delta`."""
+    """Describes a scene. `state` returns the whole document, and `delta` the changes since its last call."""
 
     def __init__(self, scene: Scene) -> None:
         self._scene = scene

@@ -1,4 +1,4 @@
-"""What one visitor may ask of the lab. An administrator has no share to use up."""
+"""Limits the rate of each visitor's requests to the lab. An administrator has no such limit."""
 
 import hmac
 import secrets

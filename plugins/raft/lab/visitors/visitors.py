@@ -29,7 +29,7 @@ TIDY_INTERVAL_S: Final = 0.25
 
 
 class Visitors:
-    """`run` must be running."""
+    """Carries out visitors' actions in turns. Its owner runs `run`, which heals faults and expires keys."""
 
     def __init__(self, ctx: PluginContext, operator: Operator, store: LabStore, shares: Shares) -> None:
         self._ctx = ctx
