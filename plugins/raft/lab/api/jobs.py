@@ -8,8 +8,9 @@ from typing import Any, NamedTuple
 from pydantic_core import PydanticSerializationError, to_json
 
 from host.api import HttpProblem
-from plugins.raft.lab.branch.branch import Impossible, branch_of
+from plugins.raft.lab.branch.branch import branch_of
 from plugins.raft.lab.branch.request import BranchRequest
+from plugins.raft.lab.branch.simulated import Impossible
 from plugins.raft.lab.recording.archive import summary_of
 from plugins.raft.lab.recording.lessons import LESSONS
 from plugins.raft.lab.recording.recording import Recording, decode_recording, encode_recording

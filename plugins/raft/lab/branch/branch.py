@@ -11,7 +11,8 @@ seed and length give the same branch, bit for bit. What the recording does not h
 from typing import Any, Final
 
 from plugins.raft.lab.branch.request import BranchRequest
-from plugins.raft.lab.branch.simulated import Impossible, SimulatedLab
+from plugins.raft.lab.branch.simulated import Impossible as Impossible
+from plugins.raft.lab.branch.simulated import SimulatedLab
 from plugins.raft.lab.recording.recording import Recording, Step
 from plugins.raft.lab.recording.replay_documents import ReplayScene, of_any_file
 from quartet_raft.core.effects import Effects
