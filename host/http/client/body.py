@@ -9,8 +9,8 @@ import trio
 
 from host.http.client.clocks import Timer
 from host.http.client.connection import Connection
+from host.http.client.plain_wire import LOST, PlainWire, RaggedEof
 from host.http.client.response import ResponseParser
-from host.http.client.wire import LOST, PlainWire, RaggedEof
 
 
 class Reply(httpx.AsyncByteStream):

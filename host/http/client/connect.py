@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 import httpx
 import trio
 
+from host.http.client.plain_wire import LOST, PlainWire, reason_of
 from host.http.client.watched_tls_wire import WatchedTlsWire
-from host.http.client.wire import LOST, PlainWire, Wire, reason_of
 from host.http.watched_socket import SocketWatch
 
 SocketOption = tuple[int, int, int | bytes]
@@ -64,7 +64,7 @@ class Connector:
         self._watch = watch
         self._context: ssl.SSLContext | None = None
 
-    async def open(self, origin: Origin) -> Wire:
+    async def open(self, origin: Origin) -> PlainWire:
         """Connect. The caller sets the deadline.
 
         Raises:
@@ -99,7 +99,7 @@ class Connector:
             raise httpx.ConnectError(f"Cannot set the socket options for {origin}: {error}") from error
         return stream
 
-    async def _handshake(self, stream: trio.SocketStream, origin: Origin) -> Wire:
+    async def _handshake(self, stream: trio.SocketStream, origin: Origin) -> PlainWire:
         close = stream.socket.close
         try:
             context = self._tls_context()

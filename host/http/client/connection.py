@@ -16,10 +16,10 @@ import trio
 
 from host.http.client.clocks import Timer
 from host.http.client.connect import Connector, Origin
+from host.http.client.plain_wire import LOST, PlainWire, RaggedEof, reason_of
 from host.http.client.pool import Pool
 from host.http.client.request import LAST_CHUNK, EncodedRequest, frame_chunk
 from host.http.client.response import ResponseParser
-from host.http.client.wire import LOST, RaggedEof, Wire, reason_of
 
 # A body up to this size goes out in one piece with the headers; copying it costs less than a second system call.
 _JOINED_BYTES_MAX = 256 * 1024
@@ -63,7 +63,7 @@ class Connection:
         self.served = 0
         self.is_closed = self._closes = self._is_sent = False
         self._pool = pool
-        self._wire: Wire | None = None
+        self._wire: PlainWire | None = None
         self._opening: trio.CancelScope | None = None
         self._reads = 0
         self._sent_bytes = 0
@@ -76,7 +76,7 @@ class Connection:
         return self._wire is not None
 
     @property
-    def wire(self) -> Wire | None:
+    def wire(self) -> PlainWire | None:
         return self._wire
 
     async def open(self, connector: Connector, timer: Timer) -> None:

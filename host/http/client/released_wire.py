@@ -1,15 +1,53 @@
-"""The TLS wire of release 0.1.1. The client no longer uses it. It stays for programs that import it from `wire`."""
+"""The module `wire` of release 0.1.1, for programs that import it. The client uses none of the classes here."""
 
 import math
 import ssl
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Protocol
 
 import trio
 
-from host.http.client.wire import LOST, READ_BYTES, RaggedEof, _poll_for_input, _socket_info
+from host.http.client.plain_wire import LOST, READ_BYTES, PlainWire, RaggedEof, _poll_for_input, _socket_info, reason_of
+
+__all__ = ["LOST", "READ_BYTES", "NotingStream", "PlainWire", "RaggedEof", "TlsWire", "Wire", "reason_of"]
 
 # Encrypting happens before sending, so a large body goes piece by piece.
 _TLS_WRITE_BYTES = 65536
+
+
+class Wire(Protocol):
+    """A connected byte stream. One task may send while another receives."""
+
+    is_tls: ClassVar[bool]
+
+    def send_now(self, data: bytes | memoryview) -> int:
+        """Hand over what goes without waiting; the number of bytes taken, 0 for none. Raises `LOST`."""
+
+    async def send_some(self, data: bytes | memoryview) -> int:
+        """Wait until some bytes are taken; how many. Raises `LOST`. Cancelled: unknown how many, close the wire."""
+
+    @property
+    def may_have_bytes(self) -> bool:
+        """Whether `receive_now` is worth its call."""
+
+    def receive_now(self) -> bytes | None:
+        """Bytes that are there already; None when there are none; b"" at the end. Raises `LOST`."""
+
+    async def receive(self, deadline: float = math.inf) -> bytes:
+        """Wait for bytes; b"" at the end. Raises `LOST`, `RaggedEof`, and `trio.TooSlowError` when the deadline came
+        first. A cancellation loses nothing.
+        """
+
+    def is_readable(self) -> bool:
+        """Whether something has come, or the end: an idle connection on which it has is of no more use."""
+
+    async def has_surplus(self) -> bool:
+        """Whether decrypted bytes, or the end, wait inside the wire where `is_readable` cannot see them."""
+
+    def close(self) -> None:
+        """Close immediately; tasks waiting on the wire get one of `LOST`. Idempotent."""
+
+    def extra_info(self, name: str) -> Any:
+        """httpx's `network_stream.get_extra_info`: client_addr, server_addr, socket, ssl_object; else None."""
 
 
 class TlsWire:

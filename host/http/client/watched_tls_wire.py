@@ -10,7 +10,7 @@ from typing import Any, ClassVar
 
 import trio
 
-from host.http.client.wire import READ_BYTES, PlainWire, RaggedEof
+from host.http.client.plain_wire import READ_BYTES, PlainWire, RaggedEof
 from host.http.watched_socket import SocketWatch
 
 # Encrypting happens before sending, so a large body goes piece by piece.

@@ -12,9 +12,9 @@ import trio.testing
 
 from host.http.client.body import Reply
 from host.http.client.clocks import Clocks, Timer, clock_of
+from host.http.client.plain_wire import READ_BYTES
 from host.http.client.request import RequestTemplate
 from host.http.client.transport import TrioTransport
-from host.http.client.wire import READ_BYTES
 from tests.host.http.client.peers import Listening, read_request, serving
 from tests.host.http.client.test_tls import server_context, trusting
 from tests.host.http.client.test_watch import watched

@@ -8,8 +8,8 @@ import trio
 import trio.testing
 import trustme
 
+from host.http.client.released_wire import NotingStream, TlsWire
 from host.http.client.transport import PoolLimits, TrioTransport, open_client
-from host.http.client.wire import NotingStream, TlsWire
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
 
 AUTHORITY = trustme.CA()

@@ -8,8 +8,8 @@ import pytest
 import trio
 import trio.testing
 
+from host.http.client.plain_wire import READ_BYTES
 from host.http.client.transport import PoolLimits, TrioTransport, clock_of
-from host.http.client.wire import READ_BYTES
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
 from tests.host.http.client.test_cancellation import AT_ONCE as CANCELLED
 from tests.host.http.client.test_cancellation import PHASES, cancel_in_phase, stops_within_the_body

@@ -94,9 +94,6 @@ class PlainWire(WatchedSocket):
         return None if name == "ssl_object" else _socket_info(self.sock, name)
 
 
-Wire = PlainWire
-
-
 class _Poll(Protocol):
     def poll(self, timeout: float) -> list[Any]: ...
 
@@ -131,12 +128,3 @@ def _socket_info(sock: "socket.socket | trio.socket.SocketType", name: str) -> A
     if name == "server_addr":
         return sock.getpeername()
     return None
-
-
-def __getattr__(name: str) -> Any:
-    """Find the classes that release 0.1.1 had in this module."""
-    if name not in ("TlsWire", "NotingStream"):
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from host.http.client import released_wire
-
-    return getattr(released_wire, name)
