@@ -3,21 +3,19 @@
 A plugin is a module whose functions, marked `@hookimpl`, have the names of `host.hookspecs`: they return descriptors
 (what there is), and the host runs what the descriptors hold. A smallest plugin:
 
-    from host.api import Mount, PluginInfo, Request, Router, hookimpl, json_response
+    from host.api import Mount, Operation, PluginInfo, Router, hookimpl, json_response, operations_of
+
+    @Operation("GET", "/api/hello", "Say hello")
+    async def hello(request):
+        return json_response({"hello": "world"})
 
     @hookimpl
     def quartet_info():
         return PluginInfo(summary="Says hello.")
 
     @hookimpl
-    def quartet_routes(ctx):
-        router = Router()
-
-        @router.get("/api/hello")
-        async def hello(request: Request):
-            return json_response({"hello": ctx.name})
-
-        return [Mount("/api/hello", router)]
+    def quartet_routes():
+        return [Mount("/api/hello", Router(hello), operations_of(hello))]
 """
 
 from importlib import import_module

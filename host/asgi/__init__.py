@@ -1,7 +1,11 @@
-"""Helpers for authors of ASGI apps: bodies and JSON in, answers and problems out, routes, event streams.
+"""The toolkit for writing ASGI apps, which plugins import through `host.api`.
 
-All of them are plain functions and classes over ASGI's `scope`, `receive` and `send`; an app may use any of them, or
-none. Plugins import them from `host.api`.
+A `Router` passes each `Request` to its handler, and sends the `Response` or the `HttpProblem` that results.
+`EventStream` and `WebSocket` serve long-lived connections. All of them work on ASGI's `scope`, `receive` and `send`,
+so an app may use any of them or none.
+
+This package must work on every HTTP engine, so it imports none. Checks that apply to all requests, such as origins
+and rate limits, belong to `host.http`.
 """
 
 from host.asgi.answers import (

@@ -1,7 +1,11 @@
 """The commands of `quartet`, one module per command.
 
-A command module has `EXAMPLE` (command lines that work as they stand), `add_arguments(parser)` and
-`run(arguments, terminal) -> int`, the exit code. `quartet NAME-OF-PLUGIN …` is in `of_plugin`.
+Each module is a `CommandModule`: it has an `EXAMPLE` of command lines that work as they stand, declares its arguments,
+and returns an `Exit` code from `run`. It writes through the `Terminal` that it is given. The commands of plugins
+(`quartet NAME-OF-PLUGIN …`) share one module, which gives them a context with the plugin's services.
+
+A command's module is imported only when it is needed, so this file must not import one. Commands only parse and print
+around the rest of the host, and nothing but the command line may import them.
 """
 
 from argparse import ArgumentParser, Namespace

@@ -2,13 +2,12 @@
 
 import gzip
 import hashlib
-from collections import OrderedDict
 from collections.abc import Callable, Collection
-from dataclasses import dataclass, field
 from functools import partial
 from typing import AnyStr, Final
 
 import trio
+from cachetools import LRUCache
 
 from host.asgi import RawHeaders
 from host.descriptors import ASGIApp, Message, Receive, Scope, Send
@@ -23,28 +22,8 @@ THREAD_BYTES_MIN: Final = 100_000
 KEPT_BYTES_MAX: Final = 16 * 2**20
 _GZIP_LEVEL: Final = 5
 
-
-@dataclass(slots=True)
-class _Kept:
-    """Answers with a tag that were changed already, the least used first."""
-
-    bodies: OrderedDict[tuple[bytes, bytes], bytes] = field(default_factory=OrderedDict)
-    size: int = 0
-
-    def get(self, key: tuple[bytes, bytes]) -> bytes | None:
-        """The changed body, if it is still there."""
-        if key in self.bodies:
-            self.bodies.move_to_end(key)
-        return self.bodies.get(key)
-
-    def put(self, key: tuple[bytes, bytes], body: bytes) -> None:
-        """Keep a body, and forget others if it is too much."""
-        if len(body) > KEPT_BYTES_MAX // 8 or key in self.bodies:
-            return
-        self.bodies[key] = body
-        self.size += len(body)
-        while self.size > KEPT_BYTES_MAX:
-            self.size -= len(self.bodies.popitem(last=False)[1])
+_Kept = LRUCache[tuple[bytes, bytes], bytes]
+"""The changed bodies of answers that have an ETag."""
 
 
 class PathPrefix:
@@ -59,7 +38,7 @@ class PathPrefix:
         self._prefix = prefix
         self._mounts = mounts
         self._links: dict[str, tuple[frozenset[str], Links, bytes]] = {}
-        self._kept = _Kept()
+        self._kept: _Kept = LRUCache(KEPT_BYTES_MAX, len)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request."""
@@ -166,8 +145,8 @@ class _Answer:
             return kept
         work = partial(_rewrite, self._change, body, is_packed=encoding == b"gzip")
         changed = work() if len(body) < THREAD_BYTES_MIN else await trio.to_thread.run_sync(work)
-        if etag:
-            self._kept.put(key, changed)
+        if etag and len(changed) <= KEPT_BYTES_MAX // 8:
+            self._kept[key] = changed
         return changed
 
 

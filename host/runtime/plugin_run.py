@@ -19,7 +19,7 @@ import trio
 from host.asgi.whole_app import run_lifespan
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.data_dir import ensure_directory
-from host.base.errors import HostError, OutcomeUnknown, PluginError, ServiceUnavailable
+from host.base.errors import HostError, PluginError, ServiceError, ServiceUnavailable
 from host.base.other_workers import Siblings
 from host.base.ticks import next_tick
 from host.context import Lent, PluginContext
@@ -218,7 +218,7 @@ class PluginRun:
     async def _migrate_now_or_later(self, nursery: trio.Nursery, folder: Path, state: Any) -> None:
         try:
             await self._migrate(self.lent, folder)
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             may_start = self.plugin.info.starts_without_postgres
             if may_start is None or not may_start(state):
                 raise
@@ -234,7 +234,7 @@ class PluginRun:
                 try:
                     await self._migrate(lent, folder)
                     break
-                except (ServiceUnavailable, OutcomeUnknown) as error:
+                except ServiceError as error:
                     self._withhold_postgres(error)
         self._withhold_postgres(None)
 

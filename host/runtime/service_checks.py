@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from host.base.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import ServiceError, ServiceUnavailable
 from host.context import Lent
 from host.descriptors import HealthCheck
 
@@ -67,7 +67,7 @@ async def trouble_of(lent: Lent) -> str:
         try:
             with trio.fail_after(PATIENCE_S):
                 await check()
-        except (ServiceUnavailable, OutcomeUnknown, trio.TooSlowError) as error:
+        except (ServiceError, trio.TooSlowError) as error:
             return f"{name}: {str(error) or f'no answer within {PATIENCE_S:g} s'}"
     return ""
 

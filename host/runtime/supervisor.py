@@ -20,7 +20,7 @@ import structlog
 import trio
 
 from host.base.crashes import crash_in, first_line, leaves
-from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.restart_policy import SERVICE_BACKOFF_MAX_S, RestartSchedule, backoff_s
 from host.descriptors import Card, Mount, Page
 from host.loader.discovery import LoadedPlugin
@@ -394,7 +394,7 @@ def _service_behind(error: BaseException) -> BaseException | None:
     causes = []
     for leaf in leaves(error):
         cause: BaseException | None = leaf
-        while cause is not None and not isinstance(cause, ServiceUnavailable | OutcomeUnknown):
+        while cause is not None and not isinstance(cause, ServiceError):
             cause = cause.__cause__
         causes.append(cause)
     return None if None in causes else causes[0]

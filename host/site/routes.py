@@ -6,7 +6,8 @@ from typing import Any
 
 import trio
 
-from host.asgi import EventStream, Request, Response, Router, json_response, text_response
+from host.asgi import EventStream, Handler, Request, Response, Router, json_response, text_response
+from host.asgi.router import operations_of
 from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, Page, Scope
 from host.http.pages.cached_document import CachedDocument
@@ -24,6 +25,87 @@ OVERVIEW_PAUSE_S = 0.1
 """The shortest time between two overviews on one stream, however often states change."""
 
 
+class _SystemRoutes:
+    """The handlers of the host's own API. `authorize` raises for anybody but an administrator."""
+
+    def __init__(self, whole: WholeHost, draining: trio.Event, authorize: Callable[[Scope], None]) -> None:
+        self._whole = whole
+        self._site = whole.site
+        self._draining = draining
+        self._authorize = authorize
+        # Making the document takes a third of a second, and it changes only when plugins start or stop.
+        self._document: CachedDocument | None = None
+        self._documented: dict[str, list[Mount]] = {}
+
+    @Operation("GET", "/livez", "Whether the event loop turns", responses={200: "alive"})
+    async def livez(self, request: Request) -> Response:
+        return text_response("ok\n")
+
+    @Operation(
+        "GET",
+        "/readyz",
+        "Whether the host takes traffic; `?verbose` says why not, `?plugin=NAME` answers for one plugin, "
+        "and `?host` for the host alone, whatever its plugins and services do",
+        parameters=tuple(
+            {"name": name, "in": "query", "schema": {"type": "string"}} for name in ("verbose", "plugin", "host")
+        ),
+        responses={
+            200: "ready",
+            404: "no such plugin is enabled",
+            503: "draining, or a required plugin is not up, or a check that it requires fails",
+        },
+    )
+    async def readyz(self, request: Request) -> Response:
+        plugin, site = request.query.get("plugin"), self._site
+        if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.order}:
+            raise HttpProblem(404, f"no plugin {plugin!r} is enabled")
+        if plugin is None and "host" in request.query:
+            is_ready = await self._whole.is_open()
+            lines = ["[+] the host has started and is not draining" if is_ready else "[-] the host starts or drains"]
+        else:
+            is_ready, lines = await self._whole.readiness(plugin)
+        verdict = "ready" if is_ready else "not ready"
+        body = "\n".join([*lines, verdict]) if "verbose" in request.query else verdict
+        return text_response(body + "\n", status=200 if is_ready else 503)
+
+    @Operation("GET", "/metrics", "Prometheus metrics of the host and its plugins", responses={200: "metrics"})
+    async def metrics(self, request: Request) -> Response:
+        return Response(200, await self._whole.metrics(), [(b"content-type", CONTENT_TYPE.encode())])
+
+    async def openapi(self, request: Request) -> Response | None:
+        # The models of a plugin's documents are only where it runs.
+        if await self._whole.ask_leader(request.scope, request.receive, request.send):
+            return None
+        mounts = self._site.mounts()
+        if self._document is None or mounts != self._documented:
+            made = openapi_document(self._site.version, {"host": [described()], **mounts})
+            self._document, self._documented = CachedDocument(json_response(made).body), mounts
+        return self._document.answer(request, [(b"cache-control", b"no-cache")])
+
+    @Operation("GET", "/-/plugins.json", "Plugins and their states", responses={200: "the host's state"})
+    async def plugins(self, request: Request) -> Response:
+        return json_response(await _host_only(self._whole))
+
+    @Operation("GET", "/-/overview.json", "Live figures of every plugin", responses={200: "the overview"})
+    async def overview(self, request: Request) -> Response:
+        return json_response(await self._whole.overview())
+
+    @Operation("GET", "/-/events", "The overview as server-sent events", responses={200: "event stream"})
+    async def events(self, request: Request) -> None:
+        async with EventStream(request.scope, request.receive, request.send, self._draining) as stream:
+            while True:
+                changed = self._site.supervisor.next_change()
+                await stream.send(await self._whole.overview(), event="overview")
+                await trio.sleep(OVERVIEW_PAUSE_S)
+                with trio.move_on_after(OVERVIEW_INTERVAL_S - OVERVIEW_PAUSE_S):
+                    await changed.wait()
+
+    @Operation("GET", "/-/admin", "Whether you are an administrator", responses={200: "you are"}, admin=True)
+    async def admin(self, request: Request) -> Response:
+        self._authorize(request.scope)
+        return json_response({"administrator": True})
+
+
 def system_routes(
     whole: WholeHost, draining: trio.Event, web: Path, authorize: Callable[[Scope], None]
 ) -> list[Mount | Page]:
@@ -31,75 +113,13 @@ def system_routes(
 
     `authorize` lets only an administrator pass.
     """
-    router, site = Router(), whole.site
-
-    @router.get("/livez")
-    async def livez(request: Request) -> Response:
-        return text_response("ok\n")
-
-    async def readyz(request: Request) -> Response:
-        plugin = request.query.get("plugin")
-        if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.order}:
-            raise HttpProblem(404, f"no plugin {plugin!r} is enabled")
-        if plugin is None and "host" in request.query:
-            is_ready = await whole.is_open()
-            lines = ["[+] the host has started and is not draining" if is_ready else "[-] the host starts or drains"]
-        else:
-            is_ready, lines = await whole.readiness(plugin)
-        verdict = "ready" if is_ready else "not ready"
-        body = "\n".join([*lines, verdict]) if "verbose" in request.query else verdict
-        return text_response(body + "\n", status=200 if is_ready else 503)
-
-    router.add("GET", "/readyz", readyz)
-    router.add("GET", "/healthz", readyz)
-
-    @router.get("/metrics")
-    async def metrics_page(request: Request) -> Response:
-        return Response(200, await whole.metrics(), [(b"content-type", CONTENT_TYPE.encode())])
-
-    # Making it takes a third of a second, and it changes only when plugins start or stop.
-    made_for: dict[str, list[Mount]] = {}
-    document: CachedDocument | None = None
-
-    @router.get("/openapi.json")
-    async def openapi(request: Request) -> Response | None:
-        nonlocal document, made_for
-        # The models of a plugin's documents are only where it runs.
-        if await whole.ask_leader(request.scope, request.receive, request.send):
-            return None
-        mounts = site.mounts()
-        if document is None or mounts != made_for:
-            made = openapi_document(site.version, {"host": [described()], **mounts})
-            document, made_for = CachedDocument(json_response(made).body), mounts
-        return document.answer(request, [(b"cache-control", b"no-cache")])
-
-    @router.get("/-/plugins.json")
-    async def plugins(request: Request) -> Response:
-        return json_response({"host": await whole.host()})
-
-    @router.get("/-/overview.json")
-    async def overview(request: Request) -> Response:
-        return json_response(await whole.overview())
-
-    @router.get("/-/events")
-    async def events(request: Request) -> None:
-        async with EventStream(request.scope, request.receive, request.send, draining) as stream:
-            while True:
-                changed = site.supervisor.next_change()
-                await stream.send(await whole.overview(), event="overview")
-                await trio.sleep(OVERVIEW_PAUSE_S)
-                with trio.move_on_after(OVERVIEW_INTERVAL_S - OVERVIEW_PAUSE_S):
-                    await changed.wait()
-
-    @router.get("/-/admin")
-    async def admin(request: Request) -> Response:
-        authorize(request.scope)
-        return json_response({"administrator": True})
-
-    paths = ("/livez", "/readyz", "/healthz", "/metrics", "/openapi.json")
-    own_paths = ("/-/plugins.json", "/-/overview.json", "/-/events", "/-/admin")
+    routes = _SystemRoutes(whole, draining, authorize)
+    router = Router(routes)
+    undocumented: dict[str, Handler] = {"/healthz": routes.readyz, "/openapi.json": routes.openapi}
+    for path, handler in undocumented.items():
+        router.add("GET", path, handler)
     return [
-        *(Mount(path, router) for path in (*paths, *own_paths)),
+        *(Mount(path, router) for path in (*(each.path for each in operations_of(routes)), *undocumented)),
         Mount("/assets", StaticFolder(web / "assets", "/assets")),
         Page("/", "Overview", web / "home", context=lambda _: whole.overview()),
         *writing_pages(whole, web),
@@ -109,41 +129,10 @@ def system_routes(
     ]
 
 
+def described() -> Mount:
+    """The host's operations, for the API document and the list of routes. This mount serves nothing."""
+    return Mount("/", Router(), operations_of(_SystemRoutes))
+
+
 async def _host_only(whole: WholeHost) -> Mapping[str, Any]:
     return {"host": await whole.host()}
-
-
-def described() -> Mount:
-    """The host's operations, for the API document and the list of routes."""
-
-    async def nowhere(scope: Any, receive: Any, send: Any) -> None:
-        raise AssertionError("only its operations are used")
-
-    return Mount(
-        "/",
-        nowhere,
-        operations=(
-            Operation("GET", "/livez", "Whether the event loop turns", responses={200: "alive"}),
-            Operation(
-                "GET",
-                "/readyz",
-                "Whether the host takes traffic; `?verbose` says why not, `?plugin=NAME` answers for one plugin, "
-                "and `?host` for the host alone, whatever its plugins and services do",
-                parameters=(
-                    {"name": "verbose", "in": "query", "schema": {"type": "string"}},
-                    {"name": "plugin", "in": "query", "schema": {"type": "string"}},
-                    {"name": "host", "in": "query", "schema": {"type": "string"}},
-                ),
-                responses={
-                    200: "ready",
-                    404: "no such plugin is enabled",
-                    503: "draining, or a required plugin is not up, or a check that it requires fails",
-                },
-            ),
-            Operation("GET", "/metrics", "Prometheus metrics of the host and its plugins", responses={200: "metrics"}),
-            Operation("GET", "/-/plugins.json", "Plugins and their states", responses={200: "the host's state"}),
-            Operation("GET", "/-/overview.json", "Live figures of every plugin", responses={200: "the overview"}),
-            Operation("GET", "/-/events", "The overview as server-sent events", responses={200: "event stream"}),
-            Operation("GET", "/-/admin", "Whether you are an administrator", responses={200: "you are"}, admin=True),
-        ),
-    )

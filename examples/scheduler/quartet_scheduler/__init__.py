@@ -23,7 +23,7 @@ def quartet_info() -> PluginInfo:
     """What the plugin is and what it needs."""
     return PluginInfo(
         summary="Cron-like jobs on Postgres, each due time run once.",
-        requires_api="1.0",
+        requires_api="1.3",
         services=frozenset({"postgres", "http"}),
         config=Config,
         migrations=HERE / "migrations",

@@ -4,11 +4,10 @@ import os
 import socket
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 
 import httpx
 import trio
-from host.api import Figure, OutcomeUnknown, PluginContext, ServiceUnavailable
+from host.api import Figure, OutageLog, PluginContext, ServiceError, run_polling
 
 from quartet_scheduler.config import Config
 from quartet_scheduler.jobs import HttpCall
@@ -53,7 +52,7 @@ class Scheduler:
                 try:
                     took_one = self._running < self.config.running_max and await self._take_one(nursery)
                     seconds = 0.0 if took_one else await self._wait_s()
-                except (ServiceUnavailable, OutcomeUnknown) as error:
+                except ServiceError as error:
                     # A restart of the plugin would cut off what is under way; a claim that is in doubt expires.
                     self.ctx.log.warning("the jobs cannot be read", error=str(error))
                     seconds = self.config.look_interval
@@ -62,11 +61,7 @@ class Scheduler:
 
     async def run_expiry(self) -> None:
         """Give up the runs of dead hosts, for ever."""
-        while True:
-            with suppress(ServiceUnavailable, OutcomeUnknown):
-                expired = await self.store.expire()
-                self.ctx.metrics["runs_total"].labels("unknown").inc(expired)
-            await trio.sleep(self.config.lease_margin)
+        await run_polling(self._expire, self.config.lease_margin, OutageLog(self.ctx.log, "runs cannot be expired"))
 
     def look_again(self) -> None:
         """Look at the jobs at once: one was changed."""
@@ -92,6 +87,10 @@ class Scheduler:
         """What the overview shows."""
         return [Figure("under way", self._running, measured_at=time.time())]
 
+    async def _expire(self) -> None:
+        expired = await self.store.expire()
+        self.ctx.metrics["runs_total"].labels("unknown").inc(expired)
+
     async def _take_one(self, nursery: trio.Nursery) -> bool:
         """Claim a due time, begin its run, and say whether there was one."""
         claim, took_one = await self.store.claim(self.name)
@@ -103,7 +102,7 @@ class Scheduler:
     async def _run_counted(self, claim: Claim) -> None:
         try:
             await self.run(claim)
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             # How it ended cannot be noted now; its lease expires, and it stands as "unknown".
             self.ctx.log.warning("the end of a run was not noted", job=claim.name, error=str(error))
         finally:

@@ -24,6 +24,7 @@ class Inbox:
         # Set, and gone, once a call arrived at this host; of inboxes that have a tail.
         self._arrived: dict[str, trio.Event] = {}
         self._tails_open = 0
+        ctx.metrics.read_at_scrape(lambda: {"receiving": self._receiving, "tails": self._tails_open})
 
     async def receive(self, request: Request) -> int:
         """Keep one call and return its id.
@@ -86,12 +87,10 @@ class Inbox:
             self.ctx.metrics["refused_total"].inc()
             raise HttpProblem(503, "too many calls arrive at once", headers=_RETRY)
         self._receiving += 1
-        self.ctx.metrics["receiving"].set(self._receiving)
         try:
             yield
         finally:
             self._receiving -= 1
-            self.ctx.metrics["receiving"].set(self._receiving)
 
     @contextmanager
     def tail_counted(self, name: str) -> Iterator[None]:
@@ -99,12 +98,10 @@ class Inbox:
         if self._tails_open >= self.config.tails_max:
             raise HttpProblem(503, "too many live tails are open", headers=_RETRY)
         self._tails_open += 1
-        self.ctx.metrics["tails"].set(self._tails_open)
         try:
             yield
         finally:
             self._tails_open -= 1
-            self.ctx.metrics["tails"].set(self._tails_open)
             arrived = self._arrived.get(name)
             if arrived is not None and not arrived.statistics().tasks_waiting:
                 del self._arrived[name]

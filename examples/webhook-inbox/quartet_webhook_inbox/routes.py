@@ -2,7 +2,17 @@
 
 import re
 
-from host.api import EventStream, HttpProblem, Operation, Request, Response, Router, empty_response, json_response
+from host.api import (
+    EventStream,
+    HttpProblem,
+    Operation,
+    Request,
+    Response,
+    Router,
+    empty_response,
+    json_response,
+    operations_of,
+)
 from pydantic import BaseModel, ConfigDict
 
 from quartet_webhook_inbox.inbox import Inbox
@@ -43,46 +53,59 @@ def build_hooks(inbox: Inbox) -> Router:
     return router
 
 
-def build_api(inbox: Inbox) -> Router:
-    """What administrators see and do."""
-    router = Router()
-    ctx, store = inbox.ctx, inbox.store
+class AdminRoutes:
+    """The handlers of the administrators' API."""
 
-    @router.get(f"{API}/inboxes")
-    async def list_inboxes(request: Request) -> Response:
-        ctx.require_admin(request.scope)
-        return json_response({"inboxes": await store.inboxes()})
+    def __init__(self, inbox: Inbox) -> None:
+        self._inbox = inbox
+        self._ctx = inbox.ctx
+        self._store = inbox.store
 
-    @router.get(f"{API}/inboxes/{{name}}")
-    async def list_calls(request: Request) -> Response:
-        ctx.require_admin(request.scope)
-        return json_response({"calls": [call.shown() for call in await store.latest(request.params["name"])]})
+    @Operation("GET", f"{API}/inboxes", "The inboxes", responses={200: "The inboxes"}, admin=True)
+    async def list_inboxes(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        return json_response({"inboxes": await self._store.inboxes()})
 
-    @router.delete(f"{API}/inboxes/{{name}}")
-    async def delete_inbox(request: Request) -> Response:
-        ctx.require_admin(request.scope)
-        await store.delete(request.params["name"])
+    @Operation("GET", f"{API}/inboxes/{{name}}", "The latest calls", responses={200: "The calls"}, admin=True)
+    async def list_calls(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        return json_response({"calls": [call.shown() for call in await self._store.latest(request.params["name"])]})
+
+    @Operation("DELETE", f"{API}/inboxes/{{name}}", "Delete an inbox", responses={204: "It is gone"}, admin=True)
+    async def delete_inbox(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        await self._store.delete(request.params["name"])
         return empty_response()
 
-    @router.get(f"{API}/inboxes/{{name}}/events")
-    async def tail(request: Request) -> None:
-        ctx.require_admin(request.scope)
+    @Operation("GET", f"{API}/inboxes/{{name}}/events", "The calls as they arrive", responses={200: "SSE"}, admin=True)
+    async def tail(self, request: Request) -> None:
+        self._ctx.require_admin(request.scope)
         name = request.params["name"]
-        with inbox.tail_counted(name):
-            async with EventStream(request.scope, request.receive, request.send, ctx.draining) as stream:
-                await inbox.tail(name, stream)
+        with self._inbox.tail_counted(name):
+            async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
+                await self._inbox.tail(name, stream)
 
-    @router.post(f"{API}/calls/{{id}}/replay")
-    async def replay_call(request: Request) -> Response:
-        ctx.require_admin(request.scope)
+    @Operation(
+        "POST",
+        f"{API}/calls/{{id}}/replay",
+        "Send a call on to a target",
+        request=Replay,
+        responses={200: "What the target answered", 403: "Not one of replay_targets", 502: "No answer"},
+        admin=True,
+    )
+    async def replay_call(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
         target = (await request.json(Replay)).target
-        check_target(target, inbox.config.replay_targets)
-        call = await store.get(_id(request))
-        answer = await replay(ctx.http, call, target, inbox.config.replay_timeout)
-        ctx.metrics["replayed_total"].inc()
+        check_target(target, self._inbox.config.replay_targets)
+        call = await self._store.get(_id(request))
+        answer = await replay(self._ctx.http, call, target, self._inbox.config.replay_timeout)
+        self._ctx.metrics["replayed_total"].inc()
         return json_response(answer)
 
-    return router
+
+def build_api(inbox: Inbox) -> Router:
+    """The app of the administrators' API."""
+    return Router(AdminRoutes(inbox))
 
 
 def _id(request: Request) -> int:
@@ -101,17 +124,4 @@ HOOK_OPERATIONS = tuple(
     )
     for method in METHODS
 )
-API_OPERATIONS = (
-    Operation("GET", f"{API}/inboxes", "The inboxes", responses={200: "The inboxes"}, admin=True),
-    Operation("GET", f"{API}/inboxes/{{name}}", "The latest calls", responses={200: "The calls"}, admin=True),
-    Operation("DELETE", f"{API}/inboxes/{{name}}", "Delete an inbox", responses={204: "It is gone"}, admin=True),
-    Operation("GET", f"{API}/inboxes/{{name}}/events", "The calls as they arrive", responses={200: "SSE"}, admin=True),
-    Operation(
-        "POST",
-        f"{API}/calls/{{id}}/replay",
-        "Send a call on to a target",
-        request=Replay,
-        responses={200: "What the target answered", 403: "Not one of replay_targets", 502: "No answer"},
-        admin=True,
-    ),
-)
+API_OPERATIONS = operations_of(AdminRoutes)

@@ -1,4 +1,9 @@
-"""`quartet doctor`: checks an installation for common mistakes."""
+"""`quartet doctor`: checks an installation for common mistakes.
+
+A `Check` examines one subject and returns `Finding`s, each of which says what it found and how to fix it. A check that
+raises becomes a failed finding, and the other checks still run. The doctor must work in a damaged installation, so it
+checks Python and the packages before it imports the rest of the host. It must clean up whatever it starts or writes.
+"""
 
 import sys
 from argparse import ArgumentParser, Namespace

@@ -5,9 +5,10 @@ of anything by what others do elsewhere.
 """
 
 import time
-from collections import OrderedDict
 from collections.abc import Callable, Hashable
 from typing import Final
+
+from cachetools import LRUCache
 
 from host.base.errors import HttpProblem
 from host.descriptors import RateLimit, Scope
@@ -33,7 +34,7 @@ class ClientLimiter:
         self._limit = limit
         self._what = what
         self._now_ns = now_ns
-        self._paid_at_ns: OrderedDict[Hashable, int] = OrderedDict()
+        self._paid_at_ns: LRUCache[Hashable, int] = LRUCache(_COUNTED_MAX)
 
     def check(self, scope: Scope, thing: Hashable = "") -> None:
         """Check the rate limit for a request's client; each `thing` is counted separately.
@@ -46,7 +47,7 @@ class ClientLimiter:
     def count(self, scope: Scope, thing: Hashable = "") -> None:
         """Note that the client has done it."""
         key = (thing, client_in(scope))
-        self._remember(key, judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns)
+        self._paid_at_ns[key] = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns
 
     def take(self, scope: Scope, amount: int = 1, thing: Hashable = "") -> None:
         """Check and count `amount` at once, such as the buyers or bytes of one request. A refusal counts nothing.
@@ -57,13 +58,13 @@ class ClientLimiter:
         if amount > self._limit.burst:
             raise HttpProblem(403, f"too many {self._what} at once; the limit is {self._limit.burst:,}")
         key = (thing, client_in(scope))
-        self._remember(key, self._allow(key, amount))
+        self._paid_at_ns[key] = self._allow(key, amount)
 
     def charge(self, scope: Scope, amount: float, thing: Hashable = "") -> None:
         """Count an amount that is known only afterwards. It may exceed the limit; the client then waits longer."""
         key = (thing, client_in(scope))
         begins_ns = max(self._paid_at_ns.get(key, 0), self._now_ns())
-        self._remember(key, begins_ns + round(amount * SECOND_NS / self._limit.per_s))
+        self._paid_at_ns[key] = begins_ns + round(amount * SECOND_NS / self._limit.per_s)
 
     def _allow(self, key: Hashable, amount: int) -> int:
         verdict = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns(), amount)
@@ -72,12 +73,6 @@ class ClientLimiter:
             detail = f"too many {self._what} from your address; try again in {wait_s} s"
             raise HttpProblem(429, detail, headers={"Retry-After": str(wait_s)})
         return verdict.paid_at_ns
-
-    def _remember(self, key: Hashable, paid_at_ns: int) -> None:
-        self._paid_at_ns[key] = paid_at_ns
-        self._paid_at_ns.move_to_end(key)
-        if len(self._paid_at_ns) > _COUNTED_MAX:
-            self._paid_at_ns.popitem(last=False)
 
 
 def client_in(scope: Scope) -> str:

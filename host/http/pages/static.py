@@ -10,12 +10,12 @@ folder.
 import hashlib
 import os
 import stat
-from collections import OrderedDict
 from dataclasses import dataclass
 from email.utils import formatdate, parsedate_to_datetime
 from pathlib import Path
 
 import trio
+from cachetools import LRUCache
 
 from host.asgi import RawHeaders, Request, Response, problem_response
 from host.base.errors import HttpProblem
@@ -96,8 +96,7 @@ class StaticFolder:
     def __init__(self, folder: Path, prefix: str) -> None:
         self.folder = os.path.realpath(folder)
         self._prefix = prefix.rstrip("/") + "/"
-        self._kept: OrderedDict[str, _File] = OrderedDict()
-        self._kept_bytes = 0
+        self._kept: LRUCache[str, _File] = LRUCache(KEPT_BYTES_MAX, lambda file: file.kept_bytes)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request."""
@@ -134,10 +133,8 @@ class StaticFolder:
         kept = self._kept.get(relative)
         # Looked at on the loop: the kernel has it in memory, and a thread would cost fifty times as much.
         if kept is not None and _stamp(kept.real_path) == (kept.mtime_ns, kept.size):
-            self._kept.move_to_end(relative)
             return kept
-        if kept is not None:
-            self._forget(relative)
+        self._kept.pop(relative, None)
         return self._load(relative)
 
     def _load(self, relative: str) -> _File | None:
@@ -178,18 +175,9 @@ class StaticFolder:
                 gzipped(content), [*headers, (b"content-encoding", b"gzip"), (b"etag", gzip_etag)], gzip_etag
             )
         file = _File(real_path, mtime_ns, size, [*headers, (b"etag", etag)], etag, content, copy)
-        if content is not None:
-            self._keep(relative, file)
+        if content is not None and file.kept_bytes <= self._kept.maxsize:
+            self._kept[relative] = file
         return file
-
-    def _keep(self, relative: str, file: _File) -> None:
-        self._kept[relative] = file
-        self._kept_bytes += file.kept_bytes
-        while self._kept_bytes > KEPT_BYTES_MAX:
-            self._forget(next(iter(self._kept)))
-
-    def _forget(self, relative: str) -> None:
-        self._kept_bytes -= self._kept.pop(relative).kept_bytes
 
     async def _stream(self, request: Request, file: _File) -> None:
         headers = [*file.headers, (b"content-length", b"%d" % file.size)]

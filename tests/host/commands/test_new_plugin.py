@@ -51,7 +51,7 @@ def test_new_plugin_is_a_complete_distribution(folder: Path) -> None:
     assert project["name"] == "quartet-weather-feed"
     assert project["entry-points"]["quartet.plugins"] == {"weather_feed": "quartet_weather_feed"}
     for path in files:
-        assert "@" not in (folder / path).read_text().replace("@hookimpl", "").replace("@router.get(", "")
+        assert "@" not in (folder / path).read_text().replace("@hookimpl", "").replace("@Operation(", "")
 
 
 def test_new_plugin_imports_nothing_of_the_host_but_its_api(folder: Path) -> None:

@@ -9,7 +9,7 @@ from typing import Final
 import trio
 from redis.exceptions import ResponseError
 
-from host.base.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import ServiceError
 from host.services.redis.cluster.topology import CLUSTER_INFO, says_down
 from host.services.redis.connection import Connection
 from host.services.redis.link import Link, LinkSettings
@@ -121,7 +121,7 @@ class Node:
             if self.link.multiplexed is not None:
                 async with trio.open_nursery() as nursery:
                     nursery.start_soon(self._run_silence_watch)
-                    with suppress(ServiceUnavailable, OutcomeUnknown):
+                    with suppress(ServiceError):
                         self._note_answer(*await self.link.exchange(self._probe, 1))
                     nursery.cancel_scope.cancel(reason="the probe has ended")
             with trio.move_on_after(INTERVAL_S if self.cluster_down_at_s == math.inf else TROUBLE_INTERVAL_S):

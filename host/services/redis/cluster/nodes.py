@@ -14,7 +14,7 @@ from typing import Final
 import trio
 from redis.crc import key_slot
 
-from host.base.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.errors import ServiceError, ServiceUnavailable
 from host.services.redis.cluster.discovery import Discovery, NoCluster
 from host.services.redis.cluster.keys import KeyFinder
 from host.services.redis.cluster.node import INTERVAL_S, LATE_S, TROUBLE_INTERVAL_S, Node
@@ -163,7 +163,7 @@ class Nodes:
         await trio.lowlevel.checkpoint_if_cancelled()
         if (home := self.home) is None:
             return
-        with trio.move_on_after(LATE_S), suppress(ServiceUnavailable, OutcomeUnknown):
+        with trio.move_on_after(LATE_S), suppress(ServiceError):
             topology = read_topology(home.address, *await home.link.exchange(b"".join(QUESTIONS), len(QUESTIONS)))
             if topology.ranges == ():
                 # The node was reset, or has left the cluster.

@@ -12,7 +12,7 @@ import trio
 from redis.exceptions import AskError, ExecAbortError, MovedError, ResponseError
 from trio.lowlevel import checkpoint_if_cancelled
 
-from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, OutcomeUnknown, ServiceError, ServiceUnavailable
 from host.services.redis.cluster.node import Node
 from host.services.redis.cluster.nodes import Nodes
 from host.services.redis.cluster.plans import (
@@ -200,7 +200,7 @@ class Router:
         due = sum([request.due + (request.asked is not None) for request in requests])
         try:
             replies = iter(await self._exchange(node, data, due, deadline_s))
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             for request in requests:
                 request.reply = error
                 # The node was lost before anything was written.

@@ -146,8 +146,8 @@ async def test_static_keeps_a_bounded_amount(folder: Path, monkeypatch: pytest.M
     app = StaticFolder(folder, "/assets")
     for path in ("app.js", "sub/deep.css", "alias.js"):
         assert (await ask(app, "GET", f"/assets/{path}")).status == 200
-        assert app._kept_bytes <= 10
-        assert app._kept_bytes == sum(file.size for file in app._kept.values())
+        assert app._kept.currsize <= 10
+        assert app._kept.currsize == sum(file.size for file in app._kept.values())
 
 
 GZIP = (b"accept-encoding", b"br, gzip")
@@ -204,8 +204,8 @@ async def test_copies_count_for_what_is_kept(folder: Path, monkeypatch: pytest.M
     content = os.urandom(3000).hex().encode()
     for name in ("a.js", "b.js"):
         (folder / name).write_bytes(content)
-    app = StaticFolder(folder, "/assets")
     monkeypatch.setattr(static, "KEPT_BYTES_MAX", 2 * len(content) + 10)
+    app = StaticFolder(folder, "/assets")
     for name in ("a.js", "b.js"):
         await ask(app, "GET", f"/assets/{name}", GZIP)
     assert list(app._kept) == ["b.js"]
