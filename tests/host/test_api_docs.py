@@ -1,4 +1,4 @@
-"""The reference for plugin authors tells of all that there is in `host.api`."""
+"""The reference for plugin authors covers every name of `host.api`, and each member where it covers its class."""
 
 import dataclasses
 import inspect
@@ -6,54 +6,66 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
-
 from host import api, hookspecs, testing
 
 REFERENCE = (Path(__file__).parents[2] / "docs" / "plugins" / "reference.md").read_text()
 
-# What stands in backticks: `name`, `name(arguments)`, `object.name`, and the words of examples.
-DOCUMENTED = {word for code in re.findall(r"`([^`\n]+)`", REFERENCE) for word in re.findall(r"[A-Za-z_]\w*", code)}
-
 _NOT_OURS = {"TYPE_CHECKING", "Any", "import_module"}
 NAMES = sorted({name for name in [*vars(api), *api._LATE] if name.isidentifier() and name[0] != "_"} - _NOT_OURS)
-HOOKS = {name: hook for name, hook in vars(hookspecs).items() if name.startswith("quartet_")}
+CLASSES = {name: getattr(api, name) for name in NAMES if inspect.isclass(getattr(api, name))}
 
 
-def members() -> Iterator[str]:
-    """Every public field, method and property of the classes of `host.api`."""
-    for name in NAMES:
-        value = getattr(api, name)
-        if not inspect.isclass(value):
-            continue
-        own = {member for member in vars(value) if not member.startswith("_")}
-        if dataclasses.is_dataclass(value):
-            own |= {field.name for field in dataclasses.fields(value)}
-        yield from (f"{name}.{member}" for member in sorted(own))
+def code_in(text: str) -> str:
+    """What stands in backticks, one span per line."""
+    return "\n".join(re.findall(r"`([^`\n]+)`", text))
 
 
-@pytest.mark.parametrize("name", NAMES)
-def test_every_name_of_the_api_is_documented(name: str) -> None:
-    assert name in DOCUMENTED, f"tell of {name} in docs/plugins/reference.md"
+def text_about(name: str) -> str:
+    """The sections whose headings name a class. Without any, the paragraphs, list items and table rows that name it."""
+    sections = re.split(r"^(?=#+ )", REFERENCE, flags=re.MULTILINE)
+    own = [section for section in sections if f"`{name}`" in section.partition("\n")[0]]
+    blocks = re.split(r"\n\n|\n(?=- |\| )", REFERENCE)
+    return "\n".join(own or [block for block in blocks if re.search(rf"\b{name}\b", code_in(block))])
 
 
-@pytest.mark.parametrize("member", list(members()))
-def test_every_member_of_the_api_is_documented(member: str) -> None:
-    assert member.partition(".")[2] in DOCUMENTED, f"tell of {member} in docs/plugins/reference.md"
+def documented_members(name: str) -> set[str]:
+    """The words that its text uses as members: `word`, `await word(…)`, `thing.word` and `Class(word=…)`."""
+    code = code_in(text_about(name))
+    return {*re.findall(r"(?:^(?:await )?|\.)(\w+)", code, re.MULTILINE), *re.findall(r"(\w+)=", code)}
 
 
-@pytest.mark.parametrize("hook", HOOKS)
-def test_every_hook_is_documented_with_its_arguments(hook: str) -> None:
-    arguments = ", ".join(inspect.signature(HOOKS[hook]).parameters)
-    assert f"| `{hook}({arguments})` |" in REFERENCE
+def members_of(cls: type) -> Iterator[str]:
+    """The public fields, methods and properties that a class itself defines."""
+    yield from (member for member in vars(cls) if not member.startswith("_"))
+    if dataclasses.is_dataclass(cls):
+        yield from (field.name for field in dataclasses.fields(cls))
 
 
-@pytest.mark.parametrize(
-    "name", ["running_host", "host_process", "started_host", "host_url", "postgres_url", "redis_url"]
-)
-def test_every_part_of_the_test_kit_is_documented(name: str) -> None:
-    assert hasattr(testing, name)
-    assert f"`{name}" in REFERENCE
+def test_every_name_of_the_api_is_documented() -> None:
+    assert set(NAMES) - set(re.findall(r"\w+", code_in(REFERENCE))) == set()
+
+
+def test_every_member_of_the_api_is_documented_with_its_class() -> None:
+    missing = {name: set(members_of(cls)) - documented_members(name) for name, cls in CLASSES.items()}
+    assert {name: members for name, members in missing.items() if members} == {}
+
+
+def test_a_common_word_documents_only_the_classes_that_have_such_a_member() -> None:
+    for word in ("close", "name"):
+        accepted = {name for name in CLASSES if word in documented_members(name)}
+        assert accepted == {name for name, cls in CLASSES.items() if word in members_of(cls)}, word
+
+
+def test_every_hook_is_documented_with_its_arguments() -> None:
+    hooks = {name: hook for name, hook in vars(hookspecs).items() if name.startswith("quartet_")}
+    rows = [f"| `{name}({', '.join(inspect.signature(hook).parameters)})` |" for name, hook in hooks.items()]
+    assert [row for row in rows if row not in REFERENCE] == []
+
+
+def test_every_part_of_the_test_kit_is_documented() -> None:
+    for name in ("running_host", "host_process", "started_host", "host_url", "postgres_url", "redis_url"):
+        assert hasattr(testing, name)
+        assert f"`{name}" in REFERENCE
 
 
 def test_every_link_within_the_page_has_its_heading() -> None:
@@ -64,9 +76,11 @@ def test_every_link_within_the_page_has_its_heading() -> None:
     assert set(re.findall(r"\]\(#([^)]+)\)", REFERENCE)) <= headings
 
 
-def test_the_first_example_is_a_plugin(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_first_example_is_a_plugin() -> None:
     example = re.search(r"```python\n(from host\.api.*?)```", REFERENCE, re.S)
     assert example is not None
     made: dict[str, object] = {}
     exec(example[1], made)
     assert isinstance(made["quartet_info"](), api.PluginInfo)  # type: ignore[operator]
+    (mount,) = made["quartet_routes"]()  # type: ignore[operator]
+    assert [operation.path for operation in mount.operations] == ["/api/hello"]
