@@ -35,9 +35,9 @@ greeting = "{greeting}"
 
 # What an author's mistake looks like: a route that kills the plugin's task. It stands in for any bug.
 CRASH = """
-    @router.post("/api/tide/crash")
-    async def crash(request: Request) -> Response:
-        pulse.crash.set()
+    @Operation("POST", "/api/tide/crash", "Crash")
+    async def crash(self, request: Request) -> Response:
+        self._pulse.crash.set()
         return json_response({})
 """
 
@@ -140,7 +140,7 @@ def test_edit_of_the_plugin_is_seen_when_the_host_has_started_again(scratch: Scr
     configure(scratch)
     routes = scratch.folder / "tide" / "quartet_tide" / "routes.py"
     with (
-        edited(routes, lambda text: text.replace("greeting=config.greeting", 'greeting=f"{config.greeting}, again"')),
+        edited(routes, lambda text: text.replace("_config.greeting", '_config.greeting + ", again"')),
         scratch.host() as host,
         talking_to(host) as client,
     ):
@@ -151,9 +151,7 @@ def test_crash_of_the_plugin_restarts_it_and_nothing_else_notices(scratch: Scrat
     configure(scratch)
     package = scratch.folder / "tide" / "quartet_tide"
     with (
-        edited(
-            package / "routes.py", lambda text: text.replace("\n    return router\n", f"{CRASH}\n    return router\n")
-        ),
+        edited(package / "routes.py", lambda text: text + CRASH),
         edited(
             package / "pulse.py",
             lambda text: text.replace(
