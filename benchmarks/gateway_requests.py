@@ -35,6 +35,10 @@ from benchmarks.servers import tree_cpu_seconds
 
 SETTLE_S: Final = 1.1
 """The gateway writes its request log once per second. A turn includes the write that follows its load."""
+LATENCY_REQUESTS: Final = 300
+LATENCY_S: Final = 0.5
+LATENCY_TURNS: Final = 6
+"""Each round's requests and seconds are spread over this many turns, because latency drifts within a second."""
 _HOSTS: Final = ("ours", "release", "local")
 _OTHERS: Final = {rival.name: rival for rival in (NGINX, SMG, *RIVALS)}
 _FORWARDING: Final = ("ours", "release", *_OTHERS)
@@ -115,11 +119,12 @@ def measure_latency(rounds: Rounds, contestants: list[Contestant], direct: Conte
     """Record what each contestant adds to one request at a time."""
 
     def medians_us(contestant: Contestant) -> tuple[float, float]:
-        _, ends = one_at_a_time(contestant.port, contestant.load("small")[0], 300, 0.5, b'"hi"')
-        firsts, _ = one_at_a_time(contestant.port, contestant.load("stream")[0], 300, 0.5, b"[DONE]")
+        turn = LATENCY_REQUESTS // LATENCY_TURNS, LATENCY_S / LATENCY_TURNS
+        _, ends = one_at_a_time(contestant.port, contestant.load("small")[0], *turn, b'"hi"')
+        firsts, _ = one_at_a_time(contestant.port, contestant.load("stream")[0], *turn, b"[DONE]")
         return median(ends), median(firsts)
 
-    for each in rounds.turns(contestants, count):
+    for each in rounds.turns(contestants, count * LATENCY_TURNS):
         (whole_us, first_us), (direct_whole_us, direct_first_us) = medians_us(each), medians_us(direct)
         rounds.add(f"{each.name}.added_us", whole_us - direct_whole_us)
         rounds.add(f"{each.name}.added_first_token_us", first_us - direct_first_us)
