@@ -18,9 +18,11 @@ from host.api import (
     PluginContext,
     PluginInfo,
     RateLimit,
+    Router,
     Service,
     Task,
     hookimpl,
+    operations_of,
 )
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.proxies import proxy_of
@@ -102,14 +104,15 @@ def quartet_setup(ctx: PluginContext) -> "Gateway":
 @hookimpl
 def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Page]:
     """The API of OpenAI's clients, and the gateway's own."""
-    from plugins.gateway.admin import provider_routes, spend_routes
-    from plugins.gateway.admin.routes import BASE, OPERATIONS
+    from plugins.gateway.admin.provider_routes import ProviderRoutes
+    from plugins.gateway.admin.routes import BASE, AdminRoutes
+    from plugins.gateway.admin.spend_routes import SpendRoutes
     from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
     from plugins.gateway.api.sdk_paths import with_sdk_paths
     from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
-    from plugins.gateway.demo.routes import DEMO, DEMO_OPERATIONS, PROOF, PROOF_OPERATIONS
+    from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
     from plugins.gateway.figures import routes as figures
-    from plugins.gateway.request_log.routes import OPERATIONS as LOG_OPERATIONS
+    from plugins.gateway.request_log.routes import RequestLogRoutes
 
     slow_s = state.settings.clocks.total + 30
     # Cohere's clients ask for /v2/rerank.
@@ -153,15 +156,14 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
             rate_limit="none",
             workers="one" if state.mcp.needs_leader else "every",
         )
-    own = (*OPERATIONS, *LOG_OPERATIONS, *spend_routes.OPERATIONS, *provider_routes.OPERATIONS)
+    own = operations_of(AdminRoutes, RequestLogRoutes, SpendRoutes, ProviderRoutes)
     yield Mount(BASE, state.admin.router, own, request_timeout_s=PROOF_S_MAX)
     # One worker runs all proofs, one at a time, and keeps all visitors' demo gateways.
-    yield Mount(PROOF, state.demo.router, PROOF_OPERATIONS, request_timeout_s=PROOF_S_MAX, workers="one")
-    yield Mount(
-        DEMO, state.demo.router, DEMO_OPERATIONS, request_timeout_s=PROOF_S_MAX, rate_limit=DEMO_LIMIT, workers="one"
-    )
+    proofs, demo = operations_of(DemoRoutes, below=PROOF), operations_of(DemoRoutes, below=DEMO)
+    yield Mount(PROOF, state.demo.router, proofs, request_timeout_s=PROOF_S_MAX, workers="one")
+    yield Mount(DEMO, state.demo.router, demo, request_timeout_s=PROOF_S_MAX, rate_limit=DEMO_LIMIT, workers="one")
     if state.settings.demo:
-        yield Mount(figures.FIGURES, figures.figure_router(), figures.OPERATIONS)
+        yield Mount(figures.FIGURES, Router(*figures.HANDLERS), operations_of(*figures.HANDLERS))
     else:
         yield Mount(figures.FIGURES, state.demo_refusal)
     yield Page("/gateway", "Gateway", WEB, context=state.admin.page, nav=True)

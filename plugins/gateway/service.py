@@ -20,6 +20,7 @@ from plugins.gateway.admin.stats import Stats
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
 from plugins.gateway.api.generation import generation
 from plugins.gateway.api.keyed_routes import KeyedRoutes
+from plugins.gateway.api.operations import MCP_OPERATION
 from plugins.gateway.api.response_routes import VISITORS, Responses
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.batch.service import Batches
@@ -54,7 +55,10 @@ if TYPE_CHECKING:
     from plugins.gateway.api.spans import Spans
     from plugins.gateway.mcp.endpoint import McpEndpoint
 
-METRICS_INTERVAL_S: Final = 1.0
+SWEEP_INTERVAL_S: Final = 1.0
+"""How often idle connections and the dashboard's former viewers are dropped."""
+METRICS_INTERVAL_S: Final = SWEEP_INTERVAL_S
+"""The interval's name in release 0.1.1."""
 IDLE_MAX: Final = 1024
 """Connections kept open for the next request. Opening one costs as much as relaying a short stream, TLS aside."""
 _FIXED: Final[tuple[Callable[[Settings], Any], ...]] = (
@@ -141,7 +145,7 @@ class Gateway:
         )
         self.mcp = _mcp(ctx, self.request_log)
         if self.mcp is not None:
-            self.keyed.add("POST", "/mcp", self.mcp.serve)
+            self.keyed.add(MCP_OPERATION.method, MCP_OPERATION.path, self.mcp.serve)
         stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current)
         self._dashboard = Dashboard(stats, PublicView(self.simulated), workers)
         self.admin = AdminRoutes(
@@ -158,6 +162,7 @@ class Gateway:
         router, is_admin = self.admin.router, self.admin.is_admin
         self.spend = SpendRoutes(ctx, self.keys, router, is_admin)
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared, router, is_admin)
+        ctx.metrics.read_at_scrape(self._read_metrics)
 
     @property
     def settings(self) -> Settings:
@@ -193,7 +198,7 @@ class Gateway:
         return True
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Start the simulated providers, then carry flights and keep the metrics until cancelled."""
+        """Start the simulated providers, then carry flights until cancelled."""
         async with self._closed_at_end(), trio.open_nursery() as nursery:
             for provider in self.simulated.values():
                 await nursery.start(provider.run)
@@ -215,7 +220,7 @@ class Gateway:
             await nursery.start(self.demo.visits.run)
             nursery.start_soon(self._disconnects.run)
             nursery.start_soon(self.transport.run_watch)
-            nursery.start_soon(self._keep_metrics)
+            nursery.start_soon(self._run_sweeps)
             self.current.api.delivery.nursery = nursery
             task_status.started()
 
@@ -254,9 +259,6 @@ class Gateway:
         self.keys.budgets.wait_s = settings.limits.wait
         self.keys.budgets.may_go_alone = not settings.use_postgres and settings.limits.without_redis == "open"
 
-    def _retries_refused(self) -> int:
-        return self._retries_refused_before + self.current.pipeline.retry_budget.refused_count
-
     @asynccontextmanager
     async def _closed_at_end(self) -> AsyncIterator[None]:
         try:
@@ -272,30 +274,32 @@ class Gateway:
         known = self.current.targets.providers.get(provider)
         return known.dialect if known is not None else ""
 
-    async def _keep_metrics(self) -> None:
+    async def _run_sweeps(self) -> None:
         while True:
             self.transport.close_expired()
             self._dashboard.expire_viewers()
-            memory = self.store.memory
-            self.telemetry.totals["cache_evictions_total"] = memory.evicted_count
-            self.telemetry.totals["retries_refused_total"] = self._retries_refused()
-            without_redis = self.limits.unavailable_count if isinstance(self.limits, SharedLimits) else 0
-            self.telemetry.totals["limits_unavailable_total"] = without_redis + self.keys.budgets.unavailable_count
-            if self._semantic is not None:
-                self.telemetry.totals["semantic_hits_total"] = self._semantic.hit_count
-                self.telemetry.totals["semantic_failures_total"] = self._semantic.failure_count
-            worst: dict[str, int] = {}
-            for target in self.current.targets.known():
-                state = _STATES[target.breaker.state]
-                worst[target.provider.name] = max(worst.get(target.provider.name, 0), state)
-            gauges = {
-                "cache_bytes": memory.bytes_used,
-                "cache_entries": len(memory),
-                "flights": self.current.api.flights,
-                "redis_away": self.redis is not None and self.redis.is_unavailable,
-            }
-            self.telemetry.publish(gauges, worst)
-            await next_tick(METRICS_INTERVAL_S)
+            await next_tick(SWEEP_INTERVAL_S)
+
+    def _read_metrics(self) -> dict[str | tuple[str, ...], float]:
+        memory = self.store.memory
+        worst: dict[str, int] = {}
+        for target in self.current.targets.known():
+            worst[target.provider.name] = max(worst.get(target.provider.name, 0), _STATES[target.breaker.state])
+        gauges = {
+            "cache_bytes": memory.bytes_used,
+            "cache_entries": len(memory),
+            "flights": self.current.api.flights,
+            "redis_away": self.redis is not None and self.redis.is_unavailable,
+        }
+        self.telemetry.publish(gauges, worst)
+        without_redis = self.limits.unavailable_count if isinstance(self.limits, SharedLimits) else 0
+        return self.telemetry.counted() | {
+            "cache_evictions_total": memory.evicted_count,
+            "retries_refused_total": self._retries_refused_before + self.current.pipeline.retry_budget.refused_count,
+            "limits_unavailable_total": without_redis + self.keys.budgets.unavailable_count,
+            "semantic_hits_total": self._semantic.hit_count if self._semantic is not None else 0,
+            "semantic_failures_total": self._semantic.failure_count if self._semantic is not None else 0,
+        }
 
 
 def _spans(settings: Settings, dialect_of: Callable[[str], str]) -> "Spans | None":

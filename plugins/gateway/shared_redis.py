@@ -11,7 +11,7 @@ import structlog
 import trio
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError, ServiceUnavailable
 
 if TYPE_CHECKING:
     from host.api import Redis
@@ -20,7 +20,7 @@ CHECK_INTERVAL_S: Final = 1.0
 CHECK_TIMEOUT_S: Final = 2.0
 REJECTION_SHOWN_S: Final = 30.0
 """How long the health check reports an error reply. The log gets one line in this time."""
-FAILURES: Final = (ServiceUnavailable, OutcomeUnknown, RedisError)
+FAILURES: Final = (ServiceError, RedisError)
 """What a call to Redis may raise. None of it may fail a request."""
 _PROBES: Final = tuple(f"quartet:gateway:probe:{{{tag}}}" for tag in "bcda")
 """One key in each quarter of a cluster's slots."""

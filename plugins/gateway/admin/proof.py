@@ -13,7 +13,7 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import ASGIApp, HttpProblem
-from plugins.gateway.admin.inner_client import InnerClient
+from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
 

@@ -13,8 +13,8 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import Clocks, HttpProblem, RequestTemplate, Timer
-from plugins.gateway.admin.inner_client import CHAT, InnerClient
 from plugins.gateway.api.generation import Generation, generation
+from plugins.gateway.api.inner_client import CHAT, InnerClient
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.dialects.openai import error_of

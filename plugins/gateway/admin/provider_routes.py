@@ -16,24 +16,6 @@ from plugins.gateway.providers.provider import Provider
 from plugins.gateway.upstream.provider_models import LIST_PATHS
 
 PATH: Final = "/api/gateway/providers"
-OPERATIONS: Final = (
-    Operation(
-        "POST",
-        f"{PATH}/{{name}}/test",
-        "Send a provider one small request, or ask for its models",
-        request=ProviderTest,
-        responses={200: "The result, also of a test that failed", 404: "No such provider"},
-        admin=True,
-    ),
-    Operation(
-        "POST",
-        f"{PATH}/lines",
-        "The lines of config.toml that add a provider; this changes nothing",
-        request=NewProvider,
-        responses={200: "The lines"},
-        admin=True,
-    ),
-)
 _FRESH: Final = {"Cache-Control": "no-store"}
 
 
@@ -52,9 +34,16 @@ class ProviderRoutes:
         self._current = current
         self._shared = shared
         self._is_admin = is_admin
-        router.add("POST", f"{PATH}/{{name}}/test", self.test)
-        router.add("POST", f"{PATH}/lines", self.lines)
+        router.include(self)
 
+    @Operation(
+        "POST",
+        f"{PATH}/{{name}}/test",
+        "Send a provider one small request, or ask for its models",
+        request=ProviderTest,
+        responses={200: "The result, also of a test that failed", 404: "No such provider"},
+        admin=True,
+    )
     async def test(self, request: Request) -> Response:
         """Test a provider."""
         self._ctx.require_admin(request.scope)
@@ -62,6 +51,14 @@ class ProviderRoutes:
         result = await check_provider(request.params["name"], test, self._current(), self._shared)
         return json_response(result, headers=_FRESH)
 
+    @Operation(
+        "POST",
+        f"{PATH}/lines",
+        "The lines of config.toml that add a provider; this changes nothing",
+        request=NewProvider,
+        responses={200: "The lines"},
+        admin=True,
+    )
     async def lines(self, request: Request) -> Response:
         """The lines that add a provider."""
         self._ctx.require_admin(request.scope)

@@ -3,7 +3,17 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from host.api import EventStream, HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from host.api import (
+    EventStream,
+    HttpProblem,
+    Operation,
+    PluginContext,
+    Request,
+    Response,
+    Router,
+    json_response,
+    operations_of,
+)
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, changed
 from plugins.gateway.admin.proof import Proof, ProofRequest
@@ -20,67 +30,6 @@ NOT_STORED: Final = (
     "Storage is switched off, so a restart deletes this {}. Set plugins.gateway.use_postgres = true to keep it."
 )
 NO_PROVIDER: Final = "No such simulated provider"
-
-OPERATIONS: Final = (
-    Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The current figures"}),
-    Operation(
-        "GET",
-        f"{BASE}/events",
-        "The same as it changes: events “stats”, “requests” with what has finished since, “steps” of those under way",
-        responses={200: "text/event-stream"},
-    ),
-    Operation(
-        "POST",
-        f"{BASE}/simulated/{{name}}/fault",
-        "Give a simulated provider a fault",
-        request=Fault,
-        responses={200: "The fault", 404: NO_PROVIDER},
-        admin=True,
-    ),
-    Operation("POST", f"{BASE}/heal", "Make all simulated providers healthy", responses={200: "Healed"}, admin=True),
-    Operation("POST", f"{BASE}/cache/clear", "Clear the cache", responses={200: "How many"}, admin=True),
-    Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"}, admin=True),
-    Operation(
-        "POST",
-        f"{BASE}/keys",
-        "Create a virtual key; it is shown only once",
-        request=NewKey,
-        responses={201: "The key", 409: "The name is taken"},
-        admin=True,
-    ),
-    Operation(
-        "PATCH",
-        f"{BASE}/keys/{{name}}",
-        "Change some limits of a key; its text and its spend stay",
-        request=KeyChange,
-        responses={200: "The key as it is listed", 404: "No such key", 409: "It is in the configuration"},
-        admin=True,
-    ),
-    Operation(
-        "DELETE",
-        f"{BASE}/keys/{{name}}",
-        "Revoke a virtual key",
-        responses={204: "Revoked", 404: "No such key"},
-        admin=True,
-    ),
-    Operation("GET", f"{BASE}/teams", "The teams and what they have used", responses={200: "Teams"}, admin=True),
-    Operation(
-        "PUT",
-        f"{BASE}/teams/{{name}}",
-        "Create a team, or replace its limits",
-        request=TeamSettings,
-        responses={200: "The teams", 409: "It is in the configuration"},
-        admin=True,
-    ),
-    Operation(
-        "DELETE",
-        f"{BASE}/teams/{{name}}",
-        "Delete a team that has no keys",
-        responses={204: "Deleted", 404: "No such team", 409: "It has keys"},
-        admin=True,
-    ),
-    Operation("GET", f"{BASE}/usage", "Tokens and money by key, team and model", responses={200: "Usage"}, admin=True),
-)
 
 
 def require_demo(settings: Settings) -> None:
@@ -113,24 +62,11 @@ class AdminRoutes:
         self._simulated = simulated
         workers.register("set_fault", self._set_fault)
         workers.register("clear_cache", self._clear_memory)
-        self.router = Router()
-        add = self.router.add
-        add("GET", f"{BASE}/stats", self.stats)
-        add("GET", f"{BASE}/events", self.events)
+        self.router = Router(self)
         if proof is not None:
-            add("POST", f"{BASE}/proof", self.prove)
-        add("POST", f"{BASE}/simulated/{{name}}/fault", self.set_fault)
-        add("POST", f"{BASE}/heal", self.heal)
-        add("POST", f"{BASE}/cache/clear", self.clear_cache)
-        add("GET", f"{BASE}/keys", self.list_keys)
-        add("POST", f"{BASE}/keys", self.make_key)
-        add("PATCH", f"{BASE}/keys/{{name}}", self.change_key)
-        add("DELETE", f"{BASE}/keys/{{name}}", self.revoke_key)
-        add("GET", f"{BASE}/teams", self.list_teams)
-        add("PUT", f"{BASE}/teams/{{name}}", self.put_team)
-        add("DELETE", f"{BASE}/teams/{{name}}", self.delete_team)
-        add("GET", f"{BASE}/usage", self.usage)
+            self.router.add("POST", f"{BASE}/proof", self.prove)
 
+    @Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The current figures"})
     async def stats(self, request: Request) -> Response:
         """The figures of now."""
         document = await self._dashboard.document(is_admin=self.is_admin(request))
@@ -153,6 +89,12 @@ class AdminRoutes:
             "edited": {kind: request.query.get(kind) for kind in ("key", "team")},
         }
 
+    @Operation(
+        "GET",
+        f"{BASE}/events",
+        "The same as it changes: events “stats”, “requests” with what has finished since, “steps” of those under way",
+        responses={200: "text/event-stream"},
+    )
     async def events(self, request: Request) -> None:
         """The figures as they change. A slow reader gets fewer of them: nothing is queued."""
         is_admin = self.is_admin(request)
@@ -169,6 +111,14 @@ class AdminRoutes:
             raise HttpProblem(404, "these routes have no proof")
         return json_response(await self._proof.run(await request.json(ProofRequest)))
 
+    @Operation(
+        "POST",
+        f"{BASE}/simulated/{{name}}/fault",
+        "Give a simulated provider a fault",
+        request=Fault,
+        responses={200: "The fault", 404: NO_PROVIDER},
+        admin=True,
+    )
     async def set_fault(self, request: Request) -> Response:
         """Give a simulated provider a fault."""
         require_demo(self._ctx.config)
@@ -181,6 +131,7 @@ class AdminRoutes:
         self._ctx.log.info("a simulated provider was told to fail", provider=provider.name, fault=fault.kind)
         return json_response(fault)
 
+    @Operation("POST", f"{BASE}/heal", "Make all simulated providers healthy", responses={200: "Healed"}, admin=True)
     async def heal(self, request: Request) -> Response:
         """Make all simulated providers healthy."""
         require_demo(self._ctx.config)
@@ -196,6 +147,7 @@ class AdminRoutes:
             else:
                 self._simulated[name].break_with(fault)
 
+    @Operation("POST", f"{BASE}/cache/clear", "Clear the cache", responses={200: "How many"}, admin=True)
     async def clear_cache(self, request: Request) -> Response:
         """Delete the cached answers in Redis and in all workers. Other hosts keep what they have in memory."""
         self._ctx.require_admin(request.scope)
@@ -205,12 +157,21 @@ class AdminRoutes:
     async def _clear_memory(self) -> int:
         return sum(store.memory.clear() for store in (self._store, self._visitors_store) if store is not None)
 
+    @Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"}, admin=True)
     async def list_keys(self, request: Request) -> Response:
         """The keys, never their texts."""
         self._ctx.require_admin(request.scope)
         await self._keys.refresh()
         return json_response({"keys": self._keys.listed()}, headers={"Cache-Control": "no-store"})
 
+    @Operation(
+        "POST",
+        f"{BASE}/keys",
+        "Create a virtual key; it is shown only once",
+        request=NewKey,
+        responses={201: "The key", 409: "The name is taken"},
+        admin=True,
+    )
     async def make_key(self, request: Request) -> Response:
         """Make a key."""
         self._ctx.require_admin(request.scope)
@@ -220,6 +181,14 @@ class AdminRoutes:
         document = {"name": wanted.name, "key": text} | self._warning("key")
         return json_response(document, 201, {"Cache-Control": "no-store"})
 
+    @Operation(
+        "PATCH",
+        f"{BASE}/keys/{{name}}",
+        "Change some limits of a key; its text and its spend stay",
+        request=KeyChange,
+        responses={200: "The key as it is listed", 404: "No such key", 409: "It is in the configuration"},
+        admin=True,
+    )
     async def change_key(self, request: Request) -> Response:
         """Change some limits of a key."""
         self._ctx.require_admin(request.scope)
@@ -231,6 +200,13 @@ class AdminRoutes:
             listed = next(key for key in self._keys.listed() if key["name"] == name)
         return json_response(listed, headers={"Cache-Control": "no-store"})
 
+    @Operation(
+        "DELETE",
+        f"{BASE}/keys/{{name}}",
+        "Revoke a virtual key",
+        responses={204: "Revoked", 404: "No such key"},
+        admin=True,
+    )
     async def revoke_key(self, request: Request) -> Response:
         """Revoke a key."""
         self._ctx.require_admin(request.scope)
@@ -238,12 +214,21 @@ class AdminRoutes:
             await self._keys.revoke(request.params["name"])
         return Response(204)
 
+    @Operation("GET", f"{BASE}/teams", "The teams and what they have used", responses={200: "Teams"}, admin=True)
     async def list_teams(self, request: Request) -> Response:
         """The teams."""
         self._ctx.require_admin(request.scope)
         await self._keys.refresh()
         return json_response({"teams": self._keys.teams.listed()}, headers={"Cache-Control": "no-store"})
 
+    @Operation(
+        "PUT",
+        f"{BASE}/teams/{{name}}",
+        "Create a team, or replace its limits",
+        request=TeamSettings,
+        responses={200: "The teams", 409: "It is in the configuration"},
+        admin=True,
+    )
     async def put_team(self, request: Request) -> Response:
         """Make or change a team."""
         self._ctx.require_admin(request.scope)
@@ -259,6 +244,13 @@ class AdminRoutes:
     def _warning(self, kind: str) -> dict[str, Any]:
         return {} if self._keys.is_stored else {"warning": NOT_STORED.format(kind)}
 
+    @Operation(
+        "DELETE",
+        f"{BASE}/teams/{{name}}",
+        "Delete a team that has no keys",
+        responses={204: "Deleted", 404: "No such team", 409: "It has keys"},
+        admin=True,
+    )
     async def delete_team(self, request: Request) -> Response:
         """Delete a team."""
         self._ctx.require_admin(request.scope)
@@ -266,7 +258,11 @@ class AdminRoutes:
             await self._keys.teams.delete(request.params["name"])
         return Response(204)
 
+    @Operation("GET", f"{BASE}/usage", "Tokens and money by key, team and model", responses={200: "Usage"}, admin=True)
     async def usage(self, request: Request) -> Response:
         """The ledger, summed up."""
         self._ctx.require_admin(request.scope)
         return json_response(await self._keys.usage(), headers={"Cache-Control": "no-store"})
+
+
+OPERATIONS: Final = operations_of(AdminRoutes)

@@ -26,13 +26,12 @@ _PARAMETERS: Final = tuple(
         ("model", "Only models whose name contains this text"),
     )
 )
-OPERATIONS: Final = tuple(
-    Operation("GET", path, summary, responses={200: answer, 422: "Invalid period"}, parameters=_PARAMETERS, admin=True)
-    for path, summary, answer in (
-        (PATH, "The spend by day, key, team and model", "The lines and their total"),
-        (f"{PATH}.csv", "The spend as CSV", "text/csv"),
+
+
+def _operation(path: str, summary: str, answer: str) -> Operation:
+    return Operation(
+        "GET", path, summary, responses={200: answer, 422: "Invalid period"}, parameters=_PARAMETERS, admin=True
     )
-)
 
 
 class SpendRoutes:
@@ -44,9 +43,9 @@ class SpendRoutes:
         self._ctx = ctx
         self._keys = keys
         self._is_admin = is_admin
-        router.add("GET", PATH, self.spend)
-        router.add("GET", f"{PATH}.csv", self.export)
+        router.include(self)
 
+    @_operation(PATH, "The spend by day, key, team and model", "The lines and their total")
     async def spend(self, request: Request) -> Response:
         """The lines and their total."""
         self._ctx.require_admin(request.scope)
@@ -56,6 +55,7 @@ class SpendRoutes:
         document |= {"total": total_of(lines), "lines": summed(lines, query.by)}
         return json_response(document, headers={"Cache-Control": "no-store"})
 
+    @_operation(f"{PATH}.csv", "The spend as CSV", "text/csv")
     async def export(self, request: Request) -> Response:
         """The lines as a file."""
         self._ctx.require_admin(request.scope)

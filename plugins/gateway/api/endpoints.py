@@ -4,11 +4,11 @@ A request whose bytes were seen before is served from the cache without parsing 
 once and written in normal form. It then runs in a flight if it is cacheable, or else in its own handler.
 """
 
-from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import trio
+from cachetools import LRUCache
 from pydantic_core import to_json
 
 from host.api import HttpProblem, Receive, Scope, Send, read_body
@@ -88,7 +88,7 @@ class Api:
         self._responses = shared.responses
         self._read_file = shared.read_file
         self._check_body = shared.check_body
-        self._memo: OrderedDict[bytes, ParsedRequest] = OrderedDict()
+        self._memo: LRUCache[bytes, ParsedRequest] = LRUCache(MEMO_MAX)
         self._memo_sizes: set[int] = set()
         """The sizes of the remembered requests. A request of any other size is not hashed to look it up."""
         self._shadows = 0
@@ -175,40 +175,49 @@ class Api:
         )
 
     async def _serve(self, exchange: Exchange) -> None:
+        """Admit, parse and deliver a request. A cache hit whose bytes were seen before skips the parsing."""
+        key = await self._admit(exchange)
+        controls = controls_of(exchange.headers)
+        is_seen = len(exchange.raw) in self._memo_sizes and not controls.no_store
+        digest = _digest(exchange, controls) if is_seen else b""
+        parsed = self._memo.get(digest) if is_seen and not controls.no_cache else None
+        if parsed is not None and parsed.key is not None:
+            exchange.set_request(parsed)
+            self._admission.check(key, parsed.model, parsed.route, exchange.scope, exchange.headers)
+            hit = self._store.get(parsed.key, now_ms(), controls.age_ms_max)
+            if hit is not None and hit[0].can_be(stream=parsed.stream):
+                await self.delivery.hit(exchange, parsed, *hit)
+                return
+        call, parsed = await self._parse(exchange, key, controls, digest)
+        await self._deliver(exchange, call, parsed, controls)
+
+    async def _admit(self, exchange: Exchange) -> Key:
+        """Identify the key, read the body into `exchange.raw`, and count the request against the key's limits."""
         headers = exchange.headers
         kind = media_type(headers)
-        is_form = kind == b"multipart/form-data" and exchange.endpoint in RELAYED
-        if not is_form and not kind.startswith(b"application/json"):
+        exchange.is_form = kind == b"multipart/form-data" and exchange.endpoint in RELAYED
+        if not exchange.is_form and not kind.startswith(b"application/json"):
             raise ApiError(415, "unsupported_media_type", "send the request as application/json")
         key = self._admission.identify(headers, exchange.scope.get(TENANT))
         exchange.key, exchange.team = key.tenant, key.team_name
         exchange.is_stranger = key.tenant == VISITORS
         bytes_max = self._settings.body_bytes_max
-        exchange.raw = raw = decoded(await read_body(exchange.receive, bytes_max), headers, bytes_max)
-        now = now_ms()
+        exchange.raw = decoded(await read_body(exchange.receive, bytes_max), headers, bytes_max)
         if key.has_limits:
             # A client that leaves meanwhile is noticed by the engine, or when the answer's turn comes.
-            await self._limits.charge(key, now)
-        controls = controls_of(headers)
-        digest = _digest(exchange, controls) if len(raw) in self._memo_sizes and not controls.no_store else b""
-        parsed = self._memo.get(digest)
-        if parsed is not None and parsed.key is not None and not controls.no_cache:
-            exchange.set_request(parsed)
-            self._admission.check(key, parsed.model, parsed.route, exchange.scope, headers)
-            hit = self._store.get(parsed.key, now, controls.age_ms_max)
-            if hit is not None and hit[0].can_be(stream=parsed.stream):
-                await self.delivery.hit(exchange, parsed, *hit)
-                return
-        if is_form:
-            body, raw = read_form(raw, headers[b"content-type"], headers.get(b"x-quartet-route", b"").decode("latin-1"))
-        else:
-            body, raw = parse_json(raw)
-        await self._serve_parsed(exchange, key, body, raw, controls, digest)
+            await self._limits.charge(key, now_ms())
+        return key
 
-    async def _serve_parsed(
-        self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, controls: Controls, digest: bytes
-    ) -> None:
+    async def _parse(
+        self, exchange: Exchange, key: Key, controls: Controls, digest: bytes
+    ) -> tuple[Call, ParsedRequest]:
+        """Parse the body, check that the key may use what it names, and build the call."""
         headers = exchange.headers
+        if exchange.is_form:
+            named_route = headers.get(b"x-quartet-route", b"").decode("latin-1")
+            body, raw = read_form(exchange.raw, headers[b"content-type"], named_route)
+        else:
+            body, raw = parse_json(exchange.raw)
         exchange.model = requested_model(exchange.endpoint, body, headers)
         if self._check_body is not None:
             self._check_body(exchange, body)
@@ -241,11 +250,14 @@ class Api:
         if names_file or touches_state(exchange.endpoint, body):
             self._check_storage(key, exchange, body)
             await self._responses.prepare(call, is_visitor=self._is_visitor(key, exchange), names_file=names_file)
-        if route.shadow is not None:
+        return call, parsed
+
+    async def _deliver(self, exchange: Exchange, call: Call, parsed: ParsedRequest, controls: Controls) -> None:
+        if call.route.shadow is not None:
             self._start_shadow(call)
         if exchange.endpoint in COUNTED:
             await self._count(exchange, call, parsed)
-        elif exchange.endpoint == "responses" and body.get("background"):
+        elif exchange.endpoint == "responses" and call.body.get("background"):
             await self._in_background(exchange, call, parsed)
         elif parsed.key is None:
             exchange.cache = "bypass"
@@ -333,8 +345,6 @@ class Api:
 
     def _remember(self, digest: bytes, size_bytes: int, parsed: ParsedRequest) -> None:
         self._memo[digest] = parsed
-        if len(self._memo) > MEMO_MAX:
-            self._memo.popitem(last=False)
         if len(self._memo_sizes) >= MEMO_MAX:
             self._memo_sizes.clear()
         self._memo_sizes.add(size_bytes)

@@ -28,7 +28,7 @@ class Exchange:
     """
 
     status = attempts = 0
-    stream = has_begun = has_early_head = False
+    stream = is_form = has_begun = has_early_head = False
     has_null_usage = False
     """Whether every chunk says that the usage is still to come."""
     is_stranger = True

@@ -12,7 +12,7 @@ import orjson
 import structlog
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.gateway.batch.internal_requests import Answer
 from plugins.gateway.batch.lines import Line, answered, read_lines, unanswered
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
@@ -139,7 +139,7 @@ class BatchRun:
         while True:
             try:
                 return await self._store.keep_result(self.batch.id, line.number, succeeded, output)
-            except (ServiceUnavailable, OutcomeUnknown):
+            except ServiceError:
                 await trio.sleep(KEEP_RETRY_S)
 
     async def _finish(self, left: dict[int, Line]) -> None:

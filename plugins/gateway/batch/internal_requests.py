@@ -1,12 +1,9 @@
 """Sends requests to the gateway's own `/v1` app on behalf of a key, without a socket."""
 
 from dataclasses import dataclass, field
-from typing import Any
 
-import trio
-
-from host.api import ASGIApp, Message
-from plugins.gateway.keys.admission import TENANT
+from host.api import ASGIApp
+from plugins.gateway.api.inner_client import InnerClient
 
 
 @dataclass(slots=True)
@@ -20,31 +17,6 @@ class Answer:
 
 async def ask(app: ASGIApp, path: str, body: bytes, *, tenant: str, request_id: str) -> Answer:
     """POST a JSON body as this key, with all of its limits. A cancellation ends the request like a client's leaving."""
-    scope: dict[str, Any] = {
-        "type": "http",
-        "method": "POST",
-        "path": path,
-        "headers": [(b"content-type", b"application/json")],
-        "http_version": "1.1",
-        "quartet.request_id": request_id,
-        TENANT: tenant,
-    }
-    answer, parts = Answer(), list[bytes]()
-    is_sent = False
-
-    async def receive() -> Message:
-        nonlocal is_sent
-        if is_sent:
-            await trio.sleep_forever()
-        is_sent = True
-        return {"type": "http.request", "body": body, "more_body": False}
-
-    async def send(message: Message) -> None:
-        if message["type"] == "http.response.start":
-            answer.status, answer.headers = message["status"], dict(message["headers"])
-        else:
-            parts.append(message.get("body", b""))
-
-    await app(scope, receive, send)
-    answer.body = b"".join(parts)
-    return answer
+    client = InnerClient(body, request_id, tenant, path, uses_cache=True)
+    await client.ask(app)
+    return Answer(client.status, client.headers, client.answer)

@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final
 import trio
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from host.api import Operation, Request, Response, json_response
+from host.api import Operation, Request, Response, json_response, operations_of, routes_of
 from plugins.gateway.api.forms import parts_of
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import ERRORS
@@ -39,15 +39,6 @@ def _operation(method: str, path: str, summary: str, answer: str, **more: Any) -
     return Operation(method, path, summary, responses={200: answer, **refusals}, **more)
 
 
-FILE_OPERATIONS: Final = (
-    _operation("POST", FILES, "Upload a file for a batch or a prompt, as a form", "The file"),
-    _operation("GET", FILES, "The files of the key", "A list"),
-    _operation("GET", f"{FILES}/{{file_id}}", "One file", "The file"),
-    _operation("DELETE", f"{FILES}/{{file_id}}", "Delete a file", "Deleted"),
-    _operation("GET", f"{FILES}/{{file_id}}/content", "Download a file", "Its bytes"),
-)
-
-
 def _with_version(endpoint: str) -> str:
     """Azure's clients leave `/v1` out."""
     return f"/v1{endpoint}" if f"/v1{endpoint}" in ENDPOINTS else endpoint
@@ -64,14 +55,6 @@ class NewBatch(BaseModel):
     metadata: Annotated[dict[str, str], Field(max_length=16)] | None = None
 
 
-BATCH_OPERATIONS: Final = (
-    _operation("POST", BATCHES, "Create a batch", "The batch", request=NewBatch),
-    _operation("GET", BATCHES, "The batches of the key", "A list"),
-    _operation("GET", f"{BATCHES}/{{batch_id}}", "One batch", "The batch"),
-    _operation("POST", f"{BATCHES}/{{batch_id}}/cancel", "Cancel a batch", "The batch"),
-)
-
-
 class BatchRoutes:
     """The handlers for a batch store. `wake` notifies the runner of a new batch."""
 
@@ -81,16 +64,10 @@ class BatchRoutes:
         self._store = store
         self._settings = settings
         self._wake = wake
-        routes.add("POST", FILES, self.upload)
-        routes.add("GET", FILES, self.list_files)
-        routes.add("GET", f"{FILES}/{{file_id}}", self.file)
-        routes.add("DELETE", f"{FILES}/{{file_id}}", self.delete_file)
-        routes.add("GET", f"{FILES}/{{file_id}}/content", self.content)
-        routes.add("POST", BATCHES, self.create)
-        routes.add("GET", BATCHES, self.list_batches)
-        routes.add("GET", f"{BATCHES}/{{batch_id}}", self.batch)
-        routes.add("POST", f"{BATCHES}/{{batch_id}}/cancel", self.cancel)
+        for operation, handler in routes_of(self):
+            routes.add(operation.method, operation.path, handler)
 
+    @_operation("POST", FILES, "Upload a file for a batch or a prompt, as a form", "The file")
     async def upload(self, request: Request, key: Key) -> Response:
         """Take a file in."""
         settings = self._settings
@@ -115,15 +92,18 @@ class BatchRoutes:
         await self._store.add_file(file, content)
         return json_response(file.document())
 
+    @_operation("GET", FILES, "The files of the key", "A list")
     async def list_files(self, request: Request, key: Key) -> Response:
         """The files, page by page."""
         files = await self._store.files(key.tenant, request.query.get("purpose"))
         return json_response(_page(files, request, limit=10_000, limit_max=10_000))
 
+    @_operation("GET", f"{FILES}/{{file_id}}", "One file", "The file")
     async def file(self, request: Request, key: Key) -> Response:
         """One file."""
         return json_response((await self._file(request, key)).document())
 
+    @_operation("DELETE", f"{FILES}/{{file_id}}", "Delete a file", "Deleted")
     async def delete_file(self, request: Request, key: Key) -> Response:
         """Delete a file."""
         file_id = request.params["file_id"]
@@ -131,6 +111,7 @@ class BatchRoutes:
             raise _no_such("File", file_id)
         return json_response({"id": file_id, "object": "file", "deleted": True})
 
+    @_operation("GET", f"{FILES}/{{file_id}}/content", "Download a file", "Its bytes")
     async def content(self, request: Request, key: Key) -> Response:
         """The bytes of a file."""
         content = await self._store.content(key.tenant, request.params["file_id"])
@@ -139,6 +120,7 @@ class BatchRoutes:
         headers = [(b"content-type", b"application/octet-stream"), (b"content-disposition", b"attachment")]
         return Response(200, content, headers)
 
+    @_operation("POST", BATCHES, "Create a batch", "The batch", request=NewBatch)
     async def create(self, request: Request, key: Key) -> Response:
         """Take a batch in. Its input is looked at when it is begun."""
         wanted = await request.json(NewBatch)
@@ -160,14 +142,17 @@ class BatchRoutes:
         self._wake()
         return json_response(batch.document())
 
+    @_operation("GET", BATCHES, "The batches of the key", "A list")
     async def list_batches(self, request: Request, key: Key) -> Response:
         """The batches, page by page."""
         return json_response(_page(await self._store.batches(key.tenant), request, limit=20, limit_max=100))
 
+    @_operation("GET", f"{BATCHES}/{{batch_id}}", "One batch", "The batch")
     async def batch(self, request: Request, key: Key) -> Response:
         """One batch."""
         return json_response((await self._batch(request, key)).document())
 
+    @_operation("POST", f"{BATCHES}/{{batch_id}}/cancel", "Cancel a batch", "The batch")
     async def cancel(self, request: Request, key: Key) -> Response:
         """Begin no more requests of a batch; those under way still end."""
         batch = await self._batch(request, key)
@@ -188,6 +173,10 @@ class BatchRoutes:
         if batch is None:
             raise _no_such("Batch", request.params["batch_id"])
         return batch
+
+
+FILE_OPERATIONS: Final = operations_of(BatchRoutes, below=FILES)
+BATCH_OPERATIONS: Final = operations_of(BatchRoutes, below=BATCHES)
 
 
 def _read_upload(raw: bytes, content_type: bytes) -> tuple[dict[str, str], str, bytes]:

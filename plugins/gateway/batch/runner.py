@@ -8,7 +8,7 @@ from typing import Final
 import structlog
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.gateway.batch.batch_run import Ask, BatchRun
 from plugins.gateway.batch.records import Batch
 from plugins.gateway.batch.store import BatchStore
@@ -67,7 +67,7 @@ class Runner:
                     while self._has_room() and (batch := await self._store.claim(self._holder, LEASE_S)):
                         self._running += 1
                         nursery.start_soon(self._work_on, batch)
-                except (ServiceUnavailable, OutcomeUnknown) as error:
+                except ServiceError as error:
                     log.warning("batches wait for Postgres", reason=str(error))
                 with trio.move_on_after(POLL_S):
                     await self._news.wait()
@@ -89,7 +89,7 @@ class Runner:
                 await run.run()
                 nursery.cancel_scope.cancel("there is nothing left to do")
             await self._store.release(batch.id, self._holder)
-        except* (ServiceUnavailable, OutcomeUnknown) as errors:
+        except* ServiceError as errors:
             log.warning("a batch was left for later", batch=batch.id, reason=str(errors.exceptions[0]))
         finally:
             self._running -= 1
@@ -102,7 +102,7 @@ class Runner:
                 await self._news.wait()
             try:
                 run.update_status(await self._store.renew(run.batch.id, self._holder, LEASE_S))
-            except (ServiceUnavailable, OutcomeUnknown):
+            except ServiceError:
                 continue
 
     async def _stop_at_end(self, run: BatchRun) -> None:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from host.api import ASGIApp, OutcomeUnknown, PluginContext, ServiceUnavailable
+from host.api import ASGIApp, PluginContext, ServiceError
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.batch import internal_requests
 from plugins.gateway.batch.internal_requests import Answer
@@ -35,6 +35,6 @@ class Batches:
         try:
             file = await self.store.file(tenant, file_id)
             content = None if file is None else await self.store.content(tenant, file_id)
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             raise ApiError(503, "files_unavailable", "Files cannot be read now. Try again.", retry_after_s=1) from None
         return None if file is None or content is None else (file.filename, content)

@@ -12,7 +12,7 @@ from typing import Final
 import structlog
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, ServiceError
 from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, PartlySettled, Spend, grant_alone
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import KINDS, period_of
@@ -218,7 +218,7 @@ class Budgets:
         try:
             async with self._settling:
                 await self._settle()
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             if not self._is_book_away:
                 log.warning("spend could not be written; it is kept in memory", reason=str(error))
             self._is_book_away = True

@@ -13,6 +13,7 @@ import trio
 from redis.exceptions import RedisError
 
 from host.api import OutcomeUnknown
+from plugins.gateway import clock
 from plugins.gateway.cache.entries import Entry
 from plugins.gateway.cache.flights import Flight
 from plugins.gateway.config.settings import CacheSettings
@@ -76,7 +77,7 @@ class Store:
         entry = flight.entry
         if entry is None or not outcome.is_final or not flight.is_whole:
             return
-        self.memory.put(flight.key, entry, entry.size_bytes, _now_ms(), self._ttl_ms)
+        self.memory.put(flight.key, entry, entry.size_bytes, clock.now_ms(), self._ttl_ms)
         if self._redis is not None and not self._redis.is_unavailable:
             with suppress(trio.WouldBlock):
                 self._to_write.send_nowait((flight.key, b"%d\n" % _unix_ms() + entry.pack()))

@@ -291,7 +291,7 @@ class Settings(Part):
     use_redis: bool = Field(
         default=False,
         description="Whether to share the cache and the rate limits of keys with other hosts through [redis]. Without "
-        "use_postgres, budgets too.",
+        "use_postgres, budgets too. With several workers, the default is true.",
     )
     limits: LimitsSettings = LimitsSettings()
     simulated: SimulatedSettings = SimulatedSettings()

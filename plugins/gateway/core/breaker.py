@@ -52,10 +52,10 @@ class Breaker:
     pause_now_ms: int = 0
     held_until_ms: int = 0
     is_probing: bool = False
-    probe_ms_max: int | None = None
-    _probed_at_ms: int = 0
     _epoch: int = 0
     _outcomes: deque[bool] = field(default_factory=deque)
+    probe_ms_max: int | None = None
+    _probed_at_ms: int = 0
     _reports: deque[Report] = field(default_factory=lambda: deque(maxlen=REPORTS_MAX))
 
     def wait_ms(self, now_ms: int, caller: Caller | None = None, *, is_last: bool = False) -> int:

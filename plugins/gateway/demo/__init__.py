@@ -1,1 +1,6 @@
-"""What visitors may play with. All of it runs in sandboxes, apart from the gateway that does real work."""
+"""The demos that visitors may use: their own gateways, the budget proof, and `/v1` without a key.
+
+Each demo runs in a `Sandbox`, a second gateway that can reach only simulated providers. A `Visit` is one visitor's
+sandbox, and `Shares` limits each visitor's load. A demo must not change the real gateway's cache, breakers, budgets or
+logs.
+"""

@@ -12,8 +12,8 @@ import trio
 from pydantic import BaseModel, ConfigDict
 
 from host.api import ASGIApp
-from plugins.gateway.admin.inner_client import InnerClient
 from plugins.gateway.admin.proof import KEPT_SAMPLES, STREAM_EVERY
+from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.demo.sandbox import Sandbox, demo_settings
 from plugins.gateway.simulated.server import SimulatedProvider, Tally

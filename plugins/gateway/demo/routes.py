@@ -17,10 +17,10 @@ from host.api import (
     client_in,
     json_response,
 )
-from plugins.gateway.admin.inner_client import CHAT
 from plugins.gateway.admin.proof import SIMULATED_OFF, ProofRequest
 from plugins.gateway.admin.routes import BASE, NO_PROVIDER, require_demo
 from plugins.gateway.api.http_input import headers_by_name, media_type
+from plugins.gateway.api.inner_client import CHAT
 from plugins.gateway.api.operations import ERRORS
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.demo.budget_proof import PATH as BUDGET_PROOF
@@ -42,45 +42,6 @@ _REFUSALS: Final = {
     429: "Your share is used up, or the demo is full",
 }
 
-PROOF_OPERATIONS: Final = (
-    Operation(
-        "POST",
-        PROOF,
-        "Kill a provider in the middle of traffic and count the errors that clients see",
-        request=ProofRequest,
-        responses={200: "The result, with its verdict", 403: "This size needs the admin token", **_REFUSALS},
-    ),
-    Operation(
-        "POST",
-        BUDGET_PROOF,
-        "Send 1,000 requests at once with a small budget, and recount the spend at the provider",
-        request=BudgetProofRequest,
-        responses={200: "The result, with its verdict", **_REFUSALS},
-    ),
-)
-DEMO_OPERATIONS: Final = (
-    Operation("GET", f"{DEMO}/stats", "The figures of your demo gateway", responses={200: "The figures", **_REFUSALS}),
-    Operation("GET", f"{DEMO}/events", "The same as it changes", responses={200: "text/event-stream", **_REFUSALS}),
-    Operation(
-        "POST",
-        f"{DEMO}/chat/completions",
-        "Ask your demo gateway, as at /v1/chat/completions",
-        responses={
-            200: "The answer, or a stream of events",
-            **_REFUSALS,
-            **{status: ERRORS[status] for status in (400, 403, 429, 502, 503, 504)},
-        },
-    ),
-    Operation(
-        "POST",
-        f"{DEMO}/simulated/{{name}}/fault",
-        "Give a provider of your demo gateway a fault",
-        request=Fault,
-        responses={200: "The fault", 403: "This duration needs the admin token", **_REFUSALS},
-    ),
-    Operation("POST", f"{DEMO}/heal", "Heal your demo gateway's providers", responses={200: "Healed", **_REFUSALS}),
-)
-
 
 class DemoRoutes:
     """The handlers. One worker must get all their requests, and `visits.run` must run."""
@@ -91,16 +52,15 @@ class DemoRoutes:
         self._shares = Shares(administrator.has_sent)
         self._turns = Turns("proofs", ctx.is_admin)
         self.visits = Visits(lambda: Visit(settings().simulated, self._shares, ctx.draining))
-        self.router = Router()
-        add = self.router.add
-        add("POST", PROOF, self.prove_failover)
-        add("POST", BUDGET_PROOF, self.prove_budget)
-        add("GET", f"{DEMO}/stats", self.stats)
-        add("GET", f"{DEMO}/events", self.events)
-        add("POST", f"{DEMO}/chat/completions", self.chat)
-        add("POST", f"{DEMO}/simulated/{{name}}/fault", self.set_fault)
-        add("POST", f"{DEMO}/heal", self.heal)
+        self.router = Router(self)
 
+    @Operation(
+        "POST",
+        PROOF,
+        "Kill a provider in the middle of traffic and count the errors that clients see",
+        request=ProofRequest,
+        responses={200: "The result, with its verdict", 403: "This size needs the admin token", **_REFUSALS},
+    )
     async def prove_failover(self, request: Request) -> Response:
         """Run the failover proof in the caller's demo gateway."""
         visitor = self._admit(request)
@@ -110,6 +70,13 @@ class DemoRoutes:
         async with self._turns.take(request.scope), self.visits.using(visitor) as visit:
             return json_response(await visit.proof().run(wanted))
 
+    @Operation(
+        "POST",
+        BUDGET_PROOF,
+        "Send 1,000 requests at once with a small budget, and recount the spend at the provider",
+        request=BudgetProofRequest,
+        responses={200: "The result, with its verdict", **_REFUSALS},
+    )
     async def prove_budget(self, request: Request) -> Response:
         """Run the budget proof."""
         self._admit(request)
@@ -117,11 +84,13 @@ class DemoRoutes:
         async with self._turns.take(request.scope):
             return json_response(await prove_budget(self._ctx.draining))
 
+    @Operation("GET", f"{DEMO}/stats", "The figures of your demo gateway", responses={200: "The figures", **_REFUSALS})
     async def stats(self, request: Request) -> Response:
         """The figures of now."""
         visit = await self.visits.of(self._admit(request))
         return json_response(await visit.dashboard.document(), headers={"Cache-Control": "no-store"})
 
+    @Operation("GET", f"{DEMO}/events", "The same as it changes", responses={200: "text/event-stream", **_REFUSALS})
     async def events(self, request: Request) -> None:
         """The figures as they change, until the visit ends."""
         visit = await self.visits.of(self._admit(request))
@@ -136,6 +105,16 @@ class DemoRoutes:
         finally:
             visit.viewers -= 1
 
+    @Operation(
+        "POST",
+        f"{DEMO}/chat/completions",
+        "Ask your demo gateway, as at /v1/chat/completions",
+        responses={
+            200: "The answer, or a stream of events",
+            **_REFUSALS,
+            **{status: ERRORS[status] for status in (400, 403, 429, 502, 503, 504)},
+        },
+    )
     async def chat(self, request: Request) -> None:
         """Answer a chat request."""
         visitor = self._admit(request)
@@ -144,6 +123,13 @@ class DemoRoutes:
         async with self.visits.using(visitor) as visit:
             await self._shares.serve(visit.api, {**request.scope, "path": CHAT}, request.receive, request.send)
 
+    @Operation(
+        "POST",
+        f"{DEMO}/simulated/{{name}}/fault",
+        "Give a provider of your demo gateway a fault",
+        request=Fault,
+        responses={200: "The fault", 403: "This duration needs the admin token", **_REFUSALS},
+    )
     async def set_fault(self, request: Request) -> Response:
         """Give a provider a fault, which ends by itself."""
         visitor = self._admit(request)
@@ -157,6 +143,7 @@ class DemoRoutes:
             provider.break_with(fault)
         return json_response(fault)
 
+    @Operation("POST", f"{DEMO}/heal", "Heal your demo gateway's providers", responses={200: "Healed", **_REFUSALS})
     async def heal(self, request: Request) -> Response:
         """End all faults."""
         async with self.visits.using(self._admit(request)) as visit:

@@ -1,1 +1,5 @@
-"""The figures of the gateway's article. They run the core on an integer clock and touch no provider or state."""
+"""The interactive figures of the gateway's article.
+
+Each figure runs the real breaker, retry budget or stream reader against simulated traffic on an integer clock. The same
+choices always give the same result. A figure must not call a provider or change the running gateway.
+"""

@@ -4,7 +4,7 @@ from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, Request, Response, Router, json_response
+from host.api import Operation, Request, Response, json_response
 from plugins.gateway.figures.cut_stream import UNCUT, run_stream
 from plugins.gateway.figures.outages import run_breaker, run_retries
 
@@ -36,33 +36,27 @@ class StreamChoices(_Choices):
     cut: int = Field(ge=0, le=UNCUT)
 
 
-OPERATIONS: Final = tuple(
-    Operation("POST", f"{FIGURES}/{name}", f"{summary}, for the article", request=model, responses={**_ANSWERS})
-    for name, summary, model in (
-        ("breaker", "Run the breaker through a simulated outage", BreakerChoices),
-        ("retries", "Run retries with and without their budget", OutageChoices),
-        ("stream", "Read a stream that stops at a chosen token", StreamChoices),
+def _figure(name: str, summary: str, choices: type[BaseModel]) -> Operation:
+    return Operation(
+        "POST", f"{FIGURES}/{name}", f"{summary}, for the article", request=choices, responses={**_ANSWERS}
     )
-)
 
 
-def figure_router() -> Router:
-    """The app for `FIGURES`. Anybody may call it."""
-    router = Router()
-    router.add("POST", f"{FIGURES}/breaker", _breaker)
-    router.add("POST", f"{FIGURES}/retries", _retries)
-    router.add("POST", f"{FIGURES}/stream", _stream)
-    return router
-
-
+@_figure("breaker", "Run the breaker through a simulated outage", BreakerChoices)
 async def _breaker(request: Request) -> Response:
     choices = await request.json(BreakerChoices)
     return json_response(run_breaker(choices.failure_percent, choices.has_breaker))
 
 
+@_figure("retries", "Run retries with and without their budget", OutageChoices)
 async def _retries(request: Request) -> Response:
     return json_response(run_retries((await request.json(OutageChoices)).failure_percent))
 
 
+@_figure("stream", "Read a stream that stops at a chosen token", StreamChoices)
 async def _stream(request: Request) -> Response:
     return json_response(run_stream((await request.json(StreamChoices)).cut))
+
+
+HANDLERS: Final = (_breaker, _retries, _stream)
+"""Anybody may call them."""

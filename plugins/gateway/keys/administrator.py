@@ -5,9 +5,10 @@ a guess, but a repetition tells its sender nothing new. So each text is shown to
 """
 
 import hashlib
-from collections import OrderedDict
 from collections.abc import Callable
 from typing import Final
+
+from cachetools import LRUCache
 
 from host.api import HttpProblem, Scope
 
@@ -20,7 +21,7 @@ class Administrator:
 
     def __init__(self, authorize: Callable[[Scope], None]) -> None:
         self._authorize = authorize
-        self._wrong: OrderedDict[bytes, None] = OrderedDict()
+        self._wrong: LRUCache[bytes, None] = LRUCache(WRONG_TOKENS_MAX)
 
     def has_sent(self, scope: Scope) -> bool:
         """Whether this is the administrator's request."""
@@ -32,8 +33,6 @@ class Administrator:
             # Only this refusal says that the text was compared. After a 429 it may be the right one.
             if problem.status == 403 and "WWW-Authenticate" in problem.headers:
                 self._wrong[_digest(scope)] = None
-                if len(self._wrong) > WRONG_TOKENS_MAX:
-                    self._wrong.popitem(last=False)
             return False
         return True
 

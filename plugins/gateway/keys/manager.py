@@ -19,7 +19,7 @@ import trio
 from pydantic import Field
 from pydantic_core import from_json
 
-from host.api import HttpProblem, OutcomeUnknown, Secret, ServiceUnavailable, next_tick
+from host.api import HttpProblem, Secret, ServiceError, ServiceUnavailable, next_tick
 from plugins.gateway.budgets.books import Book, MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.postgres_book import PostgresBook
@@ -187,7 +187,7 @@ class KeyManager:
             yield key
         finally:
             del self._admission.temporary[key.tenant]
-            with trio.move_on_after(LAST_WRITE_S, shield=True), suppress(ServiceUnavailable, OutcomeUnknown):
+            with trio.move_on_after(LAST_WRITE_S, shield=True), suppress(ServiceError):
                 await self.budgets.flush()
                 await self._book.forget(key.tenant)
 
@@ -268,11 +268,11 @@ class KeyManager:
 
     async def close(self) -> None:
         """Write the last bills and give back all holds. Call it when no request is left."""
-        with trio.move_on_after(LAST_WRITE_S, shield=True), suppress(ServiceUnavailable, OutcomeUnknown):
+        with trio.move_on_after(LAST_WRITE_S, shield=True), suppress(ServiceError):
             await self.budgets.close()
 
     async def _flush(self, *accounts: Key) -> None:
-        with suppress(ServiceUnavailable, OutcomeUnknown):
+        with suppress(ServiceError):
             await self.budgets.flush(*accounts)
 
     async def _reload(self) -> None:
@@ -281,7 +281,7 @@ class KeyManager:
         try:
             async with self._loading:
                 await self._load()
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             log.warning("keys and spend could not be read; those in memory are used", reason=str(error))
 
     async def _load(self) -> None:

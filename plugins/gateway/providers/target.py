@@ -47,12 +47,12 @@ class Target:
     last_failure: str = ""
     route: "Route | None" = field(default=None, repr=False, compare=False)
     """The route to this target alone, once a client has asked for it."""
+    _templates: dict[tuple[str, int], RequestTemplate] = field(default_factory=dict)
     rests: dict[int, Rest] = field(default_factory=dict)
     """By the index of the provider's account."""
     turn: int = 0
     """Counts the attempts, so that the provider's accounts take turns."""
     lacks_responses_until_s: float = 0.0
-    _templates: dict[tuple[str, int], RequestTemplate] = field(default_factory=dict)
 
     @property
     def name(self) -> str:

@@ -7,6 +7,7 @@ import heapq
 import time
 from collections import deque
 from collections.abc import Iterator, Mapping
+from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
@@ -17,12 +18,14 @@ from host.api import (
     ClientLimiter,
     HttpProblem,
     Message,
-    OutcomeUnknown,
+    OutageLog,
     RateLimit,
     Scope,
     Send,
+    ServiceError,
     ServiceUnavailable,
     next_tick,
+    run_polling,
 )
 from plugins.gateway.config.settings import RequestLogSettings
 from plugins.gateway.request_log.entries import Logged, Noted, Search
@@ -164,23 +167,26 @@ class RequestLog:
 
     async def run(self) -> None:
         """Write pending entries and delete old ones until cancelled, then flush once more."""
-        assert self._postgres is not None
+        postgres = self._postgres
+        assert postgres is not None
         swept_at = -SWEEP_S
+
+        async def work() -> None:
+            nonlocal swept_at
+            await self._write()
+            if trio.current_time() - swept_at >= SWEEP_S:
+                swept_at = trio.current_time()
+                await delete_old(postgres, time.time() - self._settings.kept)
+
+        tick = partial(next_tick, WRITE_INTERVAL_S)
         try:
-            while True:
-                await next_tick(WRITE_INTERVAL_S)
-                try:
-                    await self._write()
-                    if trio.current_time() - swept_at >= SWEEP_S:
-                        swept_at = trio.current_time()
-                        await delete_old(self._postgres, time.time() - self._settings.kept)
-                except (ServiceUnavailable, OutcomeUnknown) as error:
-                    log.warning("the log of requests waits for Postgres", reason=str(error))
+            await tick()
+            await run_polling(work, 0, OutageLog(log, "the log of requests waits for Postgres"), wait_for_work=tick)
         finally:
             with trio.move_on_after(WRITE_INTERVAL_S, shield=True):
                 try:
                     await self._write()
-                except (ServiceUnavailable, OutcomeUnknown) as error:
+                except ServiceError as error:
                     log.warning("the last requests are missing in the log", reason=str(error))
 
     async def _write(self) -> None:

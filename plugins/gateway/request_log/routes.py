@@ -7,21 +7,11 @@ from typing import Any, Final
 
 from pydantic_core import from_json
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response, operations_of
 from plugins.gateway.request_log.entries import Logged, Search, document_of
 from plugins.gateway.request_log.log import RequestLog
 
 PATH: Final = "/api/gateway/requests"
-OPERATIONS: Final = (
-    Operation("GET", PATH, "Search the log of requests, the newest first", responses={200: "Requests"}, admin=True),
-    Operation(
-        "GET",
-        f"{PATH}/{{number}}",
-        "One request, with prompt and answer where they are kept",
-        responses={200: "The request", 404: "It is not in the log"},
-        admin=True,
-    ),
-)
 _FRESH: Final = {"Cache-Control": "no-store"}
 _DATES: Final = ("since", "until")
 _DATE: Final = "%Y-%m-%dT%H:%M"
@@ -36,15 +26,22 @@ class RequestLogRoutes:
         self._is_admin = is_admin
         self._ctx = ctx
         self._log = log
-        router.add("GET", PATH, self.search)
-        router.add("GET", f"{PATH}/{{number}}", self.one)
+        router.include(self)
 
+    @Operation("GET", PATH, "Search the log of requests, the newest first", responses={200: "Requests"}, admin=True)
     async def search(self, request: Request) -> Response:
         """The entries that match the query."""
         self._ctx.require_admin(request.scope)
         found = await self._log.search(request.query_as(Search))
         return json_response({"requests": [document_of(each, with_bodies=False) for each in found]}, headers=_FRESH)
 
+    @Operation(
+        "GET",
+        f"{PATH}/{{number}}",
+        "One request, with prompt and answer where they are kept",
+        responses={200: "The request", 404: "It is not in the log"},
+        admin=True,
+    )
     async def one(self, request: Request) -> Response:
         """One request."""
         self._ctx.require_admin(request.scope)
@@ -76,6 +73,9 @@ class RequestLogRoutes:
         if logged is None:
             raise HttpProblem(404, "this request is not in the log, or not any more")
         return logged
+
+
+OPERATIONS: Final = operations_of(RequestLogRoutes)
 
 
 def pretty(body: str) -> str:

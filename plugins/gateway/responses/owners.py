@@ -17,7 +17,7 @@ import structlog
 import trio
 from pydantic_core import to_json
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.gateway.core.errors import ApiError
 
 if TYPE_CHECKING:
@@ -117,6 +117,6 @@ def unavailable() -> Iterator[None]:
     """Turn a failure of the database into `ApiError` 503."""
     try:
         yield
-    except (ServiceUnavailable, OutcomeUnknown, sqlite3.Error):
+    except (ServiceError, sqlite3.Error):
         message = "Stored responses are unavailable. Try again."
         raise ApiError(503, "responses_unavailable", message, retry_after_s=1.0) from None

@@ -1,5 +1,6 @@
-"""Simulated providers: real HTTP servers on loopback with the real wire formats, token timing, and faults on command.
+"""Simulated providers, for the demos, the proofs and the tests.
 
-What they say is invented, and nothing hides that: their models are called `simulated…`, and every answer's headers,
-fingerprint and system name say so. They are what the demonstration, the proof and the tests run on.
+A `SimulatedProvider` is an HTTP server on loopback that speaks a real provider's wire format and paces its tokens. A
+`Fault` makes it fail on command. Its answers are invented, and must say so: the headers and the fingerprint of each
+answer mark it as simulated.
 """

@@ -41,14 +41,14 @@ class Tally:
     """
 
     requests: int = 0
-    replies: int = 0
-    input_tokens: int = 0
-    output_tokens: int = 0
     open_requests: int = 0
     open_connections: int = 0
     left: int = 0
     left_at: deque[float] = field(default_factory=lambda: deque(maxlen=LEFT_KEPT))
     paths: deque[str] = field(default_factory=lambda: deque(maxlen=16))
+    replies: int = 0
+    input_tokens: int = 0
+    output_tokens: int = 0
 
     def reply_to(self, prompt: Prompt) -> Reply:
         """Generate a reply, and count it."""

@@ -1,6 +1,6 @@
 """Counters for Prometheus, the dashboard and the request log.
 
-The hot path adds to plain integers. `publish` copies them into the metrics once per second.
+The hot path adds to plain integers. The host reads them at each scrape.
 """
 
 from bisect import bisect_left
@@ -99,7 +99,6 @@ class Telemetry:
         self.bill: Callable[[str, str, Usage, int, str | None], None] = lambda *_: None
         self._buckets = {state: [0] * (len(_BUCKETS) + 1) for state in CACHE_STATES}
         self._seconds = dict.fromkeys(CACHE_STATES, 0.0)
-        self._published: dict[str, Counter[Any]] = {}
 
     def finished(self, record: Record) -> None:
         """A request has its answer, or will never get one (status 499: its client left)."""
@@ -156,25 +155,26 @@ class Telemetry:
         """A second request was sent beside a slow one."""
         self.totals["hedges_total"] += 1
 
+    def counted(self) -> dict[str | tuple[str, ...], float]:
+        """The totals of the counters, for `read_at_scrape`."""
+        totals: Counter[Any] = Counter()
+        for (endpoint, cache, status), count in self.requests.items():
+            totals["requests_total", endpoint, cache, str(status)] = count
+        for labels, count in self.tokens.items():
+            totals["tokens_total", *labels] = count
+        for provider, count in self.upstream_requests.items():
+            totals["upstream_requests_total", provider] = count
+        for (provider, cause), count in self.upstream_failures.items():
+            totals["upstream_failures_total", provider, cause] = count
+            totals["upstream_requests_total", provider] += count
+        totals.update(self.totals)
+        saved_usd = totals.pop("saved_nano_usd", 0) / NANO
+        costs = {("cost_usd_total", provider): nano / NANO for provider, nano in self.cost.items() if nano}
+        return {**+totals, **costs, "saved_usd_total": saved_usd}
+
     def publish(self, gauges: Mapping[str, float], breakers: Mapping[str, int]) -> None:
-        """Bring the metrics up to date. `gauges` are values of now by name, `breakers` states by provider."""
+        """Update the gauges and the histogram. `gauges` has values by name, and `breakers` has states by provider."""
         exported = self._exported
-        for (endpoint, cache, status), more in self._news("requests", self.requests).items():
-            exported["requests_total"].labels(endpoint=endpoint, cache=cache, status=str(status)).inc(more)
-        for (provider, kind), more in self._news("tokens", self.tokens).items():
-            exported["tokens_total"].labels(provider=provider, kind=kind).inc(more)
-        for provider, more in self._news("cost", self.cost).items():
-            exported["cost_usd_total"].labels(provider=provider).inc(more / NANO)
-        for provider, more in self._news("upstream", self.upstream_requests).items():
-            exported["upstream_requests_total"].labels(provider=provider).inc(more)
-        for (provider, cause), more in self._news("failures", self.upstream_failures).items():
-            exported["upstream_failures_total"].labels(provider=provider, cause=cause).inc(more)
-            exported["upstream_requests_total"].labels(provider=provider).inc(more)
-        for name, more in self._news("totals", self.totals).items():
-            if name == "saved_nano_usd":
-                exported["saved_usd_total"].inc(more / NANO)
-            else:
-                exported[name].inc(more)
         for cached, counts in self._buckets.items():
             exported["request_seconds"].show(counts, self._seconds[cached], cache=cached)
         exported["in_flight"].set(self.in_flight)
@@ -202,9 +202,3 @@ class Telemetry:
             )
             for name, histogram in shown.items()
         }
-
-    def _news(self, name: str, counter: Counter[Any]) -> dict[Any, int]:
-        before = self._published.get(name, Counter())
-        news = {key: value - before[key] for key, value in counter.items() if value != before[key]}
-        self._published[name] = counter.copy()
-        return news

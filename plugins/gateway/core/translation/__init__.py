@@ -1,5 +1,6 @@
-"""One internal form for Chat Completions, Responses and Messages, and the ways into it and out of it.
+"""Translation between the chat APIs, through one internal form.
 
-`conversation` is the form of a request, `answer` that of an answer. Each API has a module that reads its requests and
-writes them, one that reads its answers, and one that writes them for clients.
+A request is read into a `Conversation` and written in the provider's API. An `AnswerReader` reads the provider's answer
+and calls an `AnswerWriter`, which writes it in the client's API. So each API needs one set of readers and writers,
+whatever it is paired with. A field that cannot be translated must be refused or reported to the client.
 """

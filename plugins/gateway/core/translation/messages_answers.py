@@ -34,7 +34,6 @@ class MessagesAnswers:
         # The index of a content block to the number of the call that it is, and whether it has had arguments.
         self._calls: dict[Any, tuple[int, bool]] = {}
         self._thoughts: dict[Any, dict[str, Any]] = {}
-        self._cites: set[Any] = set()
         self._stop: Stop | None = None
         self._sequence: str | None = None
 

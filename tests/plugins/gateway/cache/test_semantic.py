@@ -12,7 +12,6 @@ from plugins.gateway.cache.semantic import SemanticCache, question_of
 from plugins.gateway.config.settings import SemanticSettings
 from plugins.gateway.core.nearest import GROUP_ENTRIES_MAX, NearestIndex
 from tests.plugins.gateway.kit import events_of, open_house, text_of
-from tests.waiting import eventually
 
 TOY = '''
 import zlib
@@ -67,7 +66,7 @@ async def test_a_question_in_other_words_is_answered_from_the_cache(tmp_path: Pa
         assert state_of(await house.chat("what is the capital of Peru perhaps", store=True)) == ("miss", False)
         assert state_of(await house.chat(asked, store=True)) == ("hit", False)
         assert house.primary.tally.requests == 2
-        await eventually(lambda: house.gateway.telemetry.totals["semantic_hits_total"] == 2)
+        assert "gateway_semantic_hits_total 2.0" in (await house.http.get("/metrics")).text
 
 
 async def test_all_but_the_last_question_has_to_be_equal(tmp_path: Path, toy: dict[str, Any]) -> None:
@@ -97,7 +96,7 @@ async def test_an_embedder_that_fails_or_hangs_costs_no_answer(tmp_path: Path, t
         for text in ("fail now", "hang now"):
             answer = await house.chat(text, store=True)
             assert (answer.status_code, state_of(answer)) == (200, ("miss", False))
-        await eventually(lambda: house.gateway.telemetry.totals["semantic_failures_total"] == 2)
+        assert "gateway_semantic_failures_total 2.0" in (await house.http.get("/metrics")).text
 
 
 async def test_an_answer_that_is_no_longer_kept_is_asked_for_again(tmp_path: Path, toy: dict[str, Any]) -> None:

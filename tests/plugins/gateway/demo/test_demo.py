@@ -12,7 +12,7 @@ import trio
 
 from host.api import RateLimit
 from host.testing import RunningHost, host_process, running_host
-from plugins.gateway.admin.inner_client import InnerClient
+from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.demo.sandbox import Sandbox, demo_settings
 from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Scripted, open_scripted
 

@@ -14,7 +14,7 @@ import trio.testing
 from host.api import HttpProblem, Scope
 from host.http.guards.client_limiter import GUESSES
 from host.testing import running_host
-from plugins.gateway.admin.inner_client import InnerClient
+from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.config.settings import SimulatedSettings

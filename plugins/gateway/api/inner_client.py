@@ -1,4 +1,4 @@
-"""A client of the gateway's own `/v1` app that needs no socket. The proofs and the provider test use it."""
+"""A client of the gateway's own `/v1` app that needs no socket. Batches, proofs and the provider test use it."""
 
 from typing import Any, Final
 
@@ -12,9 +12,17 @@ CHAT: Final = "/v1/chat/completions"
 
 
 class InnerClient:
-    """Sends one request that bypasses the cache. `tenant` names its key, and "" is the administrator."""
+    """Sends one request. `tenant` names its key, and "" is the administrator."""
 
-    def __init__(self, body: dict[str, Any], request_id: str, tenant: str | None = None, path: str = CHAT) -> None:
+    def __init__(
+        self,
+        body: dict[str, Any] | bytes,
+        request_id: str,
+        tenant: str | None = None,
+        path: str = CHAT,
+        *,
+        uses_cache: bool = False,
+    ) -> None:
         self.status = 0
         self.headers: dict[bytes, bytes] = {}
         self.is_complete = False
@@ -22,14 +30,16 @@ class InnerClient:
             "type": "http",
             "method": "POST",
             "path": path,
-            "headers": [(b"content-type", b"application/json"), (b"cache-control", b"no-store")],
+            "headers": [(b"content-type", b"application/json")],
             "http_version": "1.1",
             "quartet.request_id": request_id,
         }
+        if not uses_cache:
+            self._scope["headers"].append((b"cache-control", b"no-store"))
         if tenant is not None:
             self._scope[TENANT] = tenant
-        self._is_stream = body.get("stream") is True
-        self._request: bytes | None = to_json(body)
+        self._is_stream = isinstance(body, dict) and body.get("stream") is True
+        self._request: bytes | None = body if isinstance(body, bytes) else to_json(body)
         self._parts: list[bytes] = []
 
     async def ask(self, app: ASGIApp) -> None:
