@@ -69,8 +69,9 @@ EXAMPLES: Final[dict[str, Any]] = {
     "plugins.frontrow.stripe_key": {"env": "STRIPE_KEY"},
     "plugins.frontrow.stripe_webhook_secret": {"env": "STRIPE_WEBHOOK_SECRET"},
     "plugins.frontrow.mail_password": {"env": "QUARTET_MAIL_PASSWORD"},
-    # Setting this key to its default means more than leaving it out.
+    # Setting one of these keys to its default means more than leaving it out.
     "plugins.gateway.use_postgres": True,
+    "plugins.gateway.use_redis": True,
 }
 """The keys that are commented out, with the value that each shows."""
 

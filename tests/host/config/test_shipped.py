@@ -7,6 +7,7 @@ from pathlib import Path
 from host.config.loading import load_settings, plugin_config, shipped_config
 from host.config.settings import SECTIONS, LimitsSettings, PluginSettings
 from host.http.server.limits import Limits
+from host.loader.inventory import take_inventory
 from tests.host.config.regenerate import BUILT_IN, EXAMPLES, config_toml
 
 SETTINGS = load_settings(shipped_config(), {})
@@ -26,6 +27,14 @@ def test_config_toml_says_what_the_defaults_are() -> None:
         in_file, by_default = dict(config or ()), dict(model() if model else ())
         different = [key for key in by_default if in_file[key] != by_default[key]]
         assert different == [], f"[plugins.{name}] has other values than the model"
+
+
+def test_config_toml_leaves_plugins_their_defaults_for_several_workers() -> None:
+    shipped, bare = (
+        take_inventory(load_settings(path, {}, ["server.workers=2", "plugins.gateway.enabled=true"]))
+        for path in (shipped_config(), None)
+    )
+    assert shipped.configured["gateway"] == bare.configured["gateway"]
 
 
 def test_the_commented_examples_of_config_toml_are_valid(tmp_path: Path) -> None:
