@@ -211,7 +211,7 @@ class Checkout:
         return taken
 
     async def _accept_report(self, report: Report, order: Order, is_news: bool) -> bool:
-        if report.has_money and not is_news and order.state != "unpaid":
+        if report.has_money and not is_news and order.state not in ("unpaid", "confirmed"):
             state_before = order.state
             order = await self._place_money(order, report.payment)
             is_news = order.state != state_before
@@ -314,7 +314,8 @@ class Checkout:
         """The provider has money for an order: take the step that it means, and the claim with it where that goes."""
         name = event_of_money(order.state, money.captured)
         may_claim = name == "authorise" and order.payment_id in (None, money.id)
-        may_claim = may_claim and not await self._sale_ends.refusal(order)
+        # The claim itself refuses a cancelled performance, and nothing else stops money that comes in time.
+        may_claim = may_claim and not (order.is_overdue and await self._sale_ends.refusal(order))
         if may_claim and await self._claim(order, money) == box_office.BOOKED:
             captured = max(order.captured, money.captured)
             return replace(order, state="claimed", payment_id=money.id, captured=captured)

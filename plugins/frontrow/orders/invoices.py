@@ -10,11 +10,10 @@ from dataclasses import dataclass
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Any, Final, Literal
 
-from psycopg.types.json import Jsonb
-
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
+from plugins.frontrow.seats.batcher import records
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -47,7 +46,8 @@ _LAST: Final = "SELECT coalesce(max(nth), 0) FROM frontrow.invoices WHERE kind =
 _INSERT: Final = """
 INSERT INTO frontrow.invoices (number, kind, year, nth, order_id, issued_at, total, content)
 SELECT number, %s, year, nth, order_id, %s, total, content
-  FROM jsonb_to_recordset(%s) AS new (number text, year int, nth bigint, order_id uuid, total bigint, content jsonb)
+  FROM jsonb_to_recordset(%s::jsonb)
+       AS new (number text, year int, nth bigint, order_id uuid, total bigint, content jsonb)
 """
 _SELECT: Final = "SELECT number, kind, order_id::text, issued_at, content FROM frontrow.invoices"
 _OF_ORDER: Final = f"{_SELECT} WHERE order_id = %s ORDER BY position"
@@ -196,7 +196,7 @@ async def _insert(connection: Any, kind: Kind, contents: Mapping[str, Mapping[st
         numbered = {"number": f"{_PREFIX[kind]}{year}-{last[year]}", "year": year, "nth": last[year]}
         total = sum(item["amount"] for item in content["items"])
         rows.append(numbered | {"order_id": order_id, "total": total, "content": content})
-    await connection.execute(_INSERT, [kind, now, Jsonb(rows)])
+    await connection.execute(_INSERT, [kind, now, records(rows)])
     return [row["number"] for row in rows]
 
 

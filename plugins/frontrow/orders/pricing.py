@@ -69,7 +69,7 @@ class Pricing:
 
         def at(price: int) -> NewOrder:
             price = self._chargeable(price, new.currency) if is_online else price
-            return replace(new, price=price, method=new.method if price else "free")
+            return new if price == new.price > 0 else replace(new, price=price, method=new.method if price else "free")
 
         async def insert(connection: Any, price: int) -> Order | None:
             order = await insert_order(connection, at(price))

@@ -25,7 +25,7 @@ class SaleEnds:
         is_cancelled, has_ended = await self.batcher.ask(order.event_id)
         if is_cancelled:
             return PERFORMANCE_CANCELLED
-        return SALE_ENDED if has_ended and (order.left_ms <= 0 or order.state == "expired") else ""
+        return SALE_ENDED if has_ended and order.is_overdue else ""
 
     async def _read(self, event_ids: Sequence[int]) -> list[tuple[bool, bool]]:
         found = {row[0]: (row[1], row[2]) for row in await self._postgres.fetch_all(_ENDS, [list(set(event_ids))])}

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import PluginContext, Router, TrioTransport
+from host.api import PluginContext, PoolLimits, Router, TrioTransport
 from plugins.frontrow.orders import demo_reset
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.demo_payments import DemoPaymentProvider
@@ -24,7 +24,7 @@ from plugins.frontrow.orders.refunds import AT_ONCE_MAX as REFUNDS_AT_ONCE_MAX
 from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.simulated.ledger import Ledger
 from plugins.frontrow.orders.simulated.provider import SimulatedProvider
-from plugins.frontrow.orders.simulated.server import serve_loopback
+from plugins.frontrow.orders.simulated.server import IDLE_S, serve_loopback
 from plugins.frontrow.orders.store import OrderStore
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.provider import StripeProvider
@@ -58,8 +58,8 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     # It also runs with `demo = false`, because demo sales from before may still be paid or refunded.
     simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
     simulated_url = await nursery.start(simulated.run)
-    transport = TrioTransport()
-    nursery.start_soon(_close_at_the_end, transport)
+    transport = TrioTransport(limits=PoolLimits(idle_s=IDLE_S))
+    nursery.start_soon(_run_transport, transport)
     online: PaymentProvider
     status = _payment_status(ctx, settings)
     if settings.stripe_key is not None:
@@ -117,6 +117,10 @@ def _payment_status(ctx: PluginContext, settings: Settings) -> PaymentStatus:
     return PaymentStatus(ctx.postgres, provider, ctx.log, is_test_mode=not settings.payment_url)
 
 
-async def _close_at_the_end(transport: TrioTransport) -> None:
-    async with transport:
-        await trio.sleep_forever()
+async def _run_transport(transport: TrioTransport) -> None:
+    """Read the provider's answers in one task, whose clock stops once the idle connections are closed."""
+    async with transport, trio.open_nursery() as nursery:
+        nursery.start_soon(transport.run_watch)
+        while True:
+            await trio.sleep(IDLE_S)
+            transport.close_expired()

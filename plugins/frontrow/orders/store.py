@@ -71,6 +71,11 @@ class Order:
         return "claimed@" in self.steps
 
     @property
+    def is_overdue(self) -> bool:
+        """Whether its time to pay was over when it was read."""
+        return self.left_ms <= 0 or self.state == "expired"
+
+    @property
     def hold(self) -> Hold:
         return Hold(self.event_id, self.seats, self.hold_nonce, self.area, self.quantity)
 

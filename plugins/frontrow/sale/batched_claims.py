@@ -15,7 +15,8 @@ thousand share a handful of commits. Each still wins or loses by itself, all of 
 The box office sells any number of places to one buyer (`core.desk`).
 
 A claim of an order takes it from "authorised" to "claimed" in the same statement, and notes the money that makes it
-"authorised" when it brings that along; one without an order is confirmed at once and leaves its event in the outbox.
+"authorised" when it brings that along. Such money buys nothing of a cancelled performance. A claim without an order is
+confirmed at once and leaves its event in the outbox.
 """
 
 from collections.abc import Hashable, Sequence
@@ -38,7 +39,8 @@ STATEMENTS_MAX: Final = 2
 
 CLAIM_MANY: Final = """
 WITH claim AS MATERIALIZED (
-    SELECT given.*, CASE WHEN NOT starts_with(given.buyer, 'box office ') THEN event.places_per_buyer_max END AS most
+    SELECT given.*, CASE WHEN NOT starts_with(given.buyer, 'box office ') THEN event.places_per_buyer_max END AS most,
+           (SELECT cancelled_at FROM frontrow.performances WHERE event_id = event.id) IS NOT NULL AS is_cancelled
       FROM json_to_recordset(%(claims)s::json)
            AS given (booking uuid, event bigint, buyer text, is_order boolean, authorised bigint, captured bigint,
                      payment_id text, try_s float8)
@@ -48,7 +50,8 @@ WITH claim AS MATERIALIZED (
       FROM (SELECT * FROM claim WHERE is_order ORDER BY booking) AS claim, LATERAL (
            SELECT known.id FROM frontrow.orders AS known
             WHERE known.id = claim.booking
-              AND (known.state = 'authorised' OR known.state IN ('held', 'expired') AND claim.payment_id <> '')
+              AND (known.state = 'authorised'
+                   OR known.state IN ('held', 'expired') AND claim.payment_id <> '' AND NOT claim.is_cancelled)
               FOR NO KEY UPDATE) AS locked
 ), able AS MATERIALIZED (
     SELECT * FROM claim WHERE NOT is_order OR booking IN (SELECT id FROM ordered)

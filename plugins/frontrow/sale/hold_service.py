@@ -261,6 +261,9 @@ class HoldService:
             self._live.update_areas(hold.event_id)
 
     async def _read_statuses(self, selections: Sequence[SeatSelection]) -> list[SaleStatus | None]:
+        # All orders of one event ask the same question.
+        places: dict[SeatSelection, int] = {}
+        wanted = [places.setdefault(selection, len(places)) for selection in selections]
         asked = [
             {
                 "place": place,
@@ -269,14 +272,14 @@ class HoldService:
                 "seats": "{" + ",".join(map(str, selection.seats)) + "}",
                 "area": selection.area,
             }
-            for place, selection in enumerate(selections)
+            for selection, place in places.items()
         ]
         rows = await self._postgres.fetch_all(_SALE_STATUS, [records(asked)])
         found = {
             place: SaleStatus(state, limit, sold or [], blocked or [], places_left, owned or 0, *ended)
             for place, state, limit, sold, blocked, places_left, owned, *ended in rows
         }
-        return [found.get(place) for place in range(len(selections))]
+        return [found.get(place) for place in wanted]
 
     async def _nonce(self, selection: SeatSelection) -> str:
         """The hold's nonce: random, or fixed per Idempotency-Key. Rejects a key used for another selection.

@@ -6,15 +6,16 @@ is drawn by whoever first comes to the room after the hour, under the same lock,
 
 import secrets
 import uuid
-from collections import OrderedDict
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
+from cachetools import LRUCache
 
 from host.api import HttpProblem
 from plugins.frontrow import problems
 from plugins.frontrow.core.waiting_room import SEED_BYTES, Admission, draw, entrants_hash, seed_hash
+from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -23,6 +24,7 @@ KNOWN_MAX: Final = 256
 """Events of which it is remembered whether they have a room."""
 KNOWN_S: Final = 1.0
 """For how long: a room that is put up while a sale runs is heeded after that."""
+_UNKNOWN: Final = (float("-inf"), False)
 
 _NEW: Final = """
 INSERT INTO frontrow.rooms (event_id, seed, opens_at, base, since, per_s)
@@ -127,7 +129,8 @@ class WaitingRooms:
 
     def __init__(self, postgres: "Postgres") -> None:
         self._postgres = postgres
-        self._known: OrderedDict[int, tuple[float, bool]] = OrderedDict()
+        self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
+        self._reads = ReadsUnderWay()
 
     async def make(self, event_id: int, opens_at: float, at_once: int, per_s: float) -> WaitingRoom:
         """Put a room in front of an event, or correct the one that is there and not open yet.
@@ -153,14 +156,7 @@ class WaitingRooms:
         Raises:
             HttpProblem: 403 "waiting-room": there is a room, and it is not this buyer's turn.
         """
-        known = self._known.get(event_id)
-        now = trio.current_time()
-        if known is None or now - known[0] > KNOWN_S:
-            known = self._known[event_id] = (now, await self.room(event_id) is not None)
-            self._known.move_to_end(event_id)
-            if len(self._known) > KNOWN_MAX:
-                self._known.popitem(last=False)
-        if not known[1]:
+        if not await self._has_room(event_id):
             return
         found = await self.ticket(event_id, ticket_id) if ticket_id else None
         queue = f"/api/frontrow/events/{event_id}/queue"
@@ -171,6 +167,18 @@ class WaitingRooms:
         if not document["admitted"]:
             text = "it is not your turn yet"
             raise HttpProblem(403, text, type="waiting-room", title="Waiting room", queue=queue, ticket=document)
+
+    async def _has_room(self, event_id: int) -> bool:
+        now = trio.current_time()
+        read_at, has_room = self._known.get(event_id, _UNKNOWN)
+        if now - read_at > KNOWN_S:
+            # A crowd shares one read. Otherwise it would take every connection of the pool, once per second.
+            async with self._reads.after_first(event_id):
+                read_at, has_room = self._known.get(event_id, _UNKNOWN)
+                if now - read_at > KNOWN_S:
+                    has_room = await self.room(event_id) is not None
+                    self._known[event_id] = now, has_room
+        return has_room
 
     async def room(self, event_id: int) -> WaitingRoom | None:
         """The room of an event, None when it has none. Opens it when its hour has come."""

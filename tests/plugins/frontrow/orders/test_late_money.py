@@ -112,3 +112,12 @@ async def test_refunded_area_and_allowance_come_back(front_row):
     await front_row.orders.checkout.refund(order["id"], "ill")
     assert await shop.value("SELECT sold FROM frontrow.areas WHERE id = %s", shop.area) == 0
     assert (await hold(shop.client, shop.event_id, *shop.seats[:3])).status_code == 201
+
+
+async def test_money_in_time_for_a_performance_that_was_just_cancelled_goes_back(shop):
+    order = await shop.order(0)
+    cancel = "INSERT INTO frontrow.performances (event_id, cancelled_at) VALUES (%s, now())"
+    await shop.front_row.ctx.postgres.execute(cancel, [shop.event_id])
+    await shop.pay(order)
+    assert (await shop.until(order, "voided"))["reason"] == "the performance was cancelled"
+    assert await shop.owner(0) is None

@@ -3,6 +3,7 @@
 import time
 
 import pytest
+import trio
 
 from plugins.frontrow.core.waiting_room import draw, entrants_hash, seed_hash
 from plugins.frontrow.sale.waiting_room import WaitingRooms
@@ -147,3 +148,18 @@ async def test_other_events_have_no_room(shop):
 ])  # fmt: skip
 async def test_what_is_no_room_is_refused(shop, method, path, body, status):
     assert (await shop.client.request(method, queue_of(shop) + path, json=body)).status_code == status
+
+
+async def test_crowd_shares_one_read_of_whether_there_is_a_room(front_row, monkeypatch):
+    rooms, reads = front_row.sale.rooms, []
+
+    async def no_room(event_id):
+        reads.append(event_id)
+        await trio.lowlevel.checkpoint()
+
+    monkeypatch.setattr(rooms, "room", no_room)
+    monkeypatch.setattr("plugins.frontrow.sale.waiting_room.KNOWN_S", 3600)
+    async with trio.open_nursery() as nursery:
+        for _ in range(50):
+            nursery.start_soon(rooms.check_turn, 1, "ann", "")
+    assert reads == [1]
