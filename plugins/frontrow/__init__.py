@@ -23,6 +23,7 @@ from host.api import (
     Task,
     hookimpl,
     mount_app,
+    operations_of,
 )
 from plugins.frontrow.accounts import commands as account_commands
 from plugins.frontrow.door import routes as door_routes
@@ -81,19 +82,21 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
     """The API and the pages."""
     slow_s = state.settings.run_timeout + 3 * state.settings.claim_patience
     has_demo = state.settings.demo
-    operations = (
-        *booking_routes.OPERATIONS,
-        *event_routes.OPERATIONS,
-        *shop_routes.OPERATIONS,
-        *order_routes.OPERATIONS,
-        *stripe_webhooks.OPERATIONS,
-        *ticket_routes.OPERATIONS,
-        *invoice_routes.OPERATIONS,
-        *audit_routes.OPERATIONS,
-        *webhook_routes.OPERATIONS,
-        *waiting_room_routes.OPERATIONS,
-        *operator_routes.OPERATIONS,
-        *(comparison_routes.OPERATIONS + figure_routes.OPERATIONS + run_routes.OPERATIONS[1:] if has_demo else ()),
+    demo_routes = (comparison_routes.ComparisonRoutes, figure_routes.FigureRoutes, run_routes.RunRoutes)
+    operations = operations_of(
+        booking_routes.BookingRoutes,
+        event_routes.EventRoutes,
+        shop_routes.ShopRoutes,
+        order_routes.OrderRoutes,
+        stripe_webhooks.StripeWebhooks,
+        ticket_routes.TicketRoutes,
+        invoice_routes.InvoiceRoutes,
+        audit_routes.AuditRoutes,
+        webhook_routes.WebhookRoutes,
+        waiting_room_routes.WaitingRoomRoutes,
+        operator_routes.OperatorRoutes,
+        *(demo_routes if has_demo else ()),
+        without=[run_routes.STAMPEDE],
     )
     yield Mount(
         chaos_routes.CHAOS,
@@ -111,7 +114,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
     yield Mount(
         run_routes.STAMPEDE,
         state.router,
-        run_routes.OPERATIONS[:1] if has_demo else (),
+        operations_of(run_routes.RunRoutes, below=run_routes.STAMPEDE) if has_demo else (),
         body_bytes_max=BODY_BYTES_MAX,
         request_timeout_s=slow_s,
         workers="one",

@@ -6,10 +6,9 @@ from dataclasses import dataclass
 
 import trio
 
-from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable
+from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, operations_of
 from plugins.frontrow.door.routes import DoorRoutes
 from plugins.frontrow.door.service import open_door
-from plugins.frontrow.figures.routes import OPERATIONS as FIGURE_OPERATIONS
 from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
 from plugins.frontrow.office.service import Office, open_office
@@ -64,9 +63,9 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
         nursery.start_soon(seats.queues.run, ctx.postgres)
         stampede = await open_stampedes(nursery, ctx, router, seats, office)
         if ctx.config.demo:
-            FigureRoutes(ctx, installation.namespace).add_to(router)
+            router.include(FigureRoutes(ctx, installation.namespace))
         else:
-            turn_off(router, FIGURE_OPERATIONS)
+            turn_off(router, operations_of(FigureRoutes))
         nursery.start_soon(export_totals, ctx, office, outbox)
         yield FrontRow(ctx, router, seats, sale, orders, tickets, door, office, outbox, stampede)
         nursery.cancel_scope.cancel("FrontRow is closed")

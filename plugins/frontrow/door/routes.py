@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import trio
 from pydantic import BaseModel, Field
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
 from plugins.frontrow import problems
 from plugins.frontrow.accounts.accounts import Accounts
 from plugins.frontrow.core.name_search import sort_key
@@ -109,48 +109,6 @@ class CodeAnswer(BaseModel):
 
 _AWAY: Final = "The database is unavailable; a retry is safe"
 _NOBODY: Final = "Nobody is signed in, or the account may not be at the door"
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        TICKETS,
-        "All tickets of an event, for a phone at the door",
-        responses={200: "Tickets", 403: _NOBODY, 404: "No such event", 503: _AWAY},
-    ),
-    Operation(
-        "POST",
-        ADMISSIONS,
-        "Let somebody in with a ticket, once",
-        request=AdmissionRequest,
-        responses={
-            200: AdmissionAnswer,
-            400: "Malformed JSON",
-            403: _NOBODY,
-            404: "No such event",
-            422: "No scan",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "POST",
-        SYNC,
-        "What a phone at the door has done, and what the others have; waits for news",
-        request=SyncRequest,
-        responses={
-            200: "Changes",
-            400: "Malformed JSON",
-            403: _NOBODY,
-            404: "No such event",
-            422: "No such thing",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "POST",
-        CODES,
-        "Read the QR code in a JPEG picture, for browsers that cannot",
-        responses={200: CodeAnswer, 403: _NOBODY, 422: "No picture", 503: _AWAY},
-    ),
-)
 
 
 class DoorRoutes:
@@ -167,11 +125,14 @@ class DoorRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("GET", TICKETS, self.tickets)
-        router.add("POST", ADMISSIONS, self.admit)
-        router.add("POST", SYNC, self.sync)
-        router.add("POST", CODES, self.read_code)
+        router.include(self)
 
+    @Operation(
+        "GET",
+        TICKETS,
+        "All tickets of an event, for a phone at the door",
+        responses={200: "Tickets", 403: _NOBODY, 404: "No such event", 503: _AWAY},
+    )
     async def tickets(self, request: Request) -> Response:
         event_id = await self._event_of(request)
         found = await self._admitting(event_id, language_of(request))
@@ -180,6 +141,20 @@ class DoorRoutes:
         document = {"event_id": event_id, "tickets": rows, "details": details}
         return json_response(document, 200, {"cache-control": "no-store"})
 
+    @Operation(
+        "POST",
+        ADMISSIONS,
+        "Let somebody in with a ticket, once",
+        request=AdmissionRequest,
+        responses={
+            200: AdmissionAnswer,
+            400: "Malformed JSON",
+            403: _NOBODY,
+            404: "No such event",
+            422: "No scan",
+            503: _AWAY,
+        },
+    )
     async def admit(self, request: Request) -> Response:
         event_id = await self._event_of(request)
         asked = await request.json(AdmissionRequest)
@@ -192,6 +167,20 @@ class DoorRoutes:
         decision = await self._admissions.admit(event_id, place, str(asked.device), asked.door, asked.scan)
         return _answer(decision, None if decision.verdict == "invalid" else ticket)
 
+    @Operation(
+        "POST",
+        SYNC,
+        "What a phone at the door has done, and what the others have; waits for news",
+        request=SyncRequest,
+        responses={
+            200: "Changes",
+            400: "Malformed JSON",
+            403: _NOBODY,
+            404: "No such event",
+            422: "No such thing",
+            503: _AWAY,
+        },
+    )
     async def sync(self, request: Request) -> Response:
         event_id = await self._event_of(request)
         told = await request.json(SyncRequest, SYNC_BYTES_MAX)
@@ -214,6 +203,12 @@ class DoorRoutes:
         document = {"is_keeper": is_keeper, "keeper_door": news.keeper_door, "is_silent": news.is_silent}
         return json_response(document | {"list_version": news.list_version, "changes": changes})
 
+    @Operation(
+        "POST",
+        CODES,
+        "Read the QR code in a JPEG picture, for browsers that cannot",
+        responses={200: CodeAnswer, 403: _NOBODY, 422: "No picture", 503: _AWAY},
+    )
     async def read_code(self, request: Request) -> Response:
         await self._check_entry(request)
         picture = await request.body(PICTURE_BYTES_MAX)
@@ -286,6 +281,9 @@ class DoorRoutes:
             return decode(code, self._secret)
         except BadCode as error:
             raise HttpProblem(422, str(error)) from None
+
+
+OPERATIONS: Final = operations_of(DoorRoutes)
 
 
 def _answer(decision: Decision, ticket: Ticket | None) -> Response:

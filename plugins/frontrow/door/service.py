@@ -12,5 +12,5 @@ def open_door(ctx: PluginContext, router: Router, seats: Seats, tickets: TicketO
     """Add the routes; they also have the contexts of the door's pages."""
     admissions, secret = Admissions(ctx.postgres), seats.installation.secret
     routes = DoorRoutes(ctx.postgres, Accounts(ctx.postgres), tickets.tickets, admissions, secret)
-    routes.add_to(router)
+    router.include(routes)
     return routes

@@ -12,7 +12,6 @@ from host.api import (
     PluginContext,
     Request,
     Response,
-    Router,
     ServiceUnavailable,
     Turns,
     json_response,
@@ -35,23 +34,6 @@ _ANSWERS: Final[dict[int, str | type[FigureOutcome]]] = {
 }
 _Wanted = TypeVar("_Wanted", SaleMoves, ClaimMoves)
 
-OPERATIONS: Final = (
-    Operation(
-        "POST",
-        f"{FIGURES}/sale",
-        "Step two buyers through the sale of a scratch seat, for the article",
-        request=SaleMoves,
-        responses=_ANSWERS,
-    ),
-    Operation(
-        "POST",
-        f"{FIGURES}/claim",
-        "Claim a scratch seat over a network that loses messages, for the article",
-        request=ClaimMoves,
-        responses=_ANSWERS,
-    ),
-)
-
 
 class FigureRoutes:
     """The handlers. One run at a time keeps all other connections of the pool free for customers."""
@@ -61,14 +43,23 @@ class FigureRoutes:
         self._namespace = namespace
         self._turns = Turns("runs of a figure", ctx.is_admin, places=PLACES)
 
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("POST", f"{FIGURES}/sale", self.sale)
-        router.add("POST", f"{FIGURES}/claim", self.claim)
-
+    @Operation(
+        "POST",
+        f"{FIGURES}/sale",
+        "Step two buyers through the sale of a scratch seat, for the article",
+        request=SaleMoves,
+        responses=_ANSWERS,
+    )
     async def sale(self, request: Request) -> Response:
         return await self._run(request, sell, await request.json(SaleMoves))
 
+    @Operation(
+        "POST",
+        f"{FIGURES}/claim",
+        "Claim a scratch seat over a network that loses messages, for the article",
+        request=ClaimMoves,
+        responses=_ANSWERS,
+    )
     async def claim(self, request: Request) -> Response:
         return await self._run(request, claim, await request.json(ClaimMoves))
 

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, PluginContext, Request, Response, Router, Turns, json_response
+from host.api import Operation, PluginContext, Request, Response, Router, Turns, json_response, operations_of
 from plugins.frontrow import problems
 from plugins.frontrow.office.audit import VISITOR, Auditor
 
@@ -14,22 +14,6 @@ FRESH_S: Final = 5.0
 """A visitor gets the newest audit instead of a new one while it is younger than this."""
 _LIMIT: Final = {"type": "integer", "minimum": 1, "maximum": 100, "default": 10}
 _AWAY: Final = "The database is away"
-
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        INVARIANTS,
-        "The invariants across all events, newest count first",
-        parameters=({"name": "limit", "in": "query", "schema": _LIMIT},),
-        responses={200: "Audits", 422: "Not a number of audits", 503: _AWAY},
-    ),
-    Operation(
-        "POST",
-        INVARIANTS,
-        "Count the invariants now",
-        responses={200: "The audit", 429: "This address has used up its share", 503: _AWAY},
-    ),
-)
 
 
 class _Query(BaseModel):
@@ -49,13 +33,25 @@ class AuditRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("GET", INVARIANTS, self.latest)
-        router.add("POST", INVARIANTS, self.check)
+        router.include(self)
 
+    @Operation(
+        "GET",
+        INVARIANTS,
+        "The invariants across all events, newest count first",
+        parameters=({"name": "limit", "in": "query", "schema": _LIMIT},),
+        responses={200: "Audits", 422: "Not a number of audits", 503: _AWAY},
+    )
     async def latest(self, request: Request) -> Response:
         audits: list[dict[str, Any]] = await self._auditor.latest(request.query_as(_Query).limit)
         return json_response({"audits": audits}, 200, {"cache-control": "no-store"})
 
+    @Operation(
+        "POST",
+        INVARIANTS,
+        "Count the invariants now",
+        responses={200: "The audit", 429: "This address has used up its share", 503: _AWAY},
+    )
     async def check(self, request: Request) -> Response:
         if self._ctx is None or self._ctx.is_admin(request.scope):
             return json_response(await self._auditor.check("request"))
@@ -64,3 +60,6 @@ class AuditRoutes:
         async with self._turns.take(request.scope):
             fresh = [each for each in await self._auditor.latest(1) if time.time() - each["checked_at"] < FRESH_S]
             return json_response(fresh[0] if fresh else await self._auditor.check(VISITOR))
+
+
+OPERATIONS: Final = operations_of(AuditRoutes)

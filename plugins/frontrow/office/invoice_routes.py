@@ -5,7 +5,7 @@ from typing import Any, Final, Literal
 import trio
 from pydantic import BaseModel
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
 from plugins.frontrow.office.invoices import print_invoice
 from plugins.frontrow.orders.invoices import Invoice
 from plugins.frontrow.orders.service import Orders
@@ -33,20 +33,6 @@ class InvoicesAnswer(BaseModel):
 
 
 _AWAY: Final = "The database is unavailable; a retry is safe"
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        INVOICES,
-        "The invoices and credit notes of an order",
-        responses={200: InvoicesAnswer, 404: "No such order", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        PRINTED,
-        "An invoice or a credit note, as NUMBER.pdf",
-        responses={200: "application/pdf", 404: "No such order or document", 503: _AWAY},
-    ),
-)
 
 
 class InvoiceRoutes:
@@ -56,15 +42,22 @@ class InvoiceRoutes:
         self._ctx = ctx
         self._orders = orders
 
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("GET", INVOICES, self.invoices)
-        router.add("GET", PRINTED, self.printed)
-
+    @Operation(
+        "GET",
+        INVOICES,
+        "The invoices and credit notes of an order",
+        responses={200: InvoicesAnswer, 404: "No such order", 503: _AWAY},
+    )
     async def invoices(self, request: Request) -> Response:
         document = {"invoices": list(map(invoice_document, await self._of_order(request)))}
         return json_response(document, 200, {"cache-control": "no-store"})
 
+    @Operation(
+        "GET",
+        PRINTED,
+        "An invoice or a credit note, as NUMBER.pdf",
+        responses={200: "application/pdf", 404: "No such order or document", 503: _AWAY},
+    )
     async def printed(self, request: Request) -> Response:
         name = request.params["file"]
         invoice = next((each for each in await self._of_order(request) if f"{each.number}.pdf" == name), None)

@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response, operations_of
 from plugins.frontrow import problems
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.office.operators import SEATS_MAX, Operators
@@ -67,8 +67,20 @@ class ExportQuery(BaseModel):
 
 
 _EVENT_ID: Final = {"name": "event_id", "in": "query", "schema": {"type": "integer", "minimum": 1}}
-OPERATIONS: Final = (
-    Operation(
+
+
+class OperatorRoutes:
+    """The handlers."""
+
+    def __init__(self, ctx: PluginContext, operators: Operators) -> None:
+        self._ctx = ctx
+        self._operators = operators
+
+    def add_to(self, router: Router) -> None:
+        """Add all of them to a router."""
+        router.include(self)
+
+    @Operation(
         "PUT",
         SALE,
         "Open, pause or close a sale",
@@ -81,16 +93,35 @@ OPERATIONS: Final = (
             503: _AWAY,
         },
         admin=True,
-    ),
-    Operation(
+    )
+    async def set_sale(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        wanted = await request.json(SaleRequest)
+        event_id = id_of(request, "event_id")
+        before = await self._operators.set_sale(event_id, wanted.state, wanted.actor)
+        if before is None:
+            raise problems.no_event(event_id)
+        over = {"is_over": True} if await self._operators.is_sale_over(event_id) else {}
+        return json_response({"event_id": event_id, "before": before, "state": wanted.state} | over)
+
+    @Operation(
         "POST",
         BLOCKS,
         "Keep seats back, or give them free; sold seats do not change",
         request=BlocksRequest,
         responses={200: "The seats that changed", 404: "No such event", 422: "Not seats", 503: _AWAY},
         admin=True,
-    ),
-    Operation(
+    )
+    async def set_blocked(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        wanted = await request.json(BlocksRequest, 256 * 1024)
+        event_id = id_of(request, "event_id")
+        changed = await self._operators.set_blocked(event_id, wanted.seats, wanted.blocked, wanted.actor)
+        if changed is None:
+            raise problems.no_event(event_id)
+        return json_response({"event_id": event_id, "blocked": wanted.blocked, "seats": changed})
+
+    @Operation(
         "POST",
         REFUND,
         "Give an order's money back, and its seats on sale",
@@ -103,64 +134,7 @@ OPERATIONS: Final = (
             503: _AWAY,
         },
         admin=True,
-    ),
-    Operation(
-        "GET",
-        EXPORT,
-        "All orders as CSV",
-        parameters=(_EVENT_ID,),
-        responses={200: "text/csv", 422: "Not an event", 503: _AWAY},
-        admin=True,
-    ),
-    Operation(
-        "GET",
-        OPERATIONS_LOG,
-        "What operators did, the newest first",
-        parameters=(
-            _EVENT_ID,
-            {"name": "before", "in": "query", "schema": {"type": "integer", "minimum": 1}},
-            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 500}},
-        ),
-        responses={200: "Operations", 422: "Not a page of operations", 503: _AWAY},
-        admin=True,
-    ),
-)
-
-
-class OperatorRoutes:
-    """The handlers."""
-
-    def __init__(self, ctx: PluginContext, operators: Operators) -> None:
-        self._ctx = ctx
-        self._operators = operators
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("PUT", SALE, self.set_sale)
-        router.add("POST", BLOCKS, self.set_blocked)
-        router.add("POST", REFUND, self.refund)
-        router.add("GET", EXPORT, self.export)
-        router.add("GET", OPERATIONS_LOG, self.trail)
-
-    async def set_sale(self, request: Request) -> Response:
-        self._ctx.require_admin(request.scope)
-        wanted = await request.json(SaleRequest)
-        event_id = id_of(request, "event_id")
-        before = await self._operators.set_sale(event_id, wanted.state, wanted.actor)
-        if before is None:
-            raise problems.no_event(event_id)
-        over = {"is_over": True} if await self._operators.is_sale_over(event_id) else {}
-        return json_response({"event_id": event_id, "before": before, "state": wanted.state} | over)
-
-    async def set_blocked(self, request: Request) -> Response:
-        self._ctx.require_admin(request.scope)
-        wanted = await request.json(BlocksRequest, 256 * 1024)
-        event_id = id_of(request, "event_id")
-        changed = await self._operators.set_blocked(event_id, wanted.seats, wanted.blocked, wanted.actor)
-        if changed is None:
-            raise problems.no_event(event_id)
-        return json_response({"event_id": event_id, "blocked": wanted.blocked, "seats": changed})
-
+    )
     async def refund(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(RefundRequest)
@@ -173,6 +147,14 @@ class OperatorRoutes:
             raise HttpProblem(409, f"the order is {order.state}", type="not-confirmed", state=order.state)
         return json_response(order_document(order, await self._operators.refunds_of(order.id)))
 
+    @Operation(
+        "GET",
+        EXPORT,
+        "All orders as CSV",
+        parameters=(_EVENT_ID,),
+        responses={200: "text/csv", 422: "Not an event", 503: _AWAY},
+        admin=True,
+    )
     async def export(self, request: Request) -> None:
         self._ctx.require_admin(request.scope)
         query = request.query_as(ExportQuery)
@@ -186,8 +168,23 @@ class OperatorRoutes:
             await request.send({"type": "http.response.body", "body": part.encode(), "more_body": True})
         await request.send({"type": "http.response.body", "body": b""})
 
+    @Operation(
+        "GET",
+        OPERATIONS_LOG,
+        "What operators did, the newest first",
+        parameters=(
+            _EVENT_ID,
+            {"name": "before", "in": "query", "schema": {"type": "integer", "minimum": 1}},
+            {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 500}},
+        ),
+        responses={200: "Operations", 422: "Not a page of operations", 503: _AWAY},
+        admin=True,
+    )
     async def trail(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         query = request.query_as(TrailQuery)
         found = await self._operators.trail(query.event_id, query.before, query.limit)
         return json_response({"operations": found}, 200, {"cache-control": "no-store"})
+
+
+OPERATIONS: Final = operations_of(OperatorRoutes)

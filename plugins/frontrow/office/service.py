@@ -52,10 +52,10 @@ def open_office(
     """Start the audits, and add the routes."""
     settings: Settings = ctx.config
     operators = Operators(ctx.postgres, orders.checkout, orders.free_bookings, sale.live_seats, sale.drafts)
-    OperatorRoutes(ctx, operators).add_to(router)
-    InvoiceRoutes(ctx, orders).add_to(router)
+    router.include(OperatorRoutes(ctx, operators))
+    router.include(InvoiceRoutes(ctx, orders))
     auditor = Auditor(ctx.postgres, ctx.log, settings.audit_interval, seats.clock)
-    AuditRoutes(auditor, ctx).add_to(router)
+    router.include(AuditRoutes(auditor, ctx))
     nursery.start_soon(auditor.run)
     prices = Prices(ctx.postgres, sale.venues)
     programme = Programme(ctx.postgres, sale.venues, prices, sale.performances, sale.drafts)

@@ -17,6 +17,7 @@ from host.api import (
     Router,
     ServiceUnavailable,
     json_response,
+    operations_of,
     problem_response,
 )
 from plugins.frontrow import problems
@@ -46,86 +47,6 @@ EVENTS_MAX: Final = 200
 
 _AWAY: Final = "The database is unavailable; a retry is safe"
 _KEYED: Final = {400: "Malformed JSON or Idempotency-Key"}
-
-OPERATIONS: Final = (
-    Operation(
-        "POST",
-        QUOTES,
-        "The price of a hold with a voucher; reserves nothing",
-        request=QuoteRequest,
-        responses={
-            200: QuoteAnswer,
-            400: "Malformed JSON",
-            404: "Not a token of this box office",
-            422: "Invalid request, a refused voucher, or type “reduction-unknown” or “amount-too-small”",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "POST",
-        ORDERS,
-        "Make the order of a hold: it is lengthened once, by the time to pay",
-        request=OrderRequest,
-        parameters=(KEY_HEADER,),
-        responses=_KEYED
-        | {
-            201: OrderAnswer,
-            404: "Not a token of this box office",
-            409: "Type “hold-lost”, “not-on-sale”, or “in-flight” while the first request with this key is under way",
-            422: "Not an order, nothing or too little to pay, a refused voucher or reduction, or another request’s key",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "GET", f"{ORDERS}/{{order_id}}", "An order", responses={200: OrderAnswer, 404: "No such order", 503: _AWAY}
-    ),
-    Operation(
-        "DELETE",
-        f"{ORDERS}/{{order_id}}",
-        "Give up an order that is not paid, or a booking that cost nothing",
-        responses={200: OrderAnswer, 404: "No such order", 409: "It is past that", 503: _AWAY},
-    ),
-    Operation(
-        "POST",
-        f"{ORDERS}/{{order_id}}/payment",
-        "Pay an order (the provider that ships is simulated: no money moves)",
-        request=PaymentRequest,
-        parameters=(KEY_HEADER,),
-        responses=_KEYED
-        | {
-            200: OrderAnswer,
-            202: "Not decided yet: ask at Location",
-            402: "Type “payment-declined”: another card may be tried",
-            404: "No such order",
-            409: "Type “seats-gone” (the money goes back), “expired”, “cancelled” or “in-flight”",
-            422: "Not a payment, or the Idempotency-Key belongs to another request",
-            503: "Type “payment-unavailable” (nothing was charged), or the database is unavailable; a retry is safe",
-        },
-    ),
-    Operation(
-        "DELETE",
-        f"{BOOKINGS}/{{booking_id}}",
-        "Cancel a booking that cost nothing; its places are on sale again",
-        responses={
-            200: "The booking, cancelled now or before",
-            404: "No such booking",
-            409: "Type “paid”: it has a price, and the box office refunds it",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "POST",
-        REPORTS,
-        "What the payment provider reports, signed; each event counts once",
-        responses={
-            200: "Noted, now or before",
-            400: "Not a report",
-            401: "Not signed by the provider",
-            404: "Not our order",
-            503: _AWAY,
-        },
-    ),
-)
 
 
 class ReportBody(StrictBody):
@@ -174,18 +95,40 @@ class OrderRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("POST", QUOTES, self.quote)
-        router.add("POST", ORDERS, self.make)
-        router.add("GET", ORDERS + "/{order_id}", self.order)
-        router.add("DELETE", ORDERS + "/{order_id}", self.cancel)
-        router.add("POST", ORDERS + "/{order_id}/payment", self.pay)
-        router.add("POST", REPORTS, self.report)
-        router.add("DELETE", BOOKINGS + "/{booking_id}", self.cancel_booking)
+        router.include(self)
 
+    @Operation(
+        "POST",
+        QUOTES,
+        "The price of a hold with a voucher; reserves nothing",
+        request=QuoteRequest,
+        responses={
+            200: QuoteAnswer,
+            400: "Malformed JSON",
+            404: "Not a token of this box office",
+            422: "Invalid request, a refused voucher, or type “reduction-unknown” or “amount-too-small”",
+            503: _AWAY,
+        },
+    )
     async def quote(self, request: Request) -> Response:
         wanted = await request.json(QuoteRequest)
         return json_response(await self._checkout.pricing.quote(self._hold(wanted.token), wanted))
 
+    @Operation(
+        "POST",
+        ORDERS,
+        "Make the order of a hold: it is lengthened once, by the time to pay",
+        request=OrderRequest,
+        parameters=(KEY_HEADER,),
+        responses=_KEYED
+        | {
+            201: OrderAnswer,
+            404: "Not a token of this box office",
+            409: "Type “hold-lost”, “not-on-sale”, or “in-flight” while the first request with this key is under way",
+            422: "Not an order, nothing or too little to pay, a refused voucher or reduction, or another request’s key",
+            503: _AWAY,
+        },
+    )
     async def make(self, request: Request) -> Response:
         key = key_of(request)
         wanted = await request.json(OrderRequest)
@@ -201,11 +144,20 @@ class OrderRoutes:
             raise HttpProblem(422, "vouchers are for real events, and this is a sample", type="voucher-unknown")
         return await self._once(Key(wanted.buyer, ORDERS, key), asked, new_id, work)
 
+    @Operation(
+        "GET", f"{ORDERS}/{{order_id}}", "An order", responses={200: OrderAnswer, 404: "No such order", 503: _AWAY}
+    )
     async def order(self, request: Request) -> Response:
         order = await self._known(self._checkout.store.find(_id_of(request)))
         refunds = await self._checkout.refunds.of_order(order.id) if order.captured else []
         return json_response(order_document(order, refunds), 200, {"cache-control": "no-store"})
 
+    @Operation(
+        "DELETE",
+        f"{ORDERS}/{{order_id}}",
+        "Give up an order that is not paid, or a booking that cost nothing",
+        responses={200: OrderAnswer, 404: "No such order", 409: "It is past that", 503: _AWAY},
+    )
     async def cancel(self, request: Request) -> Response:
         order_id = _id_of(request)
         if (booking := await self._free_bookings.cancel(order_id)) is not None:
@@ -215,6 +167,17 @@ class OrderRoutes:
             raise HttpProblem(409, f"the order is {order.state}", type="too-late", state=order.state)
         return json_response(order_document(order))
 
+    @Operation(
+        "DELETE",
+        f"{BOOKINGS}/{{booking_id}}",
+        "Cancel a booking that cost nothing; its places are on sale again",
+        responses={
+            200: "The booking, cancelled now or before",
+            404: "No such booking",
+            409: "Type “paid”: it has a price, and the box office refunds it",
+            503: _AWAY,
+        },
+    )
     async def cancel_booking(self, request: Request) -> Response:
         try:
             booking_id = str(uuid.UUID(request.params["booking_id"]))
@@ -230,6 +193,23 @@ class OrderRoutes:
             raise HttpProblem(404, "there is no such booking") from None
         raise HttpProblem(409, "it was paid: ask the box office for a refund", type="paid", title="Paid")
 
+    @Operation(
+        "POST",
+        f"{ORDERS}/{{order_id}}/payment",
+        "Pay an order (the provider that ships is simulated: no money moves)",
+        request=PaymentRequest,
+        parameters=(KEY_HEADER,),
+        responses=_KEYED
+        | {
+            200: OrderAnswer,
+            202: "Not decided yet: ask at Location",
+            402: "Type “payment-declined”: another card may be tried",
+            404: "No such order",
+            409: "Type “seats-gone” (the money goes back), “expired”, “cancelled” or “in-flight”",
+            422: "Not a payment, or the Idempotency-Key belongs to another request",
+            503: "Type “payment-unavailable” (nothing was charged), or the database is unavailable; a retry is safe",
+        },
+    )
     async def pay(self, request: Request) -> Response:
         key = key_of(request)
         order_id = _id_of(request)
@@ -241,6 +221,18 @@ class OrderRoutes:
         scope = Key("", f"{ORDERS}/{order_id}/payment", key)
         return await self._once(scope, {"card": wanted.card}, order_id, work)
 
+    @Operation(
+        "POST",
+        REPORTS,
+        "What the payment provider reports, signed; each event counts once",
+        responses={
+            200: "Noted, now or before",
+            400: "Not a report",
+            401: "Not signed by the provider",
+            404: "Not our order",
+            503: _AWAY,
+        },
+    )
     async def report(self, request: Request) -> Response:
         body = await request.body(REPORT_BYTES_MAX)
         status, document = await self.receive(request.headers, body)
@@ -318,6 +310,9 @@ class OrderRoutes:
             return await asking
         except NoOrder as error:
             raise HttpProblem(404, str(error)) from None
+
+
+OPERATIONS: Final = operations_of(OrderRoutes)
 
 
 _SAID: Final[TypeAdapter[ReportBody | ReportsBody]] = TypeAdapter(ReportBody | ReportsBody)

@@ -91,9 +91,9 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     routes = OrderRoutes(
         checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock, sale.shares
     )
-    routes.add_to(router)
+    router.include(routes)
     stripe_secret = settings.stripe_webhook_secret.reveal().encode() if settings.stripe_webhook_secret else None
-    StripeWebhooks(checkout, ctx.postgres, stripe_secret, seats.clock, ctx.log, status).add_to(router)
+    router.include(StripeWebhooks(checkout, ctx.postgres, stripe_secret, seats.clock, ctx.log, status))
 
     async def accept_report(method: str, target: str, headers: Mapping[str, str], body: bytes) -> tuple[int, Any]:
         return await routes.receive(headers, body)

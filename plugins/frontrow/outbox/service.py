@@ -33,7 +33,7 @@ def open_outbox(
     settings: Settings = ctx.config
     relay = Relay(ctx.postgres, [_sink(ctx, installation)], ctx.log, has_mail=bool(settings.mail_server))
     webhooks = Webhooks(ctx.postgres, ctx.http, ctx.log)
-    WebhookRoutes(ctx, webhooks).add_to(router)
+    router.include(WebhookRoutes(ctx, webhooks))
     nursery.start_soon(relay.run, queues)
     nursery.start_soon(webhooks.run, (queues or QueueWatch()).waiter("deliveries"))
     return Outbox(relay, webhooks)

@@ -4,7 +4,17 @@ from typing import Annotated, Final
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, empty_response, json_response
+from host.api import (
+    HttpProblem,
+    Operation,
+    PluginContext,
+    Request,
+    Response,
+    Router,
+    empty_response,
+    json_response,
+    operations_of,
+)
 from plugins.frontrow.outbox.webhooks import Webhooks
 
 SUBSCRIPTIONS: Final = "/api/frontrow/subscriptions"
@@ -22,9 +32,23 @@ class SubscriptionRequest(BaseModel):
     )
 
 
-OPERATIONS: Final = (
-    Operation("GET", SUBSCRIPTIONS, "The subscriptions", responses={200: "Subscriptions", 503: _AWAY}, admin=True),
-    Operation(
+class WebhookRoutes:
+    """The handlers."""
+
+    def __init__(self, ctx: PluginContext, webhooks: Webhooks) -> None:
+        self._ctx = ctx
+        self._webhooks = webhooks
+
+    def add_to(self, router: Router) -> None:
+        """Add all of them to a router."""
+        router.include(self)
+
+    @Operation("GET", SUBSCRIPTIONS, "The subscriptions", responses={200: "Subscriptions", 503: _AWAY}, admin=True)
+    async def all(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        return json_response({"subscriptions": await self._webhooks.all()})
+
+    @Operation(
         "POST",
         SUBSCRIPTIONS,
         "Subscribe a webhook to what becomes of bookings",
@@ -35,34 +59,7 @@ OPERATIONS: Final = (
             503: _AWAY,
         },
         admin=True,
-    ),
-    Operation(
-        "DELETE",
-        f"{SUBSCRIPTIONS}/{{subscription_id}}",
-        "End a subscription",
-        responses={204: "Ended", 404: "No such subscription", 503: _AWAY},
-        admin=True,
-    ),
-)
-
-
-class WebhookRoutes:
-    """The handlers."""
-
-    def __init__(self, ctx: PluginContext, webhooks: Webhooks) -> None:
-        self._ctx = ctx
-        self._webhooks = webhooks
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("GET", SUBSCRIPTIONS, self.all)
-        router.add("POST", SUBSCRIPTIONS, self.subscribe)
-        router.add("DELETE", SUBSCRIPTIONS + "/{subscription_id}", self.unsubscribe)
-
-    async def all(self, request: Request) -> Response:
-        self._ctx.require_admin(request.scope)
-        return json_response({"subscriptions": await self._webhooks.all()})
-
+    )
     async def subscribe(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(SubscriptionRequest)
@@ -70,6 +67,13 @@ class WebhookRoutes:
         url = f"{SUBSCRIPTIONS}/{subscription_id}"
         return json_response({"id": subscription_id, "url": url, "secret": secret}, 201, {"Location": url})
 
+    @Operation(
+        "DELETE",
+        f"{SUBSCRIPTIONS}/{{subscription_id}}",
+        "End a subscription",
+        responses={204: "Ended", 404: "No such subscription", 503: _AWAY},
+        admin=True,
+    )
     async def unsubscribe(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         text = request.params["subscription_id"]
@@ -77,3 +81,6 @@ class WebhookRoutes:
         if not is_id or not await self._webhooks.unsubscribe(int(text)):
             raise HttpProblem(404, "there is no such subscription")
         return empty_response()
+
+
+OPERATIONS: Final = operations_of(WebhookRoutes)

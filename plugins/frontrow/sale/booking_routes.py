@@ -16,6 +16,7 @@ from host.api import (
     ServiceUnavailable,
     empty_response,
     json_response,
+    operations_of,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.idempotency import fingerprint, key_problem
@@ -57,70 +58,6 @@ KEY_HEADER: Final = {
 _AWAY: Final = "The database is away; nothing was done"
 SHARE_USED_UP: Final = "This address has used up its share of a sample event"
 
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        EVENTS,
-        "The events on sale, in order of their ids; `next` is the address of the following ones, or null",
-        parameters=LIST_PARAMETERS,
-        responses={200: "Events", 422: "Not a part of the list", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        "/api/frontrow/events/{event_id}/seats",
-        "The seats of an event",
-        responses={200: "Seats", 404: "No such event", 503: _AWAY},
-    ),
-    Operation(
-        "POST",
-        HOLDS,
-        "Hold seats for a while, all or none",
-        request=HoldRequest,
-        parameters=(KEY_HEADER,),
-        responses={
-            201: HoldAnswer,
-            400: "Malformed JSON or Idempotency-Key",
-            403: "Type “waiting-room”: it is not this buyer's turn",
-            404: "No such event, or no such area",
-            409: "Type “sold”, “blocked” and “limit” are final; “held” may be tried again after Retry-After, "
-            "“not-on-sale” when the sale is open",
-            422: "Not a hold, or the Idempotency-Key belongs to another request",
-            429: SHARE_USED_UP,
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "DELETE",
-        f"{HOLDS}/{{token}}",
-        "Give a hold back",
-        responses={204: "Nobody holds the seats by this token any more", 404: "Not a token of this box office"},
-    ),
-    Operation(
-        "POST",
-        BOOKINGS,
-        "Book the seats of a hold",
-        request=BookingRequest,
-        parameters=(KEY_HEADER,),
-        responses={
-            201: BookingAnswer,
-            202: "Unknown: ask at Location, or repeat the request with its Idempotency-Key",
-            400: "Malformed JSON or Idempotency-Key",
-            402: "It has a price: make an order at /api/frontrow/orders",
-            404: "Not a token of this box office",
-            409: "Type “sold”, “hold-lost”, “limit”, “not-on-sale” or, during the first request, “in-flight”",
-            422: "Not a booking, or the Idempotency-Key belongs to another request",
-            429: SHARE_USED_UP,
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "GET",
-        f"{BOOKINGS}/{{booking_id}}",
-        "A booking",
-        responses={200: BookingAnswer, 202: "Not decided yet", 404: "No such booking", 503: _AWAY},
-    ),
-)
-
 
 class BookingRoutes:
     """The handlers; hold no state of their own."""
@@ -147,13 +84,15 @@ class BookingRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("GET", EVENTS, self.events)
-        router.add("GET", "/api/frontrow/events/{event_id}/seats", self.seats)
-        router.add("POST", HOLDS, self.hold)
-        router.add("DELETE", HOLDS + "/{token}", self.release)
-        router.add("POST", BOOKINGS, self.book)
-        router.add("GET", BOOKINGS + "/{booking_id}", self.booking)
+        router.include(self)
 
+    @Operation(
+        "GET",
+        EVENTS,
+        "The events on sale, in order of their ids; `next` is the address of the following ones, or null",
+        parameters=LIST_PARAMETERS,
+        responses={200: "Events", 422: "Not a part of the list", 503: _AWAY},
+    )
     async def events(self, request: Request) -> Response:
         with_drafts = self._drafts.may_see(request.scope)
         wanted = request.query_as(ListQuery)
@@ -164,6 +103,12 @@ class BookingRoutes:
         following = wanted.next_url(EVENTS, events[-1]["id"]) if has_more else None
         return json_response({"events": events, "next": following})
 
+    @Operation(
+        "GET",
+        "/api/frontrow/events/{event_id}/seats",
+        "The seats of an event",
+        responses={200: "Seats", 404: "No such event", 503: _AWAY},
+    )
     async def seats(self, request: Request) -> Response:
         text = request.params["event_id"]
         is_id = text.isascii() and text.isdecimal() and len(text) <= ID_DIGITS_MAX
@@ -175,6 +120,24 @@ class BookingRoutes:
         await self._drafts.check(request.scope, int(text))
         return json_response({"event_id": int(text), "seats": seats})
 
+    @Operation(
+        "POST",
+        HOLDS,
+        "Hold seats for a while, all or none",
+        request=HoldRequest,
+        parameters=(KEY_HEADER,),
+        responses={
+            201: HoldAnswer,
+            400: "Malformed JSON or Idempotency-Key",
+            403: "Type “waiting-room”: it is not this buyer's turn",
+            404: "No such event, or no such area",
+            409: "Type “sold”, “blocked” and “limit” are final; “held” may be tried again after Retry-After, "
+            "“not-on-sale” when the sale is open",
+            422: "Not a hold, or the Idempotency-Key belongs to another request",
+            429: SHARE_USED_UP,
+            503: _AWAY,
+        },
+    )
     async def hold(self, request: Request) -> Response:
         key = key_of(request)
         wanted = await request.json(HoldRequest)
@@ -193,6 +156,12 @@ class BookingRoutes:
             await self._shares.count_hold(request.scope, event, held.hold)
         return held_response(event, held, self._secret)
 
+    @Operation(
+        "DELETE",
+        f"{HOLDS}/{{token}}",
+        "Give a hold back",
+        responses={204: "Nobody holds the seats by this token any more", 404: "Not a token of this box office"},
+    )
     async def release(self, request: Request) -> Response:
         hold = self._decode(request.params["token"])
         await self._hold_service.release(hold)
@@ -200,6 +169,24 @@ class BookingRoutes:
             await self._shares.drop_hold(request.scope, hold)
         return empty_response()
 
+    @Operation(
+        "POST",
+        BOOKINGS,
+        "Book the seats of a hold",
+        request=BookingRequest,
+        parameters=(KEY_HEADER,),
+        responses={
+            201: BookingAnswer,
+            202: "Unknown: ask at Location, or repeat the request with its Idempotency-Key",
+            400: "Malformed JSON or Idempotency-Key",
+            402: "It has a price: make an order at /api/frontrow/orders",
+            404: "Not a token of this box office",
+            409: "Type “sold”, “hold-lost”, “limit”, “not-on-sale” or, during the first request, “in-flight”",
+            422: "Not a booking, or the Idempotency-Key belongs to another request",
+            429: SHARE_USED_UP,
+            503: _AWAY,
+        },
+    )
     async def book(self, request: Request) -> Response:
         given_key = key_of(request)
         wanted = await request.json(BookingRequest)
@@ -220,6 +207,12 @@ class BookingRoutes:
             return _repeat(taken.status, taken.answer)
         return await self._book(hold, wanted.buyer, key, taken.booking_id, is_repeated=taken.decision == "take_over")
 
+    @Operation(
+        "GET",
+        f"{BOOKINGS}/{{booking_id}}",
+        "A booking",
+        responses={200: BookingAnswer, 202: "Not decided yet", 404: "No such booking", 503: _AWAY},
+    )
     async def booking(self, request: Request) -> Response:
         booking_id = request.params["booking_id"]
         try:
@@ -303,6 +296,9 @@ class BookingRoutes:
             return decode(token, self._secret)
         except BadToken as error:
             raise HttpProblem(404, str(error)) from None
+
+
+OPERATIONS: Final = operations_of(BookingRoutes)
 
 
 def key_of(request: Request) -> str:

@@ -15,6 +15,7 @@ from host.api import (
     Router,
     client_in,
     json_response,
+    operations_of,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.best_available import Found, best_available
@@ -49,88 +50,6 @@ _ID_DIGITS_MAX: Final = 18
 
 _AWAY: Final = "The database is away; nothing was done"
 _KEY: Final = {"name": "Idempotency-Key", "in": "header", "required": False, "schema": {"type": "string"}}
-
-OPERATIONS: Final = (
-    Operation("GET", SCHEMA, "The JSON Schema of a venue's plan", responses={200: "JSON Schema"}),
-    Operation(
-        "GET",
-        VENUES,
-        "The venues, in order of their ids; `next` is the address of the following ones, or null",
-        parameters=LIST_PARAMETERS,
-        responses={200: "Venues", 422: "Not a part of the list", 503: _AWAY},
-    ),
-    Operation(
-        "POST",
-        VENUES,
-        "Import a venue",
-        request=VenuePlan,
-        responses={
-            201: "The venue; `warnings` says what is probably wrong in the plan",
-            403: "Wrong admin token",
-            409: "There is a venue of that name",
-            422: "Not a plan; `errors` lists every fault",
-            503: _AWAY,
-        },
-        admin=True,
-    ),
-    Operation("GET", f"{VENUES}/{{venue_id}}", "A venue's plan", responses={200: VenuePlan, 404: "No such venue"}),
-    Operation(
-        "POST",
-        EVENTS,
-        "Make an event in a venue",
-        request=EventRequest,
-        responses={
-            201: "The event",
-            403: "Wrong admin token",
-            404: "No such venue",
-            422: "Not an event",
-            503: _AWAY,
-        },
-        admin=True,
-    ),
-    Operation("GET", f"{EVENTS}/{{event_id}}", "An event", responses={200: "Event", 404: "No such event", 503: _AWAY}),
-    Operation(
-        "GET",
-        f"{EVENTS}/{{event_id}}/map",
-        "Where the seats are and what they cost",
-        responses={200: "Map", 304: "Not modified", 404: "No such event", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{EVENTS}/{{event_id}}/picture",
-        "The picture of an event",
-        responses={200: "image/*", 304: "Not modified", 404: "No such event, or it has no picture", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{EVENTS}/{{event_id}}/state",
-        "How each seat stands: a letter each, in order of position",
-        responses={200: "f free, h held, s sold, b blocked", 404: "No such event", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{EVENTS}/{{event_id}}/changes",
-        "The seats as they are held, sold and freed, and the places that areas have left: event “state”, then "
-        "“change”; resumes by Last-Event-ID",
-        responses={200: "text/event-stream", 404: "No such event", 503: "The database is away, or too many watch"},
-    ),
-    Operation(
-        "POST",
-        f"{EVENTS}/{{event_id}}/best-available",
-        "Hold the best seats of a tier, side by side",
-        request=BestRequest,
-        parameters=(_KEY,),
-        responses={
-            201: HoldAnswer,
-            400: "Malformed JSON or Idempotency-Key",
-            403: "Type “waiting-room”: it is not this buyer's turn",
-            404: "No such event or tier",
-            409: "Type “none-together”: no such seats are free; “busy”: others are faster; or as for a hold",
-            422: "Not a search, or the Idempotency-Key belongs to another request",
-            503: _AWAY,
-        },
-    ),
-)
 
 
 class EventRoutes:
@@ -167,21 +86,19 @@ class EventRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("GET", SCHEMA, self.schema)
-        router.add("GET", VENUES, self.venues)
-        router.add("POST", VENUES, self.import_venue)
-        router.add("GET", VENUES + "/{venue_id}", self.venue)
-        router.add("POST", EVENTS, self.create_event)
-        router.add("GET", EVENTS + "/{event_id}", self.event)
-        router.add("GET", EVENTS + "/{event_id}/map", self.map)
-        router.add("GET", EVENTS + "/{event_id}/picture", self.picture)
-        router.add("GET", EVENTS + "/{event_id}/state", self.state)
-        router.add("GET", EVENTS + "/{event_id}/changes", self.changes)
-        router.add("POST", EVENTS + "/{event_id}/best-available", self.best)
+        router.include(self)
 
+    @Operation("GET", SCHEMA, "The JSON Schema of a venue's plan", responses={200: "JSON Schema"})
     async def schema(self, request: Request) -> Response:
         return json_response(VenuePlan.model_json_schema())
 
+    @Operation(
+        "GET",
+        VENUES,
+        "The venues, in order of their ids; `next` is the address of the following ones, or null",
+        parameters=LIST_PARAMETERS,
+        responses={200: "Venues", 422: "Not a part of the list", 503: _AWAY},
+    )
     async def venues(self, request: Request) -> Response:
         with_drafts = self._drafts.may_see(request.scope)
         wanted = request.query_as(ListQuery)
@@ -189,6 +106,20 @@ class EventRoutes:
         following = wanted.next_url(VENUES, venues[-1]["id"]) if has_more else None
         return json_response({"venues": venues, "next": following})
 
+    @Operation(
+        "POST",
+        VENUES,
+        "Import a venue",
+        request=VenuePlan,
+        responses={
+            201: "The venue; `warnings` says what is probably wrong in the plan",
+            403: "Wrong admin token",
+            409: "There is a venue of that name",
+            422: "Not a plan; `errors` lists every fault",
+            503: _AWAY,
+        },
+        admin=True,
+    )
     async def import_venue(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         plan = await request.json(VenuePlan, PLAN_BYTES_MAX)
@@ -201,6 +132,7 @@ class EventRoutes:
         document = {"id": venue_id, "name": plan.name, "url": url, "warnings": warnings}
         return json_response(document, 201, {"Location": url})
 
+    @Operation("GET", f"{VENUES}/{{venue_id}}", "A venue's plan", responses={200: VenuePlan, 404: "No such venue"})
     async def venue(self, request: Request) -> Response:
         venue_id = id_of(request, "venue_id")
         state = await self._venues.plan_state(venue_id)
@@ -221,6 +153,20 @@ class EventRoutes:
                 self._plans[venue_id] = revision, document
             return document
 
+    @Operation(
+        "POST",
+        EVENTS,
+        "Make an event in a venue",
+        request=EventRequest,
+        responses={
+            201: "The event",
+            403: "Wrong admin token",
+            404: "No such venue",
+            422: "Not an event",
+            503: _AWAY,
+        },
+        admin=True,
+    )
     async def create_event(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(EventRequest)
@@ -239,6 +185,7 @@ class EventRoutes:
         url = f"{EVENTS}/{event_id}"
         return json_response({"id": event_id, "name": wanted.name, "url": url}, 201, {"Location": url})
 
+    @Operation("GET", f"{EVENTS}/{{event_id}}", "An event", responses={200: "Event", 404: "No such event", 503: _AWAY})
     async def event(self, request: Request) -> Response:
         live = await self._find(request)
         event, states = live.event, live.availability.states
@@ -256,6 +203,12 @@ class EventRoutes:
             }
         )
 
+    @Operation(
+        "GET",
+        f"{EVENTS}/{{event_id}}/map",
+        "Where the seats are and what they cost",
+        responses={200: "Map", 304: "Not modified", 404: "No such event", 503: _AWAY},
+    )
     async def map(self, request: Request) -> Response:
         event = await self._venues.seat_map(id_of(request, "event_id"))
         if event is None:
@@ -278,6 +231,12 @@ class EventRoutes:
                 self._maps[event.event_id] = event.revision, document
             return document
 
+    @Operation(
+        "GET",
+        f"{EVENTS}/{{event_id}}/picture",
+        "The picture of an event",
+        responses={200: "image/*", 304: "Not modified", 404: "No such event, or it has no picture", 503: _AWAY},
+    )
     async def picture(self, request: Request) -> Response:
         event_id = id_of(request, "event_id")
         await self._drafts.check(request.scope, event_id)
@@ -291,6 +250,12 @@ class EventRoutes:
             return Response(304, b"", headers)
         return Response(200, content, [*headers, (b"content-type", content_type.encode())])
 
+    @Operation(
+        "GET",
+        f"{EVENTS}/{{event_id}}/state",
+        "How each seat stands: a letter each, in order of position",
+        responses={200: "f free, h held, s sold, b blocked", 404: "No such event", 503: _AWAY},
+    )
     async def state(self, request: Request) -> Response:
         live = await self._find(request)
         document = {
@@ -300,6 +265,13 @@ class EventRoutes:
         }
         return json_response(document, 200, [(b"cache-control", b"no-store")])
 
+    @Operation(
+        "GET",
+        f"{EVENTS}/{{event_id}}/changes",
+        "The seats as they are held, sold and freed, and the places that areas have left: event “state”, then "
+        "“change”; resumes by Last-Event-ID",
+        responses={200: "text/event-stream", 404: "No such event", 503: "The database is away, or too many watch"},
+    )
     async def changes(self, request: Request) -> None:
         live = await self._find(request)
         event_id, sees_drafts = live.event.event_id, self._drafts.may_see(request.scope)
@@ -308,6 +280,22 @@ class EventRoutes:
                 with place:
                     await self._live_maps.watch(event_id, stream, stream.last_event_id, sees_drafts=sees_drafts)
 
+    @Operation(
+        "POST",
+        f"{EVENTS}/{{event_id}}/best-available",
+        "Hold the best seats of a tier, side by side",
+        request=BestRequest,
+        parameters=(_KEY,),
+        responses={
+            201: HoldAnswer,
+            400: "Malformed JSON or Idempotency-Key",
+            403: "Type “waiting-room”: it is not this buyer's turn",
+            404: "No such event or tier",
+            409: "Type “none-together”: no such seats are free; “busy”: others are faster; or as for a hold",
+            422: "Not a search, or the Idempotency-Key belongs to another request",
+            503: _AWAY,
+        },
+    )
     async def best(self, request: Request) -> Response:
         key = key_of(request)
         wanted = await request.json(BestRequest)
@@ -370,6 +358,9 @@ class EventRoutes:
         if live is None:
             raise problems.no_event(event_id)
         return live
+
+
+OPERATIONS: Final = operations_of(EventRoutes)
 
 
 def id_of(request: Request, name: str) -> int:

@@ -69,14 +69,14 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
     if settings.demo and settings.samples:
         nursery.start_soon(_put_samples_on_sale, ctx, venues)
     shares = SampleShares(Visitors(ctx, secret), postgres, venues, hold_service)
-    WaitingRoomRoutes(ctx, rooms, venues, drafts, shares).add_to(router)
+    router.include(WaitingRoomRoutes(ctx, rooms, venues, drafts, shares))
     bookings = BookingRoutes(
         box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts, shares
     )
-    bookings.add_to(router)
+    router.include(bookings)
     performances = Performances(postgres)
-    EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances, shares).add_to(router)
-    ShopRoutes(postgres).add_to(router)
+    router.include(EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances, shares))
+    router.include(ShopRoutes(postgres))
     page_data = PageData(postgres, seats.inventory, rooms, drafts.hidden_samples)
     nursery.start_soon(page_data.run)
     return Sale(box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps, page_data, shares)

@@ -4,7 +4,7 @@ from html import escape
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlencode
 
-from host.api import HttpProblem, Operation, Request, Response, Router
+from host.api import HttpProblem, Operation, Request, Response
 from plugins.frontrow.core.colours import SHAPE_CONTRAST_MIN, read_colour, readable
 from plugins.frontrow.sale.shop import Logo, Shop, read_logo
 
@@ -32,37 +32,6 @@ _COLOUR, _LETTER, _VERSION = (
     {"name": name, "in": "query", "schema": {"type": "string"}} for name in ("colour", "letter", "v")
 )
 
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        f"{SHOP}/logo.png",
-        "The shop's logo",
-        parameters=(_VERSION,),
-        responses={200: "image/png", 404: "The shop has no logo", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{SHOP}/icon.png",
-        "The shop's logo as a square icon",
-        parameters=(_VERSION,),
-        responses={200: "image/png", 404: "The shop has no logo", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{SHOP}/icon.svg",
-        "An icon for a shop without a logo: a letter on a colour",
-        parameters=(_COLOUR, _LETTER),
-        responses={200: "image/svg+xml"},
-    ),
-    Operation(
-        "GET",
-        f"{SHOP}/colours.css",
-        "A style sheet with a colour, made readable in the light and the dark theme",
-        parameters=(_COLOUR,),
-        responses={200: "text/css"},
-    ),
-)
-
 
 class ShopRoutes:
     """The handlers. They keep the newest logo in memory, so a crowd of new visitors costs no queries."""
@@ -71,26 +40,47 @@ class ShopRoutes:
         self._postgres = postgres
         self._logo: tuple[str, Logo] | None = None
 
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("GET", f"{SHOP}/logo.png", self.logo)
-        router.add("GET", f"{SHOP}/icon.png", self.icon)
-        router.add("GET", f"{SHOP}/icon.svg", self.initial)
-        router.add("GET", f"{SHOP}/colours.css", self.colours)
-
+    @Operation(
+        "GET",
+        f"{SHOP}/logo.png",
+        "The shop's logo",
+        parameters=(_VERSION,),
+        responses={200: "image/png", 404: "The shop has no logo", 503: _AWAY},
+    )
     async def logo(self, request: Request) -> Response:
         logo, caching = await self._find(request)
         return _file(logo.picture, b"image/png", caching)
 
+    @Operation(
+        "GET",
+        f"{SHOP}/icon.png",
+        "The shop's logo as a square icon",
+        parameters=(_VERSION,),
+        responses={200: "image/png", 404: "The shop has no logo", 503: _AWAY},
+    )
     async def icon(self, request: Request) -> Response:
         logo, caching = await self._find(request)
         return _file(logo.icon, b"image/png", caching)
 
+    @Operation(
+        "GET",
+        f"{SHOP}/icon.svg",
+        "An icon for a shop without a logo: a letter on a colour",
+        parameters=(_COLOUR, _LETTER),
+        responses={200: "image/svg+xml"},
+    )
     async def initial(self, request: Request) -> Response:
         letter = request.query.get("letter", "")[:1]
         picture = _INITIAL.format(readable(_colour_of(request), "light"), escape(letter) if letter.isalnum() else "")
         return _file(picture.encode(), b"image/svg+xml", _FOR_EVER)
 
+    @Operation(
+        "GET",
+        f"{SHOP}/colours.css",
+        "A style sheet with a colour, made readable in the light and the dark theme",
+        parameters=(_COLOUR,),
+        responses={200: "text/css"},
+    )
     async def colours(self, request: Request) -> Response:
         colour = _colour_of(request)
         shapes = readable(colour, "light", SHAPE_CONTRAST_MIN), readable(colour, "dark", SHAPE_CONTRAST_MIN)

@@ -16,6 +16,7 @@ from host.api import (
     Router,
     empty_response,
     json_response,
+    operations_of,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.models import Buyer
@@ -59,66 +60,6 @@ class RateRequest(BaseModel):
     per_s: float = Field(ge=0, le=100_000, allow_inf_nan=False)
 
 
-OPERATIONS: Final = (
-    Operation("GET", QUEUE, "The waiting room", responses={200: "Room", 404: "No such event or room", 503: _AWAY}),
-    Operation(
-        "POST",
-        QUEUE,
-        "Enter the waiting room; a buyer has one place, however often it enters",
-        request=EnterRequest,
-        responses={
-            201: "Ticket",
-            404: "No such event or room",
-            409: "Type “not-on-sale”: the sale is over",
-            422: "Not a buyer",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "PUT",
-        QUEUE,
-        "Put a waiting room in front of an event, or correct it until it opens",
-        request=RoomRequest,
-        responses={
-            200: "Room",
-            404: "No such event",
-            409: "Type “room-open”: its opening time cannot change any more",
-            422: "Not a room",
-            503: _AWAY,
-        },
-        admin=True,
-    ),
-    Operation(
-        "DELETE",
-        QUEUE,
-        "Take the waiting room away: everybody may hold seats",
-        responses={204: "There is no waiting room any more", 404: "No such event or room", 503: _AWAY},
-        admin=True,
-    ),
-    Operation(
-        "PATCH",
-        QUEUE,
-        "Change how fast the room empties",
-        request=RateRequest,
-        responses={200: "Room", 404: "No such event or room", 422: "Not a rate", 503: _AWAY},
-        admin=True,
-    ),
-    Operation(
-        "GET",
-        f"{QUEUE}/lottery",
-        "Everything to draw the lottery again",
-        responses={200: "Seed, hashes and places", 404: "No such event or room", 409: "Not drawn yet", 503: _AWAY},
-    ),
-    Operation("GET", f"{QUEUE}/{{ticket}}", "A place", responses={200: "Ticket", 404: "No such ticket", 503: _AWAY}),
-    Operation(
-        "GET",
-        f"{QUEUE}/{{ticket}}/events",
-        "A place as it moves: event “place”",
-        responses={200: "text/event-stream", 404: "No such ticket", 503: _AWAY},
-    ),
-)
-
-
 class WaitingRoomRoutes:
     """The handlers."""
 
@@ -138,18 +79,26 @@ class WaitingRoomRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("GET", QUEUE, self.room)
-        router.add("POST", QUEUE, self.enter)
-        router.add("PUT", QUEUE, self.make)
-        router.add("PATCH", QUEUE, self.change)
-        router.add("DELETE", QUEUE, self.remove)
-        router.add("GET", QUEUE + "/lottery", self.lottery)
-        router.add("GET", QUEUE + "/{ticket}", self.ticket)
-        router.add("GET", QUEUE + "/{ticket}/events", self.events)
+        router.include(self)
 
+    @Operation("GET", QUEUE, "The waiting room", responses={200: "Room", 404: "No such event or room", 503: _AWAY})
     async def room(self, request: Request) -> Response:
         return _answer(await self._rooms.room(await self._event_id(request)))
 
+    @Operation(
+        "PUT",
+        QUEUE,
+        "Put a waiting room in front of an event, or correct it until it opens",
+        request=RoomRequest,
+        responses={
+            200: "Room",
+            404: "No such event",
+            409: "Type “room-open”: its opening time cannot change any more",
+            422: "Not a room",
+            503: _AWAY,
+        },
+        admin=True,
+    )
     async def make(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(RoomRequest)
@@ -162,17 +111,45 @@ class WaitingRoomRoutes:
             raise HttpProblem(409, text, type="room-open", title="Room open", opens_at=room.opens_ms / 1000)
         return _answer(room)
 
+    @Operation(
+        "DELETE",
+        QUEUE,
+        "Take the waiting room away: everybody may hold seats",
+        responses={204: "There is no waiting room any more", 404: "No such event or room", 503: _AWAY},
+        admin=True,
+    )
     async def remove(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         if not await self._rooms.remove(id_of(request, "event_id")):
             raise _no_room()
         return empty_response()
 
+    @Operation(
+        "PATCH",
+        QUEUE,
+        "Change how fast the room empties",
+        request=RateRequest,
+        responses={200: "Room", 404: "No such event or room", 422: "Not a rate", 503: _AWAY},
+        admin=True,
+    )
     async def change(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(RateRequest)
         return _answer(await self._rooms.set_rate(id_of(request, "event_id"), wanted.per_s))
 
+    @Operation(
+        "POST",
+        QUEUE,
+        "Enter the waiting room; a buyer has one place, however often it enters",
+        request=EnterRequest,
+        responses={
+            201: "Ticket",
+            404: "No such event or room",
+            409: "Type “not-on-sale”: the sale is over",
+            422: "Not a buyer",
+            503: _AWAY,
+        },
+    )
     async def enter(self, request: Request) -> Response:
         wanted = await request.json(EnterRequest)
         event_id = await self._event_id(request)
@@ -185,6 +162,12 @@ class WaitingRoomRoutes:
         url = f"{EVENTS}/{event_id}/queue/{ticket.id}"
         return json_response(ticket.document(room) | {"url": url}, 201, {"Location": url})
 
+    @Operation(
+        "GET",
+        f"{QUEUE}/lottery",
+        "Everything to draw the lottery again",
+        responses={200: "Seed, hashes and places", 404: "No such event or room", 409: "Not drawn yet", 503: _AWAY},
+    )
     async def lottery(self, request: Request) -> Response:
         event_id = await self._event_id(request)
         room = await self._rooms.room(event_id)
@@ -197,10 +180,17 @@ class WaitingRoomRoutes:
         places = [{"ticket": ticket, "place": place} for ticket, place in await self._rooms.lottery(event_id)]
         return json_response(room.document() | {"order_by": "HMAC-SHA256(seed, ticket)", "places": places})
 
+    @Operation("GET", f"{QUEUE}/{{ticket}}", "A place", responses={200: "Ticket", 404: "No such ticket", 503: _AWAY})
     async def ticket(self, request: Request) -> Response:
         room, ticket = await self._find(request)
         return json_response(ticket.document(room), 200, {"cache-control": "no-store"})
 
+    @Operation(
+        "GET",
+        f"{QUEUE}/{{ticket}}/events",
+        "A place as it moves: event “place”",
+        responses={200: "text/event-stream", 404: "No such ticket", 503: _AWAY},
+    )
     async def events(self, request: Request) -> None:
         room, ticket = await self._find(request)
         async with EventStream(request.scope, request.receive, request.send, self._ctx.draining) as stream:
@@ -226,6 +216,9 @@ class WaitingRoomRoutes:
         if found is None:
             raise HttpProblem(404, "there is no such ticket")
         return found
+
+
+OPERATIONS: Final = operations_of(WaitingRoomRoutes)
 
 
 def _no_room() -> HttpProblem:

@@ -17,6 +17,7 @@ from host.api import (
     Router,
     ServiceUnavailable,
     json_response,
+    operations_of,
 )
 from plugins.frontrow.stampede import check_run
 from plugins.frontrow.stampede.demo.service import Demos
@@ -48,46 +49,6 @@ _PAGING: Final = (
     {"name": "before", "in": "query", "description": "The id of a run: only older ones", "schema": {"type": "string"}},
 )
 
-OPERATIONS: Final = (
-    Operation(
-        "POST",
-        STAMPEDE,
-        "Run a stampede",
-        request=StampedeRequest,
-        parameters=(_PREFER,),
-        responses={
-            200: RunResult,
-            202: RunStarted,
-            403: "Type “too-large”: this size needs the admin token",
-            422: "Not a stampede that this host runs",
-            429: "Other stampedes are under way, or this address has used up its share",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "GET",
-        RUNS,
-        "Earlier runs, the newest first",
-        parameters=_PAGING,
-        responses={200: "Runs", 422: "Not a page of runs", 503: _AWAY},
-    ),
-    Operation("GET", f"{RUNS}/{{run_id}}", "A run", responses={200: RunResult, 404: _NO_RUN, 503: _AWAY}),
-    Operation(
-        "GET",
-        f"{RUNS}/{{run_id}}/events",
-        "A run as it happens: events “progress”, then “result”",
-        responses={200: "text/event-stream", 404: _NO_RUN, 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{RUNS}/{{run_id}}/history",
-        "What each buyer asked and heard: JSON lines, gzip",
-        responses={200: "application/gzip", 404: _NO_RUN, 429: "Too many downloads from this address", 503: _AWAY},
-    ),
-    Operation("GET", FAULTS, "The faults that anybody may add to a stampede", responses={200: "Faults"}),
-    Operation("GET", CHECKER, "The program that recomputes a verdict from a history", responses={200: "text/x-python"}),
-)
-
 
 class RunRoutes:
     """The handlers; without `demos`, every request counts as an administrator's."""
@@ -109,14 +70,23 @@ class RunRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("POST", STAMPEDE, self.stampede)
-        router.add("GET", RUNS, self.latest)
-        router.add("GET", RUNS + "/{run_id}", self.run)
-        router.add("GET", RUNS + "/{run_id}/events", self.events)
-        router.add("GET", RUNS + "/{run_id}/history", self.history)
-        router.add("GET", FAULTS, self.faults)
-        router.add("GET", CHECKER, self.checker)
+        router.include(self)
 
+    @Operation(
+        "POST",
+        STAMPEDE,
+        "Run a stampede",
+        request=StampedeRequest,
+        parameters=(_PREFER,),
+        responses={
+            200: RunResult,
+            202: RunStarted,
+            403: "Type “too-large”: this size needs the admin token",
+            422: "Not a stampede that this host runs",
+            429: "Other stampedes are under way, or this address has used up its share",
+            503: _AWAY,
+        },
+    )
     async def stampede(self, request: Request) -> Response:
         wanted = await request.json(StampedeRequest)
         if self._demos is None:
@@ -129,18 +99,33 @@ class RunRoutes:
             return json_response(started, 202, {"Location": url, "Preference-Applied": "respond-async"})
         return json_response(await _result_of(live), 200, {"Content-Location": url})
 
+    @Operation("GET", FAULTS, "The faults that anybody may add to a stampede", responses={200: "Faults"})
     async def faults(self, request: Request) -> Response:
         return json_response({"faults": self._demos.fault_documents() if self._demos else []})
 
+    @Operation(
+        "GET",
+        RUNS,
+        "Earlier runs, the newest first",
+        parameters=_PAGING,
+        responses={200: "Runs", 422: "Not a page of runs", 503: _AWAY},
+    )
     async def latest(self, request: Request) -> Response:
         query = request.query_as(RunsQuery)
         runs = await summaries(self._store, query.limit, query.before)
         following = f"{RUNS}?limit={query.limit}&before={runs[-1]['run_id']}" if len(runs) == query.limit else None
         return json_response({"runs": runs, "next": following})
 
+    @Operation("GET", f"{RUNS}/{{run_id}}", "A run", responses={200: RunResult, 404: _NO_RUN, 503: _AWAY})
     async def run(self, request: Request) -> Response:
         return json_response(await self._find(request.params["run_id"]))
 
+    @Operation(
+        "GET",
+        f"{RUNS}/{{run_id}}/history",
+        "What each buyer asked and heard: JSON lines, gzip",
+        responses={200: "application/gzip", 404: _NO_RUN, 429: "Too many downloads from this address", 503: _AWAY},
+    )
     async def history(self, request: Request) -> Response:
         run_id = request.params["run_id"]
         is_visitor = self._demos is not None and not self._demos.is_admin(request.scope)
@@ -155,6 +140,7 @@ class RunRoutes:
         headers = [(b"content-type", b"application/gzip"), (b"content-disposition", name.encode())]
         return Response(200, data, headers)
 
+    @Operation("GET", CHECKER, "The program that recomputes a verdict from a history", responses={200: "text/x-python"})
     async def checker(self, request: Request) -> Response:
         headers = [
             (b"content-type", b"text/x-python; charset=utf-8"),
@@ -162,6 +148,12 @@ class RunRoutes:
         ]
         return Response(200, _CHECKER_SOURCE, headers)
 
+    @Operation(
+        "GET",
+        f"{RUNS}/{{run_id}}/events",
+        "A run as it happens: events “progress”, then “result”",
+        responses={200: "text/event-stream", 404: _NO_RUN, 503: _AWAY},
+    )
     async def events(self, request: Request) -> None:
         run_id = request.params["run_id"]
         live = self._runs.live(run_id)
@@ -195,6 +187,9 @@ class RunRoutes:
     async def page_of_run(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The data for one run's page."""
         return {"run": await self._find(params["run_id"])}
+
+
+OPERATIONS: Final = operations_of(RunRoutes)
 
 
 async def summaries(store: RunStore, limit: int, before: str | None) -> list[dict[str, Any]]:

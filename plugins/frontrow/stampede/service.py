@@ -8,26 +8,23 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Figure, Operation, PluginContext, Request, Response, Router
+from host.api import Figure, Operation, PluginContext, Request, Response, Router, operations_of
 from plugins.frontrow import problems
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.seats.service import Seats
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.chaos.faults import Targets
-from plugins.frontrow.stampede.chaos.routes import OPERATIONS as CHAOS_OPERATIONS
 from plugins.frontrow.stampede.chaos.routes import ChaosRoutes
 from plugins.frontrow.stampede.chaos.trials import Chaos
 from plugins.frontrow.stampede.demo.service import Demos
-from plugins.frontrow.stampede.run_routes import OPERATIONS as RUN_OPERATIONS
 from plugins.frontrow.stampede.run_routes import RunRoutes
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import RunService, document_of
 from plugins.frontrow.stampede.strategies.comparison import Comparisons
-from plugins.frontrow.stampede.strategies.routes import OPERATIONS as COMPARISON_OPERATIONS
 from plugins.frontrow.stampede.strategies.routes import ComparisonRoutes
 from plugins.frontrow.visitors import Visitors
 
-OPERATIONS: Final = (*RUN_OPERATIONS, *COMPARISON_OPERATIONS, *CHAOS_OPERATIONS)
+OPERATIONS: Final = operations_of(RunRoutes, ComparisonRoutes, ChaosRoutes)
 """With `demo = false` they answer 404."""
 
 
@@ -80,9 +77,7 @@ async def open_stampedes(
     comparison_routes = ComparisonRoutes(comparisons, ctx.draining, demos.compare)
     chaos = Chaos(Targets(ctx.postgres, ctx.redis, seats.clock), runs, store, office.auditor)
     if settings.demo:
-        run_routes.add_to(router)
-        comparison_routes.add_to(router)
-        ChaosRoutes(ctx, chaos).add_to(router)
+        router.include(run_routes, comparison_routes, ChaosRoutes(ctx, chaos))
     else:
         turn_off(router, OPERATIONS)
     return Stampedes(store, runs, run_routes, comparisons, comparison_routes, demos)

@@ -7,7 +7,7 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from host.api import HttpProblem, Operation, Request, Response, Router, Turns, json_response
+from host.api import HttpProblem, Operation, Request, Response, Router, Turns, json_response, operations_of
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.orders.service import Orders
 from plugins.frontrow.orders.store import NoOrder, Order
@@ -46,28 +46,6 @@ class TicketsAnswer(BaseModel):
 _AWAY: Final = "The database is unavailable; a retry is safe"
 _NO_TICKETS: Final = "No such order, or it has no tickets"
 _LANGUAGE: Final = {"name": "lang", "in": "query", "schema": {"type": "string", "enum": ["en", "de", "fr", "es"]}}
-OPERATIONS: Final = (
-    Operation(
-        "GET",
-        TICKETS,
-        "The tickets of an order; none until it is confirmed",
-        parameters=(_LANGUAGE,),
-        responses={200: TicketsAnswer, 404: "No such order", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        PRINTED,
-        "The tickets of an order to print",
-        parameters=(_LANGUAGE,),
-        responses={200: "application/pdf", 404: _NO_TICKETS, 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        CALENDAR,
-        "The performance of an order for a calendar",
-        responses={200: "text/calendar", 404: "No such order, or no date yet", 503: _AWAY},
-    ),
-)
 
 
 class TicketRoutes:
@@ -81,15 +59,27 @@ class TicketRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("GET", TICKETS, self.tickets)
-        router.add("GET", PRINTED, self.printed)
-        router.add("GET", CALENDAR, self.calendar)
+        router.include(self)
 
+    @Operation(
+        "GET",
+        TICKETS,
+        "The tickets of an order; none until it is confirmed",
+        parameters=(_LANGUAGE,),
+        responses={200: TicketsAnswer, 404: "No such order", 503: _AWAY},
+    )
     async def tickets(self, request: Request) -> Response:
         booked = await self._booked(request)
         document = {"tickets": [_answer(ticket) for ticket in booked.tickets]}
         return json_response(document, 200, {"cache-control": "no-store"})
 
+    @Operation(
+        "GET",
+        PRINTED,
+        "The tickets of an order to print",
+        parameters=(_LANGUAGE,),
+        responses={200: "application/pdf", 404: _NO_TICKETS, 503: _AWAY},
+    )
     async def printed(self, request: Request) -> Response:
         booked = await self._booked(request)
         if not booked.tickets:
@@ -99,6 +89,12 @@ class TicketRoutes:
         async with self._demo_prints.take(request.scope) if is_demo_sale else nullcontext():
             return _file(await self._print(booked, language_of(request)), b"application/pdf", b"tickets.pdf")
 
+    @Operation(
+        "GET",
+        CALENDAR,
+        "The performance of an order for a calendar",
+        responses={200: "text/calendar", 404: "No such order, or no date yet", 503: _AWAY},
+    )
     async def calendar(self, request: Request) -> Response:
         found = calendar_file((await self._booked(request)).performance)
         if found is None:
@@ -108,6 +104,9 @@ class TicketRoutes:
     async def _booked(self, request: Request) -> TicketSet:
         order = await find_order(self._orders, request.params["order_id"])
         return await self._tickets.of_booking(order.event_id, order.id, language_of(request))
+
+
+OPERATIONS: Final = operations_of(TicketRoutes)
 
 
 async def find_order(orders: Orders, text: str) -> Order:

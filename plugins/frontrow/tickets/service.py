@@ -61,7 +61,7 @@ def open_tickets(
         return message(kind, booked, buyer, settings.mail_from, url, pdf, calendar or b"", news=news)
 
     mails = MailQueue(ctx.postgres, settings, compose, ctx.log)
-    TicketRoutes(tickets, orders, print_tickets).add_to(router)
+    router.include(TicketRoutes(tickets, orders, print_tickets))
     if settings.mail_server:
         nursery.start_soon(mails.run, seats.queues.waiter("mails"))
     return TicketOffice(tickets, mails)

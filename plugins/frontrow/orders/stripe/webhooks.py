@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 import structlog
 from pydantic_core import from_json
 
-from host.api import HttpProblem, Operation, OutcomeUnknown, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, OutcomeUnknown, Request, Response, Router, json_response, operations_of
 from plugins.frontrow.core.signature import problem_of
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.disputes import Dispute, save_dispute
@@ -29,21 +29,6 @@ REPORTS: Final = "/api/frontrow/payments/stripe"
 HEADER: Final = "stripe-signature"
 REPORT_BYTES_MAX: Final = 256 * 1024
 _OF_PAYMENT: Final = "SELECT id::text FROM frontrow.orders WHERE payment_id = %s"
-
-OPERATIONS: Final = (
-    Operation(
-        "POST",
-        REPORTS,
-        "What Stripe reports, signed; each event counts once",
-        responses={
-            200: "Noted, now or before, or not about an order",
-            400: "Not an event",
-            401: "Not signed by Stripe",
-            404: "Stripe is not the payment provider here",
-            503: "The database or Stripe is unavailable; Stripe reports again",
-        },
-    ),
-)
 
 
 class StripeWebhooks:
@@ -67,8 +52,20 @@ class StripeWebhooks:
 
     def add_to(self, router: Router) -> None:
         """Add the route to a router."""
-        router.add("POST", REPORTS, self.report)
+        router.include(self)
 
+    @Operation(
+        "POST",
+        REPORTS,
+        "What Stripe reports, signed; each event counts once",
+        responses={
+            200: "Noted, now or before, or not about an order",
+            400: "Not an event",
+            401: "Not signed by Stripe",
+            404: "Stripe is not the payment provider here",
+            503: "The database or Stripe is unavailable; Stripe reports again",
+        },
+    )
     async def report(self, request: Request) -> Response:
         if self._secret is None:
             raise HttpProblem(404, "Stripe is not the payment provider here")
@@ -108,6 +105,9 @@ class StripeWebhooks:
             except (Refused, OutcomeUnknown) as error:
                 raise HttpProblem(503, f"the payment cannot be read now: {error}") from None
         return True
+
+
+OPERATIONS: Final = operations_of(StripeWebhooks)
 
 
 def report_of(event_id: str, kind: str, about: dict[str, Any]) -> Report | None:

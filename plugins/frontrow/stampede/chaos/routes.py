@@ -2,16 +2,32 @@
 
 from typing import Final
 
-from host.api import Operation, PluginContext, Request, Response, Router, json_response
+from host.api import Operation, PluginContext, Request, Response, Router, json_response, operations_of
 from plugins.frontrow.stampede.chaos.faults import FAULTS, HOST_KILL
 from plugins.frontrow.stampede.chaos.trials import Chaos
 from plugins.frontrow.stampede.models import ChaosAnswer, ChaosRequest
 
 CHAOS: Final = "/api/frontrow/chaos"
 
-OPERATIONS: Final = (
-    Operation("GET", CHAOS, "What can be broken", responses={200: "Faults"}),
-    Operation(
+
+class ChaosRoutes:
+    """The handlers."""
+
+    def __init__(self, ctx: PluginContext, chaos: Chaos) -> None:
+        self._ctx = ctx
+        self._chaos = chaos
+
+    def add_to(self, router: Router) -> None:
+        """Add all of them to a router."""
+        router.include(self)
+
+    @Operation("GET", CHAOS, "What can be broken", responses={200: "Faults"})
+    async def faults(self, request: Request) -> Response:
+        known = [{"name": each.name, "title": each.title, "sentence": each.sentence} for each in FAULTS.values()]
+        sentence = "A second host sells on the same servers, and is killed half-way."
+        return json_response({"faults": [*known, {"name": HOST_KILL, "title": "Kill a host", "sentence": sentence}]})
+
+    @Operation(
         "POST",
         CHAOS,
         "Run a stampede and break something in the middle of it",
@@ -25,28 +41,11 @@ OPERATIONS: Final = (
             503: "The database is away",
         },
         admin=True,
-    ),
-)
-
-
-class ChaosRoutes:
-    """The handlers."""
-
-    def __init__(self, ctx: PluginContext, chaos: Chaos) -> None:
-        self._ctx = ctx
-        self._chaos = chaos
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.add("GET", CHAOS, self.faults)
-        router.add("POST", CHAOS, self.strike)
-
-    async def faults(self, request: Request) -> Response:
-        known = [{"name": each.name, "title": each.title, "sentence": each.sentence} for each in FAULTS.values()]
-        sentence = "A second host sells on the same servers, and is killed half-way."
-        return json_response({"faults": [*known, {"name": HOST_KILL, "title": "Kill a host", "sentence": sentence}]})
-
+    )
     async def strike(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(ChaosRequest)
         return json_response(await self._chaos.strike(wanted.fault, wanted.buyers, wanted.seats, wanted.seed))
+
+
+OPERATIONS: Final = operations_of(ChaosRoutes)

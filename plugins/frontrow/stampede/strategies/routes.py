@@ -17,6 +17,7 @@ from host.api import (
     Scope,
     ServiceUnavailable,
     json_response,
+    operations_of,
 )
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.stampede.models import ComparisonAnswer, ComparisonRequest
@@ -26,41 +27,6 @@ COMPARISONS: Final = "/api/frontrow/comparisons"
 _AWAY: Final = "The database is away"
 _NONE: Final = "No such comparison, or it is older than those that are kept"
 _LIMIT: Final = {"type": "integer", "minimum": 1, "maximum": 50, "default": 5}
-
-OPERATIONS: Final = (
-    Operation(
-        "POST",
-        COMPARISONS,
-        "Try every strategy on one trace; answers at once, and the events tell the rest",
-        request=ComparisonRequest,
-        responses={
-            202: ComparisonAnswer,
-            403: "Type “too-large”: this size needs the admin token",
-            422: "Not a comparison that this host runs",
-            429: "Another comparison is under way, or this address has used up its share",
-            503: _AWAY,
-        },
-    ),
-    Operation(
-        "GET",
-        COMPARISONS,
-        "Earlier comparisons, the newest first",
-        parameters=({"name": "limit", "in": "query", "schema": _LIMIT},),
-        responses={200: "Comparisons", 422: "Not a number of comparisons", 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{COMPARISONS}/{{comparison_id}}",
-        "A comparison",
-        responses={200: ComparisonAnswer, 404: _NONE, 503: _AWAY},
-    ),
-    Operation(
-        "GET",
-        f"{COMPARISONS}/{{comparison_id}}/events",
-        "A comparison as it goes: an event “comparison” after each strategy, the last when it is over",
-        responses={200: "text/event-stream", 404: _NONE, 503: _AWAY},
-    ),
-)
 
 
 Start = Callable[[Scope, ComparisonRequest, Terms], Awaitable[LiveComparison]]
@@ -89,22 +55,51 @@ class ComparisonRoutes:
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
-        router.add("POST", COMPARISONS, self.compare)
-        router.add("GET", COMPARISONS, self.latest)
-        router.add("GET", COMPARISONS + "/{comparison_id}", self.comparison)
-        router.add("GET", COMPARISONS + "/{comparison_id}/events", self.events)
+        router.include(self)
 
+    @Operation(
+        "POST",
+        COMPARISONS,
+        "Try every strategy on one trace; answers at once, and the events tell the rest",
+        request=ComparisonRequest,
+        responses={
+            202: ComparisonAnswer,
+            403: "Type “too-large”: this size needs the admin token",
+            422: "Not a comparison that this host runs",
+            429: "Another comparison is under way, or this address has used up its share",
+            503: _AWAY,
+        },
+    )
     async def compare(self, request: Request) -> Response:
         wanted = await request.json(ComparisonRequest)
         live = await self._start(request.scope, wanted, terms_of(wanted))
         return json_response(live.document, 202, {"Location": f"{COMPARISONS}/{live.document['comparison_id']}"})
 
+    @Operation(
+        "GET",
+        COMPARISONS,
+        "Earlier comparisons, the newest first",
+        parameters=({"name": "limit", "in": "query", "schema": _LIMIT},),
+        responses={200: "Comparisons", 422: "Not a number of comparisons", 503: _AWAY},
+    )
     async def latest(self, request: Request) -> Response:
         return json_response({"comparisons": await self._comparisons.latest(request.query_as(_Query).limit)})
 
+    @Operation(
+        "GET",
+        f"{COMPARISONS}/{{comparison_id}}",
+        "A comparison",
+        responses={200: ComparisonAnswer, 404: _NONE, 503: _AWAY},
+    )
     async def comparison(self, request: Request) -> Response:
         return json_response(await self._find(request.params["comparison_id"]))
 
+    @Operation(
+        "GET",
+        f"{COMPARISONS}/{{comparison_id}}/events",
+        "A comparison as it goes: an event “comparison” after each strategy, the last when it is over",
+        responses={200: "text/event-stream", 404: _NONE, 503: _AWAY},
+    )
     async def events(self, request: Request) -> None:
         document = await self._find(request.params["comparison_id"])
         live = self._comparisons.live
@@ -126,6 +121,9 @@ class ComparisonRoutes:
         except ServiceUnavailable:
             return None
         return found[0] if found else None
+
+
+OPERATIONS: Final = operations_of(ComparisonRoutes)
 
 
 async def _follow(live: LiveComparison, stream: EventStream) -> None:
