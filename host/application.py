@@ -32,9 +32,9 @@ from host.http.event_sockets import event_sockets
 from host.http.guards.administrator import admin_guard
 from host.http.pages.rendering import Pages
 from host.http.server.engine import Engine, SocketFile, engine_named, is_loopback, socket_files, urls
+from host.loader.config_reload import changed_by, read_again
 from host.loader.discovery import HOST_DISTRIBUTION
 from host.loader.inventory import Inventory, take_inventory
-from host.loader.reloading import changed_by, read_again
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.runtime.host_metrics import HostCollector

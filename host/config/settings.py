@@ -20,7 +20,7 @@ from pydantic import (
     model_validator,
 )
 
-from host.base.cores import usable_cores
+from host.base.cpu_cores import usable_cores
 from host.base.secret import Secret, ServiceUrl
 from host.base.units import Duration, unusable
 from host.config.fields import (

@@ -20,8 +20,8 @@ from host.base.crashes import leaves
 from host.base.errors import ConfigError, HostError
 from host.config.settings import Settings
 from host.http.server.engine import SocketFile, socket_files, urls
+from host.loader.config_reload import changed_by, read_again
 from host.loader.inventory import Inventory, take_inventory
-from host.loader.reloading import changed_by, read_again
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.system.listeners import bind_configured, trusts_machine

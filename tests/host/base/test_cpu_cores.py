@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from host.base.cores import usable_cores
+from host.base.cpu_cores import usable_cores
 
 
 @pytest.mark.parametrize(("quota", "cores"), [("max", 16), ("250000", 3), ("10000", 1), ("6400000", 16)])
