@@ -2,60 +2,57 @@
 
     python -m benchmarks.best_available [--rounds N]
 
-No I/O: this is the pure search, as a request runs it. It takes turns with the last release's. Prints a line for each
-filling, then one JSON object.
+No I/O: this is the pure search, as a request runs it. Our code and the last release's each run the same script in a
+child process, and take turns at each filling. The times are processor times. Prints one JSON object.
 """
 
 import argparse
 import json
+import os
 import platform
-import random
-import time
+import subprocess
+import sys
+from collections.abc import Mapping
+from pathlib import Path
 from statistics import median
 
-from benchmarks import release
+from benchmarks import release, seat_search
 from benchmarks.rounds import Rounds
-from plugins.frontrow.core.best_available import best_available
-from plugins.frontrow.core.samples import arena
-from plugins.frontrow.core.seating import SOLD, Availability, Seating
-from plugins.frontrow.sale.venue_plan import VenuePlan
+from benchmarks.seat_search import COUNTS as COUNTS
 
 FILLINGS = (0.0, 0.5, 0.9, 0.97, 0.99, 1.0)
-COUNTS = (1, 2, 3, 4, 6, 8, 10)
-
-
-def search() -> dict[str, float]:
-    """Time every search once."""
-    plan = VenuePlan.model_validate(arena())
-    seating = Seating([place for place, _ in plan.places()], (plan.stage.x, plan.stage.y))
-    rng = random.Random(1)
-    times_ms: list[float] = []
-    for filling in FILLINGS:
-        availability = Availability(seating)
-        for position in range(seating.seats):
-            if rng.random() < filling:
-                availability.set(position, SOLD)
-        of_filling: list[float] = []
-        for tier in seating.by_tier:
-            for count in COUNTS:
-                for may_be_apart in (False, True):
-                    began_ns = time.perf_counter_ns()
-                    best_available(availability, tier, count, may_be_apart=may_be_apart)
-                    of_filling.append((time.perf_counter_ns() - began_ns) / 1e6)
-        print(f"sold={filling:.0%} median_ms={median(of_filling):.3f} max_ms={max(of_filling):.3f}")
-        times_ms += of_filling
-    times = {"median_ms": median(times_ms), "max_ms": max(times_ms)}
-    return {"seats": seating.seats, "searches": len(times_ms), **times}
 
 
 def main() -> None:
     """Search in turns, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.best_available", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=7)
-    rounds = Rounds()
-    for prefix in rounds.turns(("", "release."), parser.parse_args().rounds):
-        rounds.add_all(prefix, release.run_benchmark("best_available") if prefix else search())
+    parser.add_argument("--rounds", type=int, default=15)
+    rounds, count = Rounds(), parser.parse_args().rounds
+    our_environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1])}
+    with _child(our_environment) as ours, _child(release.environment()) as theirs:
+        children = {"": ours, "release.": theirs}
+        seats = {prefix: int(_answer(child)) for prefix, child in children.items()}
+        for _ in range(count):
+            times_ms: dict[str, list[float]] = {prefix: [] for prefix in children}
+            for filling in FILLINGS:
+                for prefix, child in children.items():
+                    print(filling, file=child.stdin, flush=True)
+                    times_ms[prefix] += json.loads(_answer(child))
+            for prefix, times in times_ms.items():
+                figures = {"searches": len(times), "median_ms": median(times), "max_ms": max(times)}
+                rounds.add_all(prefix, {"seats": seats[prefix], **figures})
+            children = dict(reversed(children.items()))
     print(json.dumps(rounds.output({"python": platform.python_version()})))
+
+
+def _child(environment: Mapping[str, str]) -> subprocess.Popen[str]:
+    command = [sys.executable, "-P", seat_search.__file__]
+    return subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+
+def _answer(child: subprocess.Popen[str]) -> str:
+    assert child.stdout is not None
+    return str(child.stdout.readline()) or sys.exit("a searching process has ended")
 
 
 if __name__ == "__main__":
