@@ -1,7 +1,8 @@
 """FrontRow: seats that are never sold twice, and a stampede that anybody can start to see it.
 
-Layer 1 (Redis) decides who waits, layer 2 (Postgres) decides who owns. README.md has the promises and their tests;
-`box_office` is where the two layers meet, `stampede` what the button starts, `core` what is decided without I/O.
+Redis decides who waits for a seat, and Postgres decides who owns it. This module has the host's hooks, and
+`service.FrontRow` holds the parts. No sale may depend on the memory of one process, because any number of workers and
+hosts share the database. README.md has the promises and their tests.
 """
 
 from collections.abc import AsyncIterator, Iterable

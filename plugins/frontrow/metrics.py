@@ -1,11 +1,10 @@
 """Declares and updates FrontRow's metrics."""
 
-from collections import Counter
 from collections.abc import Iterable
 from dataclasses import asdict, fields
 from typing import Final
 
-from host.api import Metric, PluginContext, next_tick
+from host.api import Metric, PluginContext
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.orders.tally import CheckoutTally
 from plugins.frontrow.outbox.service import Outbox
@@ -13,6 +12,7 @@ from plugins.frontrow.seats.box_office import Tally
 from plugins.frontrow.seats.holds import HoldTally
 
 INTERVAL_S: Final = 1.0
+"""Unused. Release 0.1.1 has this name."""
 
 
 def metrics() -> Iterable[Metric]:
@@ -44,24 +44,22 @@ def metrics() -> Iterable[Metric]:
 
 
 async def export_totals(ctx: PluginContext, office: Office, outbox: Outbox) -> None:
-    """Copy the counts once a second, until cancelled: the hot path only adds integers."""
+    """Let each scrape read the counts of these parts. The hot path only adds integers."""
     box_office, checkout, auditor = office.seats.box_office, office.orders.checkout, office.auditor
-    exported = Counter[str]()
-    while True:
-        totals = asdict(box_office.tally) | asdict(box_office.holds.tally) | asdict(checkout.tally)
-        totals |= {
-            "audits": auditor.audits_total,
-            "audits_broken": auditor.broken_total,
-            "events_relayed": outbox.relay.sent_total,
-            "relay_failures": outbox.relay.failures_total,
-            "webhooks_delivered": outbox.webhooks.delivered_total,
-            "webhooks_failed": outbox.webhooks.failed_total,
+
+    def read() -> dict[str, float]:
+        tallies = asdict(box_office.tally) | asdict(box_office.holds.tally) | asdict(checkout.tally)
+        return {f"{name}_total": count for name, count in tallies.items()} | {
+            "audits_total": auditor.audits_total,
+            "audits_broken_total": auditor.broken_total,
+            "events_relayed_total": outbox.relay.sent_total,
+            "relay_failures_total": outbox.relay.failures_total,
+            "webhooks_delivered_total": outbox.webhooks.delivered_total,
+            "webhooks_failed_total": outbox.webhooks.failed_total,
+            "outbox_backlog": outbox.relay.backlog,
+            "map_watchers": office.sale.maps.watchers,
+            "claims_waiting": box_office.line.waiting,
+            "layer_one_open": box_office.holds.breaker.state != "closed",
         }
-        for name, now in totals.items():
-            ctx.metrics[f"{name}_total"].inc(now - exported[name])
-            exported[name] = now
-        ctx.metrics["outbox_backlog"].set(outbox.relay.backlog)
-        ctx.metrics["map_watchers"].set(office.sale.maps.watchers)
-        ctx.metrics["claims_waiting"].set(box_office.line.waiting)
-        ctx.metrics["layer_one_open"].set(box_office.holds.breaker.state != "closed")
-        await next_tick(INTERVAL_S)
+
+    ctx.metrics.read_at_scrape(read)

@@ -8,8 +8,9 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
+from cachetools import LRUCache
 
-from host.api import HttpProblem, OutcomeUnknown, Request, ServiceUnavailable
+from host.api import HttpProblem, Request, ServiceError, ServiceUnavailable
 from plugins.frontrow import problems
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.receipt import receipt_of
@@ -48,7 +49,7 @@ BUYERS_PATHS: Final = (
 PROBLEM_READ_S: Final = 0.5
 """How long an error page waits for the shop's look before it takes the last known one."""
 CONTEXTS_MAX: Final = 64
-"""The contexts of events' pages that are kept. When there are more, the oldest is dropped."""
+"""The contexts of events' pages that are kept. When there are more, the least recently used is dropped."""
 
 _ID_DIGITS_MAX: Final = 18
 
@@ -59,7 +60,7 @@ class SalePages:
     def __init__(self, plugin: "Plugin") -> None:
         self._plugin = plugin
         self._last_shop = Shop()
-        self._event_contexts: dict[tuple[int, Language, bool], tuple[object, dict[str, Any]]] = {}
+        self._event_contexts: LRUCache[object, tuple[object, dict[str, Any]]] = LRUCache(CONTEXTS_MAX)
 
     @property
     def _front_row(self) -> "FrontRow":
@@ -130,8 +131,6 @@ class SalePages:
         if known != facts:
             context = self._event_context(event, data, language, now, is_demo_sale=is_demo_sale)
         self._event_contexts[key] = facts, context
-        if len(self._event_contexts) > CONTEXTS_MAX:
-            del self._event_contexts[next(iter(self._event_contexts))]
         return context
 
     def _event_context(
@@ -206,7 +205,7 @@ class SalePages:
     async def problem(self, request: Request) -> dict[str, Any]:
         """The frame of an error page. Works without the database, and after the plugin has stopped."""
         shop = self._last_shop
-        with trio.move_on_after(PROBLEM_READ_S), suppress(ServiceUnavailable, OutcomeUnknown):
+        with trio.move_on_after(PROBLEM_READ_S), suppress(ServiceError):
             shop = await self._front_row.sale.page_data.shops.ask(None)
         return self._frame(shop, language_of(request))
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable, next_tick
+from host.api import ServiceError, next_tick
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -78,7 +78,7 @@ class QueueWatch:
         """The queues that have work. Without an answer these are all, so that their tasks report the outage."""
         try:
             row = await postgres.fetch_one(_LOOK)
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             return set(_HAS_WORK)
         assert row is not None
         self.last_batch, *answers = row

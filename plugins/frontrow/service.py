@@ -66,7 +66,7 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
             router.include(FigureRoutes(ctx, installation.namespace))
         else:
             turn_off(router, operations_of(FigureRoutes))
-        nursery.start_soon(export_totals, ctx, office, outbox)
+        await export_totals(ctx, office, outbox)
         yield FrontRow(ctx, router, seats, sale, orders, tickets, door, office, outbox, stampede)
         nursery.cancel_scope.cancel("FrontRow is closed")
 
@@ -101,7 +101,7 @@ class Plugin:
         return await self.front_row.stampede.figures() if self.settings.demo else ()
 
     async def check_postgres(self) -> None:
-        """Layer 2 answers, and its unique index is in place."""
+        """Postgres answers, and its unique index is in place."""
         await self.front_row.seats.inventory.check_unique_index()
 
     async def check_payments(self) -> None:
@@ -110,5 +110,5 @@ class Plugin:
             raise ServiceUnavailable(problem)
 
     async def check_redis(self) -> None:
-        """Layer 1 answers. Without it seats are sold all the same, with less fairness."""
+        """Redis answers. Without it seats are sold all the same, with less fairness."""
         await self.front_row.seats.box_office.holds.ping()

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, Literal, cast
 from psycopg import errors as sql_error
 
 from host.api import GuessLimiter, HostError
-from plugins.frontrow.accounts.passwords import PasswordHasher
+from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX, PasswordHasher
 from plugins.frontrow.core.cookies import read_cookie
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ class Accounts:
 
     def __init__(self, postgres: "Postgres") -> None:
         self._postgres = postgres
-        self._passwords = PasswordHasher()
+        self._passwords = PasswordHasher(waiting_max=HASHES_WAITING_MAX)
         self._guesses = GuessLimiter(postgres, "frontrow.guesses")
 
     async def all(self) -> list[Account]:

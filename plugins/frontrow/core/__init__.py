@@ -1,1 +1,5 @@
-"""FrontRow's pure logic: no Trio, no I/O, no clock, no randomness."""
+"""FrontRow's decisions as pure functions and frozen records.
+
+This package finds the best seats, defines the steps of an order, draws the lottery, signs tokens and states the
+invariants. It must not use Trio, do I/O, read a clock or draw random numbers. Callers pass times and seeds in.
+"""

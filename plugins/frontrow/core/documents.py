@@ -90,7 +90,7 @@ def with_invariants(
 
 
 def layer_one(holds_missing: int, holds_lost: int, attempts: int) -> str:
-    """How layer 1 fared: "up" for everybody, "down" for everybody, or "lost" somewhere in between."""
+    """How Redis fared: "up" for everybody, "down" for everybody, or "lost" somewhere in between."""
     if not holds_missing and not holds_lost:
         return "up"
     return "down" if holds_missing == attempts else "lost"

@@ -34,7 +34,7 @@ class History:
         self.seat = array("i", [NO_SEAT]) * buyers
         # How often a buyer asked again after the first time.
         self.retries = array("i", bytes(4 * buyers))
-        # The id of the booking that a buyer asked layer 2 for, by buyer: only those who got that far have one.
+        # The id of the booking that a buyer asked Postgres for, by buyer: only those who got that far have one.
         self.bookings: dict[int, str] = {}
         # The buyers who were told "unknown", and for whom the truth was found out later.
         self.settled: set[int] = set()

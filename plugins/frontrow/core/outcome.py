@@ -5,15 +5,15 @@ from typing import Final
 WAITING: Final = 0
 """Parked at the gate, or asking."""
 HOLDING: Final = 1
-"""Has a hold (or goes without, when layer 1 is away) and asks layer 2 for the seat."""
+"""Has a hold (or goes without, when Redis is away) and asks Postgres for the seat."""
 BOOKED: Final = 2
 """Told: the seat is yours. Final."""
 HELD: Final = 3
 """Told: somebody holds every seat that you asked for. May come back."""
 SOLD: Final = 4
-"""Told by layer 2: the seat is sold. Final for that seat."""
+"""Told by Postgres: the seat is sold. Final for that seat."""
 UNAVAILABLE: Final = 5
-"""Told: nothing was done, try later. Layer 2 could not be reached."""
+"""Told: nothing was done, try later. Postgres could not be reached."""
 UNKNOWN: Final = 6
 """Told: it may be booked, ask again. Becomes BOOKED or UNAVAILABLE once it is settled."""
 

@@ -8,10 +8,10 @@ from redis.exceptions import RedisError
 
 from host.api import (
     Operation,
-    OutcomeUnknown,
     PluginContext,
     Request,
     Response,
+    ServiceError,
     ServiceUnavailable,
     Turns,
     json_response,
@@ -71,7 +71,7 @@ class FigureRoutes:
                 with trio.fail_after(RUN_TIMEOUT_S):
                     async with open_scratch(self._ctx.postgres, self._ctx.redis, self._namespace) as scratch:
                         outcome = await figure(scratch, wanted)
-            except* (ServiceUnavailable, OutcomeUnknown, RedisError, trio.TooSlowError) as away:
+            except* (ServiceError, RedisError, trio.TooSlowError) as away:
                 # A run is never committed, so it has had no effect.
                 raise ServiceUnavailable("the figure needs Postgres and Redis, and one of them is away") from away
         return json_response(outcome)

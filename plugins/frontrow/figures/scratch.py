@@ -14,7 +14,7 @@ import trio
 from psycopg import Rollback
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
 
@@ -92,7 +92,7 @@ async def open_scratch(postgres: "Postgres", redis: "Redis", namespace: str) -> 
         try:
             yield scratch
         finally:
-            with trio.move_on_after(_CLEAN_UP_S, shield=True), suppress(ServiceUnavailable, OutcomeUnknown, RedisError):
+            with trio.move_on_after(_CLEAN_UP_S, shield=True), suppress(ServiceError, RedisError):
                 await scratch.forget()
         raise Rollback
 

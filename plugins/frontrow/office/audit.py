@@ -10,7 +10,7 @@ import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS, judge_sale
 from plugins.frontrow.seats.wall_clock import WallClock
 
@@ -60,7 +60,7 @@ class Auditor:
                 if age_s is None or age_s >= self._interval_s:
                     await self.check("timer")
                     age_s = 0.0
-            except (ServiceUnavailable, OutcomeUnknown) as error:
+            except ServiceError as error:
                 self._log.warning("the invariants are not counted now", error=str(error))
                 age_s = 0.0
             await trio.sleep(max(self._interval_s - age_s, 0.05))

@@ -5,11 +5,10 @@ from typing import TYPE_CHECKING, Final
 import structlog
 import trio
 
+from host.api import OutageLog, run_polling
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
-from plugins.frontrow.orders.polling import run_queue
-from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.queue_watch import WaitForWork
 
 if TYPE_CHECKING:
@@ -55,7 +54,7 @@ class Cancellations:
 
     async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Refund until cancelled."""
-        await run_queue(self.refund_some, REFUNDS_AT_ONCE, LOOK_INTERVAL_S, self._outage, wait_for_work)
+        await run_polling(self.refund_some, LOOK_INTERVAL_S, self._outage, REFUNDS_AT_ONCE, wait_for_work)
 
     async def refund_some(self) -> int:
         """End the next orders and bookings of cancelled performances. Returns how many."""

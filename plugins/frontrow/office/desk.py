@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import HostError, HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HostError, HttpProblem, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.core.desk import BUYER, DeskMethod, desk_payment
 from plugins.frontrow.office.operators import Operators
@@ -31,7 +31,6 @@ TRY_AGAIN_S: Final = 0.5
 UNDER_WAY: Final = frozenset({"held", "authorised", "claimed", "captured"})
 """The states of an order that may still be confirmed."""
 
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 _LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, 'sell', %s, %s)"
 
 
@@ -102,8 +101,8 @@ class Desk:
             kept_back = (await self._hold_service.status(selection)).blocked
             if kept_back:
                 await self._operators.set_blocked(sale.event_id, kept_back, is_blocked=False, actor=actor)
-        except (HttpProblem, *_AWAY):
-            with suppress(*_AWAY):
+        except (HttpProblem, ServiceError):
+            with suppress(ServiceError):
                 await self._hold_service.release(hold)
             raise
         order = await self._pay(order)
@@ -120,7 +119,7 @@ class Desk:
             # The clerk takes the money after the claim, so a sale that loses its places owes nothing.
             payment = replace(payment, state="authorised", captured=0)
         for attempt in range(TRIES_MAX):
-            with suppress(*_AWAY):
+            with suppress(ServiceError):
                 if attempt:
                     await trio.sleep(TRY_AGAIN_S)
                     order = await self._checkout.store.find(order.id)

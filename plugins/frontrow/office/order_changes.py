@@ -8,12 +8,15 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Final
 
+import structlog
 from psycopg.types.json import Jsonb
 
-from host.api import HostError
+from host.api import HostError, OutageLog, run_polling
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.invoices import item_of, items_of, prepare_change
-from plugins.frontrow.orders.refunds import Refunds
+from plugins.frontrow.orders.payments import PaymentProvider
+from plugins.frontrow.orders.refunds import AT_ONCE_MAX, Refunds
+from plugins.frontrow.orders.store import OrderStore
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
 from plugins.frontrow.seats.box_office import new_nonce
@@ -21,6 +24,9 @@ from plugins.frontrow.tickets.used_places import carry_admissions, used_places
 
 if TYPE_CHECKING:
     from host.api import Postgres
+
+LOOK_INTERVAL_S: Final = 2.0
+REFUNDS_AT_ONCE: Final = AT_ONCE_MAX
 
 _LOCK: Final = """
 SELECT event_id, buyer, coalesce(area_id, 0) FROM frontrow.orders
@@ -98,9 +104,16 @@ class _Locked:
 class OrderChanges:
     """Any number of people may change orders at once."""
 
-    def __init__(self, postgres: "Postgres", refunds: Refunds, hold_service: HoldService) -> None:
+    def __init__(
+        self,
+        postgres: "Postgres",
+        provider: PaymentProvider,
+        hold_service: HoldService,
+        log: "structlog.stdlib.BoundLogger",
+    ) -> None:
         self._postgres = postgres
-        self._refunds = refunds
+        self._refunds = Refunds(postgres, OrderStore(postgres), provider, hold_service, log)
+        self._outage = OutageLog(log, "parts of orders are not refunded now")
         self._hold_service = hold_service
 
     async def give_back(
@@ -150,7 +163,7 @@ class OrderChanges:
         try:
             back = await self._exchange(order_id, dict(zip(old, new, strict=True)), actor)
         except BaseException:
-            self._hold_service.office.holds.release_later(taken)
+            self._hold_service.holds.release_later(taken)
             raise
         self._hold_service.office.announce_sale(event_id, taken.seats)
         self._hold_service.record_sale(taken)
@@ -181,6 +194,10 @@ class OrderChanges:
             told = {"given_back": values["old"], "taken": values["new"], "refunded": back}
             await _tell(connection, order, actor, "exchange", told | names)
         return back
+
+    async def run(self) -> None:
+        """Send due refunds until cancelled. The plugin does not need this, because its orders have such a task."""
+        await run_polling(self.refund_some, LOOK_INTERVAL_S, self._outage, REFUNDS_AT_ONCE)
 
     async def refund_some(self) -> int:
         """Send the next refunds that are due. Returns how many."""

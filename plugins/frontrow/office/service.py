@@ -62,6 +62,6 @@ def open_office(
     cancellations = Cancellations(ctx.postgres, orders.checkout, orders.free_bookings, ctx.log)
     nursery.start_soon(cancellations.run, seats.queues.waiter("cancellations"))
     desk = Desk(ctx.postgres, sale.venues, sale.hold_service, orders.checkout, operators)
-    order_changes = OrderChanges(ctx.postgres, orders.checkout.refunds, sale.hold_service)
+    order_changes = OrderChanges(ctx.postgres, orders.checkout.provider, sale.hold_service, ctx.log)
     accounts = Accounts(ctx.postgres)
     return Office(seats, sale, orders, operators, auditor, accounts, programme, prices, desk, order_changes, mails)

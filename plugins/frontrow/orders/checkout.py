@@ -5,7 +5,6 @@ the provider is idempotent, so they may overlap. No row is locked during such a 
 repeated later: a timeout never fails an order.
 """
 
-from collections import OrderedDict
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -13,8 +12,9 @@ from typing import TYPE_CHECKING, Final
 
 import structlog
 import trio
+from cachetools import LRUCache
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, OutageLog, OutcomeUnknown, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_of_loss, event_of_money, next_action
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
@@ -27,9 +27,9 @@ from plugins.frontrow.orders.payments import KeyRefused, NotStarted, PaymentProv
 from plugins.frontrow.orders.pricing import Pricing
 from plugins.frontrow.orders.refunds import Refunds
 from plugins.frontrow.orders.sale_ends import SaleEnds
+from plugins.frontrow.orders.statements import LOOKS_MAX as LOOKS_MAX
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.orders.tally import CheckoutTally
-from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.sale.hold_service import HoldService
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.seats import box_office
@@ -49,7 +49,6 @@ UNKNOWN_GRACE_MS: Final = 60_000
 """How long after the time to pay an order waits for a provider that does not answer. Then its money counts as late."""
 
 _SOON: Final = "UPDATE frontrow.orders SET try_at = clock_timestamp() WHERE id = %s AND state IN ('held', 'unpaid')"
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 _NOT_DECIDED: Final = (box_office.UNKNOWN, box_office.UNAVAILABLE)
 
 
@@ -88,7 +87,7 @@ class Checkout:
         self._log = log
         self._outage = OutageLog(log, "orders are not looked after now")
         self._in_progress: dict[str, _InProgress] = {}
-        self._made: OrderedDict[str, tuple[float, Order]] = OrderedDict()
+        self._made: LRUCache[str, tuple[float, Order]] = LRUCache(MADE_MAX)
         self._nursery: trio.Nursery | None = None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -127,8 +126,6 @@ class Checkout:
             text = "the hold lapsed, and somebody else holds a seat of it now"
             raise HttpProblem(409, text, type="hold-lost", title="Hold lost")
         self._made[order.id] = trio.current_time() + order.left_ms / 1000, order
-        if len(self._made) > MADE_MAX:
-            self._made.popitem(last=False)
         return order
 
     async def pay(self, order_id: str, card: str) -> Order:
@@ -206,7 +203,7 @@ class Checkout:
         for report, answer in zip(reports, answers, strict=True):
             try:
                 taken.append(answer if isinstance(answer, Exception) else await self._accept_report(report, *answer))
-            except (NoOrder, *_AWAY) as error:
+            except (NoOrder, ServiceError) as error:
                 taken.append(error)
         return taken
 
@@ -357,7 +354,7 @@ class Checkout:
         """Process the pending orders, each in its own task."""
         try:
             order_ids = await self.store.lease(LEASE_MAX)
-        except _AWAY as error:
+        except ServiceError as error:
             self._outage.failed(error)
             return
         self._outage.recovered()
@@ -374,7 +371,7 @@ class Checkout:
                 await self.advance(order)
         except NoOrder:
             self._log.debug("an order was deleted meanwhile", order=order_id)
-        except _AWAY as error:
+        except ServiceError as error:
             self._log.warning("an order is left for later", order=order_id, error=str(error))
         except Exception:
             # One order's fault must not end the checkout.

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final, Literal
 import structlog
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, ServiceError
 from plugins.frontrow.orders.payments import KeyRefused, PaymentProvider, Refused
 
 if TYPE_CHECKING:
@@ -53,12 +53,12 @@ class PaymentStatus:
 
     async def run(self) -> None:
         """Test the key at the start and from time to time, until cancelled."""
-        with suppress(ServiceUnavailable, OutcomeUnknown):
+        with suppress(ServiceError):
             await self.test()
         test_at = trio.current_time() + TEST_INTERVAL_S
         while True:
             await trio.sleep(LOOK_INTERVAL_S)
-            with suppress(ServiceUnavailable, OutcomeUnknown):
+            with suppress(ServiceError):
                 problem, status, _ = await self._postgres.fetch_one(_READ) or ("", 0, None)
                 if status != _MAY_NOT and (problem or trio.current_time() > test_at):
                     test_at = trio.current_time() + TEST_INTERVAL_S

@@ -14,7 +14,7 @@ import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import HostError, OutcomeUnknown, ServiceUnavailable
+from host.api import HostError, OutcomeUnknown, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.items import Item, scaled, total_of
 from plugins.frontrow.core.payment import Payment, ProviderRefund
@@ -247,7 +247,7 @@ class Refunds:
             await self.settle(order_id)
         except NoOrder:
             self._log.debug("an order was deleted meanwhile", order=order_id)
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             self._log.warning("a refund is left for later", order=order_id, error=str(error))
         except Exception:
             # One order's fault must not stop the other refunds.

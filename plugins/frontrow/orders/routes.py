@@ -11,11 +11,10 @@ from pydantic_core import from_json
 from host.api import (
     HttpProblem,
     Operation,
-    OutcomeUnknown,
     Request,
     Response,
     Router,
-    ServiceUnavailable,
+    ServiceError,
     json_response,
     operations_of,
     problem_response,
@@ -301,7 +300,7 @@ class OrderRoutes:
         try:
             with trio.move_on_after(KEEP_ANSWER_S, shield=True):
                 await keeping
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             # A retry finds the order.
             pass
 
@@ -326,7 +325,7 @@ def _report(said: ReportBody) -> Report:
 def _not_taken(error: Exception) -> tuple[int, dict[str, Any]]:
     if isinstance(error, NoOrder):
         return 404, {"reason": str(error)}
-    if isinstance(error, (ServiceUnavailable, OutcomeUnknown)):
+    if isinstance(error, ServiceError):
         return 503, {"reason": str(error)}
     raise error
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import PluginContext, PoolLimits, Router, TrioTransport
+from host.api import OutageLog, PluginContext, PoolLimits, Router, TrioTransport, run_polling
 from plugins.frontrow.orders import demo_reset
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.demo_payments import DemoPaymentProvider
@@ -19,7 +19,6 @@ from plugins.frontrow.orders.invoices import AT_ONCE_MAX as INVOICES_AT_ONCE_MAX
 from plugins.frontrow.orders.invoices import Invoices
 from plugins.frontrow.orders.payment_status import PaymentStatus
 from plugins.frontrow.orders.payments import HttpPaymentProvider, PaymentProvider
-from plugins.frontrow.orders.polling import run_queue
 from plugins.frontrow.orders.refunds import AT_ONCE_MAX as REFUNDS_AT_ONCE_MAX
 from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.simulated.ledger import Ledger
@@ -29,7 +28,6 @@ from plugins.frontrow.orders.store import OrderStore
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.provider import StripeProvider
 from plugins.frontrow.orders.stripe.webhooks import StripeWebhooks
-from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.seats.inventory import Installation
 from plugins.frontrow.seats.service import Seats
@@ -84,9 +82,9 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         (checkout.refunds.settle_due, REFUNDS_AT_ONCE_MAX, "refunds are not sent now", seats.queues.waiter("refunds")),
         (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now", seats.queues.waiter("invoices")),
     ):
-        nursery.start_soon(run_queue, work, batch_max, QUEUE_INTERVAL_S, OutageLog(ctx.log, text), wait_for_work)
+        nursery.start_soon(run_polling, work, QUEUE_INTERVAL_S, OutageLog(ctx.log, text), batch_max, wait_for_work)
     reset, outage = DemoReset(ctx.postgres, sale.hold_service), OutageLog(ctx.log, "samples are not reset now")
-    nursery.start_soon(run_queue, reset.delete_due, demo_reset.AT_ONCE_MAX, demo_reset.INTERVAL_S, outage)
+    nursery.start_soon(run_polling, reset.delete_due, demo_reset.INTERVAL_S, outage, demo_reset.AT_ONCE_MAX)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)
     routes = OrderRoutes(
         checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock, sale.shares

@@ -6,6 +6,9 @@ and the booking in the same statement.
 
 from typing import Final
 
+LOOKS_MAX: Final = 12
+"""How often the provider is asked about an ended order before the pauses grow to an hour: about five minutes."""
+
 _COLUMNS: Final = """
 known.id::text, known.event_id, known.buyer, known.hold_nonce, known.seats, known.area_id, known.quantity,
 known.currency, known.price, known.state, known.method, known.payment_id, known.authorised, known.captured,
@@ -141,10 +144,10 @@ WITH freed AS (
 UPDATE frontrow.bookings SET state = 'cancelled' WHERE id = %(id)s AND state IN ('claimed', 'confirmed')
 """
 # An order that has ended is asked about for five minutes, and then hourly while its payment is undecided.
-LEASE: Final = """
+LEASE: Final = f"""
 UPDATE frontrow.orders
    SET tries = tries + 1, try_at = clock_timestamp() + make_interval(
-       secs => CASE WHEN tries > 12 AND state IN ('expired', 'cancelled', 'declined') THEN 3600
+       secs => CASE WHEN tries > {LOOKS_MAX} AND state IN ('expired', 'cancelled', 'declined') THEN 3600
                     ELSE least(2 ^ least(tries, 6), 60) END)
  WHERE id IN (SELECT id FROM frontrow.orders WHERE try_at <= clock_timestamp()
                ORDER BY try_at LIMIT %s FOR UPDATE SKIP LOCKED)

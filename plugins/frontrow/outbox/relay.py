@@ -24,8 +24,7 @@ import trio
 from pydantic_core import to_json
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable
-from plugins.frontrow.outage_log import OutageLog
+from host.api import OutageLog, OutcomeUnknown, ServiceError, ServiceUnavailable
 from plugins.frontrow.queue_watch import QueueWatch
 
 if TYPE_CHECKING:
@@ -135,7 +134,7 @@ end
 if ARGV[2] ~= '0' then redis.call('SET', KEYS[2], ARGV[2]) end
 return 1
 """
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown, RedisError)
+_AWAY: Final = (ServiceError, RedisError)
 _BACKLOG: Final = "SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL"
 
 

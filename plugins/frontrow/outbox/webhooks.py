@@ -15,10 +15,9 @@ import structlog
 import trio
 from pydantic_core import to_json
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutageLog, ServiceError, run_polling
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
-from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.outbox.relay import OutboxEvent
 from plugins.frontrow.queue_watch import WaitForWork
 
@@ -100,15 +99,7 @@ class Webhooks:
 
     async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Deliver until cancelled. A delivery under way then is made again: at least once."""
-        while True:
-            try:
-                while await self.deliver_some():
-                    pass
-                self._outage.recovered()
-            except (ServiceUnavailable, OutcomeUnknown) as error:
-                self._outage.failed(error)
-            await trio.sleep(INTERVAL_S)
-            await wait_for_work()
+        await run_polling(self.deliver_some, INTERVAL_S, self._outage, 1, wait_for_work)
 
     async def deliver_some(self) -> int:
         """Deliver due webhooks, several at a time. Returns the number attempted."""
@@ -144,6 +135,6 @@ class Webhooks:
             )
             if decision == "disable":
                 await self._postgres.execute(_DISABLE, ["the subscriber answered 410", subscription_id])
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             # It is delivered again when its lease is over: at least once.
             self._log.warning("a delivery is not noted", subscription=subscription_id, error=str(error))

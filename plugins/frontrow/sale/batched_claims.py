@@ -1,4 +1,4 @@
-"""Layer 2 on public sale: the claim of `claims`, for many buyers in one statement.
+"""Claims seats in Postgres for the public sale, for many buyers in one statement.
 
 While one statement is under way, the claims that arrive meanwhile gather for the next: a claim alone leaves at once, a
 thousand share a handful of commits. Each still wins or loses by itself, all of its places or none:

@@ -9,10 +9,10 @@ import trio
 from host.api import (
     HttpProblem,
     Operation,
-    OutcomeUnknown,
     Request,
     Response,
     Router,
+    ServiceError,
     ServiceUnavailable,
     empty_response,
     json_response,
@@ -232,7 +232,7 @@ class BookingRoutes:
                 await self._hold_service.check_not_over(hold.event_id)
         except HttpProblem as problem:
             return await self._keep(key, problem.status, problem.body())
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             await self._try(self._keys.leave(key) if is_repeated else self._keys.forget(key))
             raise ServiceUnavailable("the booking could not be made now; try again") from error
         try:
@@ -276,13 +276,13 @@ class BookingRoutes:
         try:
             with trio.move_on_after(KEEP_ANSWER_S, shield=True):
                 await keeping
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             pass
 
     async def _sold_of(self, hold: Hold) -> list[int]:
         try:
             return await self._hold_service.sold_among(hold)
-        except (HttpProblem, ServiceUnavailable, OutcomeUnknown):
+        except (HttpProblem, ServiceError):
             return []
 
     async def _event(self, event_id: int) -> SeatMap:

@@ -1,11 +1,11 @@
 """Hides draft events from everybody but administrators, and the samples that the configuration turns off."""
 
-from collections import OrderedDict
 from typing import TYPE_CHECKING, Final
 
 import trio
+from cachetools import LRUCache
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.samples import hidden_samples
@@ -26,7 +26,7 @@ class Drafts:
 
     def __init__(self, ctx: "PluginContext") -> None:
         self._ctx = ctx
-        self._known: OrderedDict[int, tuple[float, bool]] = OrderedDict()
+        self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
         self._reads = ReadsUnderWay()
         self._changes = 0
         self.hidden_samples = hidden_samples(ctx.config)
@@ -68,7 +68,7 @@ class Drafts:
             return known[1]
         try:
             is_draft = bool(await self._ctx.postgres.fetch_value(_IS_DRAFT, [self.hidden_samples, event_id]))
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             if known is None:
                 raise
             return known[1]
@@ -76,9 +76,6 @@ class Drafts:
             # The answer may be older than the change, so later requests must not get it.
             return is_draft
         self._known[event_id] = (now, is_draft)
-        self._known.move_to_end(event_id)
-        if len(self._known) > KNOWN_MAX:
-            self._known.popitem(last=False)
         return is_draft
 
     def forget(self, event_id: int) -> None:

@@ -3,6 +3,7 @@
 from typing import Any, Final
 
 import trio
+from cachetools import LRUCache
 
 from host.api import (
     CachedDocument,
@@ -77,12 +78,12 @@ class EventRoutes:
         self._live = live
         self._hold_service = hold_service
         self._secret = secret
-        self._maps: dict[int, tuple[int, CachedDocument]] = {}
-        self._plans: dict[int, tuple[int, CachedDocument]] = {}
+        self._maps: LRUCache[int, tuple[int, CachedDocument]] = LRUCache(MAPS_MAX)
+        self._plans: LRUCache[int, tuple[int, CachedDocument]] = LRUCache(MAPS_MAX)
         # One makes a document, and all who came meanwhile find it.
         self._encoding = trio.Lock()
         settings = hold_service.office.settings
-        self._searches = SearchResults(hold_service.office.holds, round(settings.idempotency_ttl * 1000))
+        self._searches = SearchResults(hold_service.holds, round(settings.idempotency_ttl * 1000))
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
@@ -148,8 +149,6 @@ class EventRoutes:
             if document is None or known != revision:
                 text = await self._venues.plan_text(venue_id) or ""
                 document = await trio.to_thread.run_sync(CachedDocument, text.encode(), limiter=self._ctx.threads)
-                if len(self._plans) >= MAPS_MAX:
-                    self._plans.clear()
                 self._plans[venue_id] = revision, document
             return document
 
@@ -226,8 +225,6 @@ class EventRoutes:
             revision, document = self._maps.get(event.event_id, (-1, None))
             if document is None or revision != event.revision:
                 document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
-                if len(self._maps) >= MAPS_MAX:
-                    self._maps.clear()
                 self._maps[event.event_id] = event.revision, document
             return document
 

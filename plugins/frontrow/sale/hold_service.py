@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.seating import FREE, HELD, SOLD
@@ -22,14 +22,14 @@ from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.sale.waiting_room import WaitingRooms
 from plugins.frontrow.seats.batcher import Batcher, records
 from plugins.frontrow.seats.box_office import BoxOffice, new_nonce
-from plugins.frontrow.seats.holds import GRANTED, TAKEN, UNPROTECTED, HoldState
+from plugins.frontrow.seats.holds import GRANTED, TAKEN, UNPROTECTED, HoldState, SeatHolds
 
 if TYPE_CHECKING:
     from host.api import Postgres
 
 HOLDS: Final = "/api/frontrow/holds"
 TRIES_MAX: Final = 3
-"""Maximum attempts when layer 1 refuses seats that are free. After that, layer 2 alone decides."""
+"""Maximum attempts when Redis refuses seats that are free. After that, Postgres alone decides."""
 
 _SALE_STATUS: Final = """
 SELECT wanted.place,
@@ -115,7 +115,7 @@ class HoldService:
         rooms: WaitingRooms,
         on_hold_sold: Callable[[Hold], None] = lambda hold: None,
     ) -> None:
-        """`on_hold_sold` is called with each hold that was sold of which layer 1 counts more than its seats; it must
+        """`on_hold_sold` is called with each hold that was sold of which Redis counts more than its seats; it must
         not block.
         """
         self.office = office
@@ -127,6 +127,10 @@ class HoldService:
         self._secret = secret
         self._key_ttl_ms = round(office.settings.idempotency_ttl * 1000)
         self._statuses = Batcher(self._read_statuses, lambda selection: ())
+
+    @property
+    def holds(self) -> SeatHolds:
+        return self.office.holds
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Read the status of selections in batches, until cancelled."""
@@ -159,11 +163,11 @@ class HoldService:
         except trio.Cancelled:
             if not selection.key:
                 # Nobody will hear of it, and nobody can ask for it again.
-                self.office.holds.release_later(hold)
+                self.holds.release_later(hold)
             raise
         except Exception:
             if event.places_per_buyer_max is not None:
-                await self.office.holds.drop_places(self.office.holds.buyer_key(hold), hold.nonce)
+                await self.holds.drop_places(self.holds.buyer_key(hold), hold.nonce)
             raise
         self._update_map(hold, HELD, held.ttl_ms)
         return held
@@ -199,53 +203,53 @@ class HoldService:
 
     async def extend(self, hold: Hold, ttl_ms: int) -> int:
         """Extend a hold and its place counts. See `SeatHolds.extend`."""
-        holds = self.office.holds
-        result = await holds.extend(hold, ttl_ms)
-        if result == TAKEN and await self._sold_of_marked(hold, await holds.look(hold) or []) == []:
-            result = await holds.extend(hold, ttl_ms)
+        result = await self.holds.extend(hold, ttl_ms)
+        if result == TAKEN and await self._sold_of_marked(hold, await self.holds.look(hold) or []) == []:
+            result = await self.holds.extend(hold, ttl_ms)
         event = await self._venues.seat_map(hold.event_id)
         if result != TAKEN:
             self._update_map(hold, HELD, ttl_ms)
         if result != TAKEN and event is not None and event.places_per_buyer_max is not None:
-            await holds.extend_places(holds.buyer_key(hold), hold.nonce, len(hold.seats) + hold.quantity, ttl_ms)
+            await self.holds.extend_places(
+                self.holds.buyer_key(hold), hold.nonce, len(hold.seats) + hold.quantity, ttl_ms
+            )
         return result
 
     async def release(self, hold: Hold) -> None:
         """Give a hold back with all that is counted of it."""
-        if await self.office.holds.release(hold):
+        if await self.holds.release(hold):
             self._update_map(hold, FREE)
         await self.drop_counts(hold)
 
     async def put_back_on_sale(self, hold: Hold) -> None:
-        """Seats that were sold are free again: let layer 1 and the map know.
+        """Seats that were sold are free again: let Redis and the map know.
 
         A hold that Redis was too slow to grant may have been granted after its seats were sold.
         """
-        await self.office.holds.release(hold)
-        await self.office.holds.unmark_sold(hold.event_id, hold.seats)
+        await self.holds.release(hold)
+        await self.holds.unmark_sold(hold.event_id, hold.seats)
         self._update_map(hold, FREE)
 
     def record_sale(self, hold: Hold) -> None:
-        """A hold was sold: what layer 1 counted of it is counted by the tables from now on."""
+        """A hold was sold: what Redis counted of it is counted by the tables from now on."""
         self._update_map(hold, SOLD)
         event = self._venues.cached(hold.event_id)
         if hold.area or event is None or event.places_per_buyer_max is not None:
             self._on_hold_sold(hold)
 
     async def finish_sale(self, hold: Hold) -> None:
-        """Like `record_sale`, and wait for layer 1: until it knows, the places count twice, as sold and as held."""
+        """Like `record_sale`, and wait for Redis: until it knows, the places count twice, as sold and as held."""
         self.record_sale(hold)
-        with suppress(ServiceUnavailable, OutcomeUnknown):
+        with suppress(ServiceError):
             await self.drop_counts(hold)
 
     async def drop_counts(self, hold: Hold) -> None:
-        """Drop what layer 1 counts of a hold beyond its seats: places of an area, and of what its buyer may have."""
-        holds = self.office.holds
+        """Drop what Redis counts of a hold beyond its seats: places of an area, and of what its buyer may have."""
         if hold.area:
-            await holds.drop_places(holds.area_key(hold.event_id, hold.area), hold.nonce)
+            await self.holds.drop_places(self.holds.area_key(hold.event_id, hold.area), hold.nonce)
         event = await self._venues.seat_map(hold.event_id)
         if event is not None and event.places_per_buyer_max is not None:
-            await holds.drop_places(holds.buyer_key(hold), hold.nonce)
+            await self.holds.drop_places(self.holds.buyer_key(hold), hold.nonce)
 
     async def status(self, selection: SeatSelection) -> SaleStatus:
         """Read a selection's current status from Postgres."""
@@ -284,7 +288,7 @@ class HoldService:
     async def _nonce(self, selection: SeatSelection) -> str:
         """The hold's nonce: random, or fixed per Idempotency-Key. Rejects a key used for another selection.
 
-        The key is remembered in layer 1, where the hold is, and is lost with it too.
+        The key is remembered in Redis, where the hold is, and is lost with it too.
         """
         if not selection.key:
             return buyer_mark(selection.buyer, self._secret) + secrets.token_hex(NONCE_BYTES - MARK_BYTES)
@@ -293,7 +297,7 @@ class HoldService:
             asked |= {"area": selection.area, "quantity": selection.quantity}
         request = fingerprint(HOLDS, asked).hex()
         name = fingerprint(HOLDS, {"buyer": selection.buyer, "key": selection.key}).hex()
-        if await self.office.holds.set_once(name, request, self._key_ttl_ms) not in (request, None):
+        if await self.holds.set_once(name, request, self._key_ttl_ms) not in (request, None):
             raise problems.mismatch()
         marks = selection.seats or (selection.area, selection.quantity, 0)
         return nonce_for(selection.buyer, selection.key, selection.event_id, marks, self._secret)
@@ -301,33 +305,32 @@ class HoldService:
     async def _take_allowance(self, selection: SeatSelection, hold: Hold, status: SaleStatus) -> None:
         if status.limit is None:
             return
-        holds = self.office.holds
         allowed = status.limit - status.owned
-        taken = await holds.take_places(holds.buyer_key(hold), hold.nonce, selection.places, allowed, holds.ttl_ms)
+        taken = await self.holds.take_places(
+            self.holds.buyer_key(hold), hold.nonce, selection.places, allowed, self.holds.ttl_ms
+        )
         if taken is not None and not taken.is_granted:
             raise problems.limit(status.limit, status.owned)
 
     async def _take_places(self, hold: Hold, status: SaleStatus) -> GrantedHold:
         assert status.places_left is not None
-        holds = self.office.holds
-        key = holds.area_key(hold.event_id, hold.area)
-        places = await holds.take_places(key, hold.nonce, hold.quantity, status.places_left, holds.ttl_ms)
+        key = self.holds.area_key(hold.event_id, hold.area)
+        places = await self.holds.take_places(key, hold.nonce, hold.quantity, status.places_left, self.holds.ttl_ms)
         if places is None:
-            return GrantedHold(hold, holds.ttl_ms, is_protected=False)
+            return GrantedHold(hold, self.holds.ttl_ms, is_protected=False)
         if not places.is_granted:
             raise problems.held(places.left_ms)
         return GrantedHold(hold, places.left_ms, is_protected=True)
 
     async def _take_seats(self, hold: Hold) -> GrantedHold:
-        holds = self.office.holds
         for _ in range(TRIES_MAX):
-            verdict = await holds.hold(holds.request(hold))
+            verdict = await self.holds.hold(self.holds.request(hold))
             assert verdict in (GRANTED, TAKEN, UNPROTECTED)
             if verdict != TAKEN:
-                return GrantedHold(hold, holds.ttl_ms, is_protected=verdict == GRANTED)
-            states = await holds.look(hold)
+                return GrantedHold(hold, self.holds.ttl_ms, is_protected=verdict == GRANTED)
+            states = await self.holds.look(hold)
             if states is None:
-                # Layer 1 went away between the two questions.
+                # Redis went away between the two questions.
                 break
             if all(state.is_ours for state in states):
                 # A repeated request: the hold that it got the first time still stands.
@@ -344,10 +347,10 @@ class HoldService:
                 raise problems.held(max(others.values()))
         if sold := await self.sold_among(hold):
             raise problems.sold(sold)
-        return GrantedHold(hold, holds.ttl_ms, is_protected=False)
+        return GrantedHold(hold, self.holds.ttl_ms, is_protected=False)
 
     async def _sold_of_marked(self, hold: Hold, states: Sequence[HoldState]) -> list[int] | None:
-        """The hold's seats that are sold, or None if layer 1 has marked none of them as sold.
+        """The hold's seats that are sold, or None if Redis has marked none of them as sold.
 
         Marks of seats that came back while it could not be told are taken away.
         """
@@ -355,7 +358,7 @@ class HoldService:
         if not marked:
             return None
         sold = await self.sold_among(hold)
-        await self.office.holds.unmark_sold(hold.event_id, [seat for seat in marked if seat not in sold])
+        await self.holds.unmark_sold(hold.event_id, [seat for seat in marked if seat not in sold])
         return sold
 
     async def sold_among(self, hold: Hold) -> list[int]:
@@ -367,8 +370,8 @@ class HoldService:
             status = await self.status(selection)
             self._check(selection, status)
         except HttpProblem as problem:
-            # Layer 1 does not know that they are sold, or that the sale is closed: release what it granted.
-            await self.office.holds.release(hold)
+            # Redis does not know that they are sold, or that the sale is closed: release what it granted.
+            await self.holds.release(hold)
             if problem.type == "sold":
                 self.office.announce_sale(hold.event_id, tuple(problem.extra["seats"]))
             raise

@@ -5,12 +5,12 @@ noted at once, and the whole is read again when it is older than `MAP_AGE_MAX_S`
 look, never a seat.
 """
 
-from collections import OrderedDict
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
+from cachetools import LRUCache
 
 from plugins.frontrow.core.seating import BLOCKED, FREE, HELD, SOLD, Availability
 from plugins.frontrow.sale.map_feed import MapFeed
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 MAP_AGE_MAX_S: Final = 2.0
 LIVE_MAX: Final = 8
-"""Events of which a copy is kept; the one not asked for the longest goes first."""
+"""The number of events with a copy. The least recently used copy is dropped."""
 
 _STATES: Final = """
 SELECT string_agg(CASE WHEN booking_id IS NOT NULL THEN 's' WHEN is_blocked THEN 'b' ELSE 'f' END, '' ORDER BY position)
@@ -42,6 +42,7 @@ class LiveSeats:
     areas_sold: dict[int, int] = field(default_factory=dict)
     read_at: float = float("-inf")
     reading: trio.Lock = field(default_factory=trio.Lock)
+    """Unused. Release 0.1.1 has this field."""
 
     def free_of(self, area: Area) -> int:
         """The places that an area has left."""
@@ -67,7 +68,7 @@ class LiveSeatsCache:
         self._postgres = postgres
         self._venues = venues
         self._holds = holds
-        self._live: OrderedDict[int, LiveSeats] = OrderedDict()
+        self._live: LRUCache[int, LiveSeats] = LRUCache(LIVE_MAX)
         self._reads = ReadsUnderWay()
 
     async def get(self, event_id: int, *, age_max_s: float = MAP_AGE_MAX_S) -> LiveSeats | None:
@@ -78,22 +79,14 @@ class LiveSeatsCache:
         live = self._live.get(event_id)
         if live is None:
             live = self._live[event_id] = LiveSeats(event, Availability(event.seating))
-            if len(self._live) > LIVE_MAX:
-                self._live.popitem(last=False)
         elif live.event is not event:
             # Corrected since: the seats stay, and so does how they stand.
             live.event, live.availability = event, Availability(event.seating, live.availability.states)
-        self._live.move_to_end(event_id)
         if trio.current_time() - live.read_at > age_max_s:
             async with self._reads.after_first(live):
                 if trio.current_time() - live.read_at > age_max_s:
-                    await self._read_in_turn(live, age_max_s)
+                    await self.read(live)
         return live
-
-    async def _read_in_turn(self, live: LiveSeats, age_max_s: float) -> None:
-        async with live.reading:
-            if trio.current_time() - live.read_at > age_max_s:
-                await self.read(live)
 
     def update(self, event_id: int, seats: Sequence[int], state: int, *, ttl_ms: int = 0) -> None:
         """Set the state of seats (by id) and publish it to other hosts. `ttl_ms` is the hold's duration."""

@@ -13,9 +13,8 @@ import structlog
 import trio
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable, next_tick
+from host.api import OutageLog, ServiceError, next_tick
 from plugins.frontrow.core.seating import FREE, HELD, STATE_LETTERS
-from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.seats.holds import SeatHolds
 
 if TYPE_CHECKING:
@@ -30,7 +29,7 @@ MARGIN_S: Final = 0.2
 _OF_AREAS: Final = ("a", "1")
 """The entry field that flags a change to areas. Hosts that do not know the field ignore it."""
 
-AWAY: Final = (ServiceUnavailable, OutcomeUnknown, RedisError)
+AWAY: Final = (ServiceError, RedisError)
 
 
 class Entry(NamedTuple):

@@ -5,28 +5,40 @@ Behind a lock, a thousand visitors would pass one by one, each in its own pass o
 
 from collections.abc import AsyncIterator, Hashable
 from contextlib import asynccontextmanager
+from dataclasses import dataclass, field
 
 import trio
+
+
+@dataclass(slots=True)
+class _Read:
+    ended: trio.Event = field(default_factory=trio.Event)
+    is_cancelled: bool = False
 
 
 class ReadsUnderWay:
     """Any number of tasks may use it at once."""
 
     def __init__(self) -> None:
-        self._ends: dict[Hashable, trio.Event] = {}
+        self._reads: dict[Hashable, _Read] = {}
 
     @asynccontextmanager
     async def after_first(self, key: Hashable) -> AsyncIterator[None]:
         """The first task enters the block at once, and the others together when it has left.
 
-        They must look at the cache again. If the first task failed or was cancelled, each of them reads for itself.
+        They must look at the cache again. If the first task failed, each of them reads for itself. If it was
+        cancelled, one of them takes its place.
         """
-        if (end := self._ends.get(key)) is not None:
-            await end.wait()
-            yield
-            return
-        self._ends[key] = trio.Event()
+        while (read := self._reads.get(key)) is not None:
+            await read.ended.wait()
+            if not read.is_cancelled:
+                yield
+                return
+        read = self._reads[key] = _Read()
         try:
             yield
+        except trio.Cancelled:
+            read.is_cancelled = True
+            raise
         finally:
-            self._ends.pop(key).set()
+            self._reads.pop(key).ended.set()

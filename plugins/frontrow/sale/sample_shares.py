@@ -56,7 +56,7 @@ class SampleShares:
         self._postgres = postgres
         self._venues = venues
         self._hold_service = hold_service
-        self._holds = hold_service.office.holds
+        self._holds = hold_service.holds
         self._asked = ClientLimiter(HOLDS, "holds of sample seats")
         self._sales = ClientLimiter(SALES, "orders and tickets for sample events")
         self._listed = ClientLimiter(LISTED_SEATS, "lists of sample seats")

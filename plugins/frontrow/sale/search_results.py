@@ -14,7 +14,7 @@ _ROUTE: Final = "best-available"
 
 
 class SearchResults:
-    """Notes and finds, in layer 1, where the holds are; both are lost with it."""
+    """Notes and finds, in Redis, where the holds are; both are lost with it."""
 
     def __init__(self, holds: SeatHolds, ttl_ms: int) -> None:
         self._holds = holds

@@ -5,7 +5,7 @@ from typing import Final
 
 import trio
 
-from host.api import OutcomeUnknown, PluginContext, Router, ServiceUnavailable
+from host.api import PluginContext, Router, ServiceError
 from plugins.frontrow.sale.batched_claims import BatchedClaims
 from plugins.frontrow.sale.booking_routes import BookingRoutes
 from plugins.frontrow.sale.drafts import Drafts
@@ -88,6 +88,6 @@ async def _put_samples_on_sale(ctx: PluginContext, venues: Venues) -> None:
             for name in await put_samples_on_sale(venues):
                 ctx.log.info("a sample is on sale", venue=name)
             return
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             ctx.log.warning("the samples are not on sale yet", error=str(error))
         await trio.sleep(SAMPLES_RETRY_S)

@@ -1,14 +1,14 @@
 """Venues and the events made from them: the import of a plan, and what an event's seats are and cost."""
 
-from collections import OrderedDict
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
+from cachetools import Cache, LRUCache
 from psycopg import errors as sql_error
 
-from host.api import HostError, OutcomeUnknown, ServiceUnavailable, next_tick
+from host.api import HostError, ServiceError, next_tick
 from plugins.frontrow.core.seating import Place, Seating
 from plugins.frontrow.sale.plan_text import plan_text, seats_text
 from plugins.frontrow.sale.venue_plan import VenuePlan
@@ -168,7 +168,7 @@ class Venues:
 
     def __init__(self, postgres: "Postgres") -> None:
         self._postgres = postgres
-        self._seat_maps: OrderedDict[int, SeatMap] = OrderedDict()
+        self._seat_maps: LRUCache[int, SeatMap] = LRUCache(SEAT_MAPS_CACHED_MAX)
         # One task reads a large seat map; those who wait for it find it in memory.
         self._reading = trio.Lock()
 
@@ -269,11 +269,12 @@ class Venues:
                 continue
             try:
                 rows = await self._postgres.fetch_all(_REVISIONS, [list(self._seat_maps)])
-            except (ServiceUnavailable, OutcomeUnknown):
+            except ServiceError:
                 # Nothing can be corrected meanwhile, either.
                 continue
             for event_id, revision in rows:
-                if (known := self._seat_maps.get(event_id)) is not None and known.revision != revision:
+                # The base class reads a map without counting that as a use.
+                if event_id in self._seat_maps and Cache.__getitem__(self._seat_maps, event_id).revision != revision:
                     self.forget(event_id)
 
     def forget(self, event_id: int) -> None:
@@ -288,7 +289,6 @@ class Venues:
         """The seat map of an event on public sale, None when there is none such. Kept in memory."""
         known = self._seat_maps.get(event_id)
         if known is not None:
-            self._seat_maps.move_to_end(event_id)
             return known
         event = await self._postgres.fetch_one(_EVENT, [event_id])
         if event is None:
@@ -304,8 +304,6 @@ class Venues:
         areas = await self._postgres.fetch_all(_AREAS, [event_id])
         found = await trio.to_thread.run_sync(_seat_map, event, rows, tiers, areas)
         self._seat_maps[event_id] = found
-        if len(self._seat_maps) > SEAT_MAPS_CACHED_MAX:
-            self._seat_maps.popitem(last=False)
         return found
 
 

@@ -12,7 +12,7 @@ import trio
 from pydantic_core import to_json
 from trio.lowlevel import Abort, RaiseCancelT, Task, current_task, reschedule, wait_task_rescheduled
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, ServiceError, ServiceUnavailable
 
 RIVALS_MIN: Final = 2
 """One alone finds out as fast by being carried out."""
@@ -135,7 +135,7 @@ class Batcher(Generic[Ask, Answer]):
         self.statements += 1
         try:
             answers = await look([waiting.ask for waiting in rivals])
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             # They find out when it is their turn.
             return
         for waiting, answer in zip(rivals, answers, strict=True):

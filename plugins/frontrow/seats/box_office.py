@@ -1,10 +1,10 @@
-"""The box office: the two layers together. A customer's request and a stampede's buyer both come through here.
+"""The box office: Redis and Postgres together. A customer's request and a stampede's buyer both come through here.
 
-`holds.hold` asks layer 1, `book` checks that the hold still stands and then claims in layer 2. What an answer means:
+`holds.hold` asks Redis, `book` checks that the hold still stands and then claims in Postgres. What an answer means:
 
 - A late holder: a booking first makes the hold last long enough. If it expired, or Redis lost it, and nobody took the
   seats since, it stands again; if somebody did, the late holder gets GONE and the newer hold is untouched.
-- Layer 1 away: everybody goes on to layer 2, where at most `claims_max` ask at one time and the others wait in line.
+- Without Redis, everybody goes on to Postgres. At most `claims_max` ask at one time, and the others wait in line.
 - An answer that got lost is asked for again, under the same booking id, for `claim_patience`; then it is UNKNOWN, which
   is neither a sale nor a refusal. It can be settled later, and never turns into "failed" by itself.
 """
@@ -34,7 +34,7 @@ LIMIT: Final = "limit"
 """The buyer would own more places of the event than one buyer may. Nothing was done."""
 UNKNOWN: Final = "unknown"
 UNAVAILABLE: Final = "unavailable"
-"""Layer 2 could not be reached; certainly nothing was done."""
+"""Postgres could not be reached; certainly nothing was done."""
 
 _VERDICTS: Final = {"won": BOOKED, "lost": SOLD, "void": GONE, "limit": LIMIT}
 
@@ -90,7 +90,7 @@ class ClaimQueue:
 
 @dataclass(slots=True)
 class BoxOffice:
-    """Both layers; any number of tasks may use it at once."""
+    """Holds and claims seats. Any number of tasks may use it at once."""
 
     holds: SeatHolds
     claims: SeatClaims
@@ -129,14 +129,14 @@ class BoxOffice:
     ) -> str:
         """Book the seats of a hold under `booking_id`: BOOKED, SOLD, GONE, UNKNOWN or UNAVAILABLE.
 
-        `had_hold` is False for a buyer who came without one because layer 1 was away. Say `is_repeated` when a booking
+        `had_hold` is False for a buyer who came without one because Redis was away. Say `is_repeated` when a booking
         was asked for under this id before, and `is_order` when an order of this id is to be claimed: one that is
         authorised, or that `money` authorises in the same statement. Unless it is BOOKED, the money is not noted.
 
         Cancelling it abandons the wait for its turn; a claim that was sent is awaited, within `claim_timeout`.
 
         Raises:
-            ServiceUnavailable: the line for layer 2 is full; nothing was done.
+            ServiceUnavailable: the line for Postgres is full; nothing was done.
         """
         if had_hold:
             result = await self.holds.keep(hold)
@@ -152,7 +152,7 @@ class BoxOffice:
         return verdict
 
     async def _has_passed_on(self, hold: Hold) -> bool:
-        """Whether somebody else holds a seat of it. One that is only marked as sold is for layer 2 to judge."""
+        """Whether somebody else holds a seat of it. One that is only marked as sold is for Postgres to judge."""
         states = await self.holds.look(hold)
         return states is None or any(state.is_others for state in states)
 

@@ -1,4 +1,4 @@
-"""Layer 2: who owns a seat. One statement, one round trip, and its row count is the verdict.
+"""Postgres decides who owns a seat. One statement, one round trip, and its row count is the verdict.
 
 The seats are locked in ascending order of their ids (the one lock order of this plugin), those already sold drop out,
 and only if all that were asked for are left is anything written. Under READ COMMITTED, which the pool sets on every
@@ -18,7 +18,7 @@ import psycopg
 import trio
 from psycopg import errors as sql_error
 
-from host.api import HostError, OutcomeUnknown, ServiceUnavailable
+from host.api import HostError, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.payment import Payment
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ class DoubleSalePrevented(HostError):
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """A buyer's request to layer 2. `seats` are ascending ids; `booking_id` is a UUID chosen in advance.
+    """A buyer's request to Postgres. `seats` are ascending ids; `booking_id` is a UUID chosen in advance.
 
     On public sale a claim may be on `quantity` places of an `area` instead, and belong to an order that is to be paid:
     one that is authorised, or is by the `money` that the claim brings along.
@@ -130,7 +130,7 @@ class SeatClaims:
             async with trio.open_nursery() as nursery:
                 for _ in range(claims):
                     nursery.start_soon(self._postgres.fetch_value, _BOOKING_STATE, [_NOBODY])
-        except* (ServiceUnavailable, OutcomeUnknown) as away:
+        except* ServiceError as away:
             raise ServiceUnavailable(str(away.exceptions[0])) from away
 
     async def state_of(self, booking_id: str) -> Claimed:

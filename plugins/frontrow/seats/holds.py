@@ -1,8 +1,8 @@
-"""Layer 1: who waits. Holds in Redis, each seat a key whose value is the owner's nonce.
+"""Redis decides who waits. Each held seat is a key whose value is the owner's nonce.
 
 One seat is one `SET NX PX`, several are one script, all or nothing. To give a hold back, or to lengthen it, compares
 the nonce first, so nobody touches a hold that has passed to somebody else. Losing Redis, or anything in it, costs
-fairness and never a seat: whenever it cannot be asked the answer is UNPROTECTED, and layer 2 alone decides. What is
+fairness and never a seat: whenever it cannot be asked the answer is UNPROTECTED, and Postgres alone decides. What is
 given back meanwhile is told to it as soon as it answers again.
 """
 
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Final
 import trio
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, ServiceUnavailable, next_tick
+from host.api import ServiceError, ServiceUnavailable, next_tick
 from plugins.frontrow.core.breaker import Breaker
 from plugins.frontrow.core.tokens import MARK_BYTES, SEATS_MAX, Hold
 from plugins.frontrow.seats.breakers import Breakers
@@ -29,7 +29,7 @@ GRANTED: Final = 1
 TAKEN: Final = 2
 """Somebody else holds one of the seats, or it is sold."""
 UNPROTECTED: Final = 3
-"""Layer 1 was unavailable: continue to layer 2 without a hold."""
+"""Redis was unavailable: continue to Postgres without a hold."""
 KEPT: Final = 4
 """The hold was still ours, and lasts long enough to be booked."""
 RETAKEN: Final = 5
@@ -43,8 +43,8 @@ _TELL_INTERVAL_S: Final = 0.2
 _LOOK_AT: Final = 5000
 """Keys in one MGET: about a millisecond of the server's."""
 
-# Errors that mean "layer 1 cannot be asked": no connection, no answer, or a server that is loading, read-only or full.
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown, RedisError)
+# Errors that mean "Redis cannot be asked": no connection, no answer, or a server that is loading, read-only or full.
+_AWAY: Final = (ServiceError, RedisError)
 
 _HOLD_ALL: Final = """
 for _, key in ipairs(KEYS) do
@@ -89,12 +89,12 @@ return answer
 
 @dataclass(slots=True)
 class HoldTally:
-    """Counters of layer 1 results. They never decrease."""
+    """Counters of Redis's answers. They never decrease."""
 
     holds_granted: int = 0
     holds_refused: int = 0
     holds_missing: int = 0
-    """Requests that went on to layer 2 without a hold, because layer 1 could not be asked."""
+    """Requests that went on to Postgres without a hold, because Redis could not be asked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +108,7 @@ class HoldRequest:
 
 @dataclass(frozen=True, slots=True)
 class HoldState:
-    """A seat's state in layer 1: its holder and the milliseconds remaining (0 if not held)."""
+    """A seat's state in Redis: its holder and the milliseconds remaining (0 if not held)."""
 
     is_ours: bool
     is_sold: bool
@@ -294,7 +294,7 @@ class SeatHolds:
     async def held_among(self, event_id: int, seats: Sequence[int]) -> list[bool]:
         """Whether each seat is held; all False if Redis is unavailable. Queries thousands at a time.
 
-        What is marked as sold is held by nobody: whether it is sold is for layer 2 to say.
+        What is marked as sold is held by nobody: whether it is sold is for Postgres to say.
         """
         held: list[bool] = []
         for start in range(0, len(seats), _LOOK_AT):
@@ -304,15 +304,15 @@ class SeatHolds:
         return held
 
     async def unmark_sold(self, event_id: int, seats: Sequence[int]) -> None:
-        """Tell layer 1 that seats which were sold are for sale again."""
+        """Tell Redis that seats which were sold are for sale again."""
         for start in range(0, len(seats), SEATS_MAX):
             some = tuple(sorted(seats[start : start + SEATS_MAX]))
             await self._give_back("release", [self.key(event_id, seat) for seat in some], _SOLD)
 
     async def mark_sold(self, event_id: int, seats: Sequence[int]) -> None:
-        """Tell layer 1, after the commit, that these seats are sold, so that it turns buyers away for good.
+        """Tell Redis, after the commit, that these seats are sold, so that it turns buyers away for good.
 
-        Only ever a hint: when it is lost, the next buyer gets a hold and hears "sold" from layer 2.
+        Only ever a hint: when it is lost, the next buyer gets a hold and hears "sold" from Postgres.
         """
         unit = self._redis.pipeline(transaction=False)
         for seat in seats:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.frontrow.core.idempotency import Decision, Remembered, decide
 from plugins.frontrow.seats.batcher import Batcher, records
 
@@ -111,7 +111,7 @@ class IdempotencyKeys:
         """Delete the keys that are older than `ttl_s`, until cancelled."""
         while True:
             await trio.sleep(EXPIRY_INTERVAL_S)
-            with suppress(ServiceUnavailable, OutcomeUnknown):
+            with suppress(ServiceError):
                 await self._postgres.execute(_EXPIRE, [ttl_s])
 
     async def take(self, key: Key, request_sha256: bytes, booking_id: str) -> Taken:

@@ -1,9 +1,10 @@
 """Reads events, seats and bookings."""
 
-from collections import OrderedDict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
+
+from cachetools import LRUCache
 
 from host.api import HostError, ServiceUnavailable
 
@@ -80,7 +81,7 @@ class Inventory:
 
     def __init__(self, postgres: "Postgres") -> None:
         self._postgres = postgres
-        self._seat_ids: OrderedDict[int, frozenset[int]] = OrderedDict()
+        self._seat_ids: LRUCache[int, frozenset[int]] = LRUCache(EVENTS_CACHED_MAX)
 
     async def installation(self) -> Installation:
         """This database's identity, made once by the first migration."""
@@ -128,14 +129,11 @@ class Inventory:
         """The ids of an event's seats, empty when it is not on public sale. Kept: a seat map never changes."""
         known = self._seat_ids.get(event_id)
         if known is not None:
-            self._seat_ids.move_to_end(event_id)
             return known
         rows = await self._postgres.fetch_all(_SEATS, [event_id])
         found = frozenset(row[0] for row in rows)
         if found:
             self._seat_ids[event_id] = found
-            if len(self._seat_ids) > EVENTS_CACHED_MAX:
-                self._seat_ids.popitem(last=False)
         return found
 
     async def booking(self, booking_id: str) -> dict[str, Any] | None:

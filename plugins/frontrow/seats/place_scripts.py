@@ -1,7 +1,7 @@
 """Counts held places in Redis, per unseated area and per buyer.
 
 A sorted set has a member `nonce:quantity` for each hold, scored by when it lapses on Redis's own clock; what has lapsed
-is dropped whenever the set is looked at, so no sweeper is needed. Like everything in layer 1 it decides who waits:
+is dropped whenever the set is looked at, so no sweeper is needed. Like every hold it decides who waits:
 whether there is a place is counted by the row in Postgres.
 """
 

@@ -1,4 +1,4 @@
-"""Builds the two layers, which all other folders use."""
+"""Builds the holds and the claims, which all other folders use."""
 
 from dataclasses import dataclass, field
 
@@ -32,7 +32,7 @@ class Seats:
 async def open_seats(
     nursery: trio.Nursery, ctx: PluginContext, inventory: Inventory, installation: Installation
 ) -> Seats:
-    """Start the tasks of both layers."""
+    """Start the tasks of the holds and of the idempotency keys."""
     settings: Settings = ctx.config
     holds = SeatHolds(ctx.redis, installation.namespace, settings)
     sold_marks = SoldMarks(holds, ctx.metrics["sales_untold_total"].inc)

@@ -7,7 +7,7 @@ from typing import Final
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.seats.holds import SeatHolds
 
@@ -45,7 +45,7 @@ class SoldMarks:
                 if isinstance(sale, Hold):
                     try:
                         await drop_counts(sale)
-                    except (ServiceUnavailable, OutcomeUnknown):
+                    except ServiceError:
                         self._on_missed()
                 else:
                     sold[sale[0]].extend(sale[1])

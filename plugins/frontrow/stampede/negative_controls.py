@@ -21,7 +21,7 @@ from plugins.frontrow.core.sale_invariants import SALE_INVARIANTS
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.statements import FREE, STEP_MANY
 from plugins.frontrow.sale.batched_claims import CLAIM_MANY
-from plugins.frontrow.seats import holds as layer_one
+from plugins.frontrow.seats import holds as hold_scripts
 from plugins.frontrow.seats.batcher import records
 from plugins.frontrow.seats.claims import CLAIM
 from plugins.frontrow.seats.holds import TAKEN, SeatHolds
@@ -181,7 +181,7 @@ class Bench:
         return sum(counts)
 
     def holds(self, **scripts: str) -> SeatHolds:
-        """Layer 1 with other scripts than its own."""
+        """Holds that use these scripts in place of their own."""
         return SeatHolds(self._redis, f"controls:{self.schema}", self._settings, scripts=scripts)
 
 
@@ -315,7 +315,7 @@ async def _freeing(bench: Bench, is_out: bool) -> int:
 
 
 async def _release_token(bench: Bench, is_out: bool) -> int:
-    blind = _without(layer_one.RELEASE_SCRIPT, "if redis.call('GET', key) == ARGV[1] then ").replace(
+    blind = _without(hold_scripts.RELEASE_SCRIPT, "if redis.call('GET', key) == ARGV[1] then ").replace(
         " end\nend", "\nend"
     )
     desk = bench.holds(**({"release": blind} if is_out else {}))
@@ -325,7 +325,7 @@ async def _release_token(bench: Bench, is_out: bool) -> int:
 
 
 async def _keep_token(bench: Bench, is_out: bool) -> int:
-    blind = _without(layer_one.KEEP_SCRIPT, "  elseif owner ~= ARGV[1] then return 0")
+    blind = _without(hold_scripts.KEEP_SCRIPT, "  elseif owner ~= ARGV[1] then return 0")
     desk = bench.holds(**({"keep": blind.replace("local retaken = false", "local retaken = true")} if is_out else {}))
     newer, late = Hold(1, (1,), "0a" * 16), Hold(1, (1,), "0b" * 16)
     await desk.hold(desk.request(newer))

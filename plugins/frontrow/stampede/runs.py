@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any, Final
 import structlog
 import trio
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable, next_tick
+from host.api import HttpProblem, ServiceError, ServiceUnavailable, next_tick
 from plugins.frontrow.core import documents, outcome
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.core.history import History, to_lines
@@ -40,7 +40,6 @@ if TYPE_CHECKING:
 ABANDONED_INTERVAL_S: Final = 5.0
 """The interval between checks for abandoned runs."""
 _RETRY_AFTER: Final = {"Retry-After": "1"}
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,7 +223,7 @@ class RunService:
                 await trio.sleep(self._settings.verify_interval)
                 await self._decide(live)
             await self._store.prune(self._settings.runs_kept, self._settings.idempotency_ttl)
-        except _AWAY as error:
+        except ServiceError as error:
             log.warning("old runs are not pruned now", error=str(error))
         except Exception:
             # One run's fault must not end the others, nor the plugin.
@@ -249,7 +248,7 @@ class RunService:
                 document = self._document(live, "done", counts.by_name, counts.seats_sold, counts.oversold)
                 assert live.evidence is not None
                 await self._store.save(live.run_id, "done", document, live.evidence.packed)
-        except (*_AWAY, trio.TooSlowError) as error:
+        except (ServiceError, trio.TooSlowError) as error:
             if live.document is None:
                 self._log.warning("run is undecided", run=live.run_id, error=str(error))
                 live.document = self._document(live, "unknown", {}, None, None)
@@ -315,7 +314,7 @@ class RunService:
             for run_id in await self._store.undecided():
                 if run_id not in self._live:
                     await self._verify_without_history(run_id)
-        except _AWAY as error:
+        except ServiceError as error:
             self._log.warning("runs left behind are not looked at now", error=str(error))
 
     async def _verify_without_history(self, run_id: str) -> None:

@@ -88,7 +88,7 @@ class Stampede:
     async def run(self) -> None:
         """Gather the crowd, fire, and return after the last verdict.
 
-        Cancelled, the buyers stop where they are: those without a verdict stay WAITING, those who asked layer 2
+        Cancelled, the buyers stop where they are: those without a verdict stay WAITING, those who asked Postgres
         and heard nothing stay HOLDING; `give_up` says what that means.
         """
         await self._gather()
@@ -101,7 +101,7 @@ class Stampede:
             buyers = [buyer for buyer in self.order if buyer in sent_away]
 
     def give_up(self) -> None:
-        """Close the history of a run that was cut short: who had not asked layer 2 certainly has no seat."""
+        """Close the history of a run that was cut short: who had not asked Postgres certainly has no seat."""
         history, now_ns = self.history, _now_ns()
         for buyer in history.buyers_at(outcome.WAITING, outcome.HOLDING):
             is_asked = buyer in history.bookings

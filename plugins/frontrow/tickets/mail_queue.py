@@ -14,10 +14,8 @@ import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutageLog, ServiceError, run_polling
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
-from plugins.frontrow.orders.polling import run_queue
-from plugins.frontrow.outage_log import OutageLog
 from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language, texts_in
@@ -150,7 +148,7 @@ class MailQueue:
 
     async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Send until cancelled."""
-        await run_queue(self.send_some, 1, INTERVAL_S, self._outage, wait_for_work)
+        await run_polling(self.send_some, INTERVAL_S, self._outage, 1, wait_for_work)
 
     async def send_some(self) -> int:
         """Send due e-mails, several at a time. Returns the number attempted."""
@@ -171,7 +169,7 @@ class MailQueue:
                 await trio.to_thread.run_sync(deliver, written, self._settings, limiter=self._threads)
             else:
                 return
-        except (ServiceUnavailable, OutcomeUnknown):
+        except ServiceError:
             # It is sent when its lease is over.
             return
         except (OSError, smtplib.SMTPException) as error:
@@ -186,7 +184,7 @@ class MailQueue:
         values = {"state": state, "answer": answer, "pause_s": pause, "id": mail_id, "tries": tries}
         try:
             await self._postgres.execute(_DONE, values)
-        except (ServiceUnavailable, OutcomeUnknown) as error:
+        except ServiceError as error:
             self._log.warning("an e-mail is not noted as sent", order=booking_id, error=str(error))
 
 

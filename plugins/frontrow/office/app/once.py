@@ -19,7 +19,7 @@ from quart import Response, g, jsonify, make_response, render_template, request,
 from quart.typing import ResponseReturnValue
 from werkzeug.exceptions import HTTPException
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, ServiceError
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.sent_forms import Outcome, SentForms
 
@@ -92,7 +92,7 @@ async def _act_and_record(
         raise
     finally:
         # If this fails, a repeat hears that the outcome is unknown.
-        with trio.move_on_after(RECORD_TIMEOUT_S, shield=True), suppress(ServiceUnavailable, OutcomeUnknown):
+        with trio.move_on_after(RECORD_TIMEOUT_S, shield=True), suppress(ServiceError):
             await (sent_forms.forget(digest) if 400 <= status < 500 else sent_forms.end(digest, outcome))
 
 

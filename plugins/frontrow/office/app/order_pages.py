@@ -24,10 +24,10 @@ UPDATE frontrow.orders SET buyer_name = %s, buyer_email = %s, buyer_address = %s
 class OrderPages:
     """For the box office."""
 
-    def __init__(self, guard: Guard, ctx: PluginContext, page: OrderPage) -> None:
+    def __init__(self, guard: Guard, ctx: PluginContext, page: OrderPage | None = None) -> None:
         self._office = guard.office
         self._ctx = ctx
-        self._page = page
+        self._page = page or OrderPage(guard, ctx)
         guard.add("/orders", self.orders, "box-office")
         guard.add("/orders/<uuid:order_id>", self.order, "box-office", post=self.save_buyer)
         guard.add_action("/orders/<uuid:order_id>/refund", self.refund_order, "box-office")

@@ -18,7 +18,7 @@ import httpx
 import trio
 from pydantic_core import from_json, to_json
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX, is_demo
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.orders.payments import PATH
@@ -170,7 +170,7 @@ class SimulatedProvider:
             try:
                 await self._ledger.save(entry)
                 break
-            except (ServiceUnavailable, OutcomeUnknown):
+            except ServiceError:
                 await trio.sleep(_RETRY_S)
         await self._tell_of_money(entry)
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, ServiceError
 from plugins.frontrow.core import outcome
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.office.audit import Auditor
@@ -22,7 +22,6 @@ STRIKE_AT: Final = 5
 """The fault is injected once 1/`STRIKE_AT` of the seats are sold."""
 RECOVERY_TIMEOUT_S: Final = 60.0
 _ASK_S: Final = 0.02
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 
 
 class Chaos:
@@ -89,7 +88,7 @@ class Chaos:
                     await self._targets.postgres.fetch_value("SELECT 1")
                     await self._targets.redis.ping()
                     return round((trio.current_time() - began_s) * 1e3, 1)
-                except _AWAY:
+                except ServiceError:
                     await trio.sleep(_ASK_S)
         return None
 
@@ -110,7 +109,7 @@ class Chaos:
     ) -> dict[str, Any]:
         try:
             audit: dict[str, Any] | None = await self._auditor.check(f"fault {name}")
-        except _AWAY:
+        except ServiceError:
             audit = None
         return {
             "fault": name,

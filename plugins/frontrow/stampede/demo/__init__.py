@@ -1,1 +1,5 @@
-"""Stampedes and comparisons that leave real work alone: `limits` sizes them, `stand` and `faults` keep them apart."""
+"""Stampedes and comparisons that visitors may start.
+
+`Demos` lets visitors take turns and limits the size of their runs. A visitor's run and its faults must not take the
+connections of real sales, or break them.
+"""

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import ServiceError
 from plugins.frontrow.seats.claims import CLAIM, Claim, Claimed, SeatClaims
 from plugins.frontrow.stampede.chaos.faults import LEAVING
 from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
@@ -26,7 +26,6 @@ CLAIMS_ENDED: Final = 2
 
 # The statement ends its own session, so no other session can be hit, not even behind a pooler.
 _CLAIM_AND_END: Final = f"{CLAIM} AND pg_terminate_backend(pg_backend_pid())"
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 
 Record = dict[str, Any]
 
@@ -60,7 +59,7 @@ class Striker:
         """Strike between two waves of buyers."""
         if self.fault.strike is not None:
             # The connection answers in order, so the buyers before this have their holds.
-            with suppress(*_AWAY):
+            with suppress(ServiceError):
                 await self.stand.redis.ping()
             self.note().update(await self.fault.strike(self.stand))
         elif self.fault.leaving:
@@ -94,7 +93,7 @@ class EndingClaims(SeatClaims):
         self._tried += 1
         try:
             return await self._ending.claim(claim, is_repeated=is_repeated)
-        except _AWAY:
+        except ServiceError:
             self._record["sessions_ended"] += 1
             raise
 
@@ -120,7 +119,7 @@ async def _kill(stand: Stand) -> Record:
 
 async def _flush(stand: Stand) -> Record:
     assert stand.redis_pid() is not None, "only a Redis of the run's own is flushed"
-    with suppress(*_AWAY):
+    with suppress(ServiceError):
         await stand.redis.flushall()
     return {"command": "FLUSHALL"}
 

@@ -18,7 +18,7 @@ import trio
 from psycopg import errors as sql_error
 from psycopg.types.json import Jsonb
 
-from host.api import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.api import HttpProblem, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.history import spread_of
 from plugins.frontrow.core.trace import SeatRequest, still_possible, trace_of, trace_sha256
 from plugins.frontrow.seats.box_office import BoxOffice
@@ -41,7 +41,6 @@ TRANSACTIONS_MAX: Final = 6
 """Maximum concurrent transactions per trial. The plugin's other connections stay free for customers."""
 UNSERVED: Final = "unserved"
 """Still waiting when the time was up, or the database went away."""
-_AWAY: Final = (ServiceUnavailable, OutcomeUnknown)
 
 _BEGIN: Final = "INSERT INTO frontrow.trials (id, visitor) VALUES (%s, %s)"
 _SEATS: Final = """
@@ -72,7 +71,7 @@ _FIND: Final = "SELECT result FROM frontrow.trials WHERE id = %s"
 
 @dataclass(frozen=True, slots=True)
 class Strategy:
-    """A row of the comparison. `is_flushed`: layer 1 forgets everything once half of the seats are sold."""
+    """A row of the comparison. `is_flushed`: Redis forgets everything once half of the seats are sold."""
 
     name: str
     title: str
@@ -212,7 +211,7 @@ class Comparisons:
             await self._postgres.execute(_FORGET_SCRATCH, [comparison_id])
             kept = {"kept": TRIALS_KEPT, "kept_each": VISITORS_TRIALS_KEPT}
             await self._postgres.execute(_PRUNE, kept)
-        except _AWAY as error:
+        except ServiceError as error:
             live.document["state"] = live.error = f"cut short: {error}"
             self._log.warning("comparison was cut short", comparison=comparison_id, error=str(error))
         except Exception as error:
@@ -312,7 +311,7 @@ class _Trial:
         except sql_error.DeadlockDetected:
             counter.tally.deadlocks += 1
             self._verdicts[request.buyer] = GAVE_UP
-        except _AWAY:
+        except ServiceError:
             return
         self._waits_ms[request.buyer] = (trio.current_time() - comes_s) * 1e3
         if self._verdicts[request.buyer] == BOOKED:
@@ -328,7 +327,7 @@ class _Trial:
 
     async def _forget_holds(self) -> None:
         # Redis that is away has nothing to forget, and what it finds when it is back lapses by itself.
-        with suppress(*_AWAY):
+        with suppress(ServiceError):
             await self._redis.delete(*self._keys)
 
     def _turned_away(self) -> set[int]:

@@ -150,3 +150,20 @@ async def test_waiting_tasks_go_on_when_the_first_reader_is_cancelled():
         assert entered == ["first"]
         first.cancel()
     assert entered == ["first", "second"]
+
+
+async def test_only_one_waiting_task_takes_the_place_of_a_cancelled_reader(nursery):
+    reads, entered, scopes = ReadsUnderWay(), [], [trio.CancelScope() for _ in range(3)]
+
+    async def read(scope):
+        with scope:
+            async with reads.after_first("key"):
+                entered.append(scope)
+                await trio.sleep_forever()
+
+    for scope in scopes:
+        nursery.start_soon(read, scope)
+    await trio.testing.wait_all_tasks_blocked()
+    entered[0].cancel()
+    await trio.testing.wait_all_tasks_blocked()
+    assert len(entered) == 2
