@@ -115,34 +115,26 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
     from plugins.gateway.request_log.routes import RequestLogRoutes
 
     slow_s = state.settings.clocks.total + 30
-    # Cohere's clients ask for /v2/rerank.
-    for path, app, operations in (
-        ("/v1", state.serve_v1, V1),
-        ("/v2/rerank", state.serve_v1, RERANK_V2),
-        ("/v1/realtime", state.realtime, ()),
+    # The apps check the type and the size of a body themselves, so that errors have the shape that clients read.
+    request_bytes_max = state.settings.body_bytes_max + 2**20
+    upload_bytes_max = state.settings.batches.file_bytes_max + FORM_BYTES_MAX
+    for path, app, operations, bytes_max in (
+        ("/v1", state.serve_v1, V1, request_bytes_max),
+        # Cohere's clients ask for /v2/rerank.
+        ("/v2/rerank", state.serve_v1, RERANK_V2, request_bytes_max),
+        ("/v1/realtime", state.realtime, (), request_bytes_max),
+        (FILES, state.keyed, FILE_OPERATIONS, upload_bytes_max),
+        (BATCHES, state.keyed, BATCH_OPERATIONS, upload_bytes_max),
     ):
         mount = Mount(
             path,
             app,
             operations,
-            # The app has these errors in the shape that its clients read.
             content_types=(),
-            body_bytes_max=state.settings.body_bytes_max + 2**20,
+            body_bytes_max=bytes_max,
             request_timeout_s=slow_s,
             cross_origin=True,
             # Limits are by key.
-            rate_limit="none",
-        )
-        yield from with_sdk_paths(mount)
-    for path, operations in ((FILES, FILE_OPERATIONS), (BATCHES, BATCH_OPERATIONS)):
-        mount = Mount(
-            path,
-            state.keyed,
-            operations,
-            content_types=(),
-            body_bytes_max=state.settings.batches.file_bytes_max + FORM_BYTES_MAX,
-            request_timeout_s=slow_s,
-            cross_origin=True,
             rate_limit="none",
         )
         yield from with_sdk_paths(mount)

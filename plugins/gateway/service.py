@@ -159,9 +159,9 @@ class Gateway:
             self.keyless.sandbox.shared.store,
         )
         self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin)
-        router, is_admin = self.admin.router, self.admin.is_admin
-        self.spend = SpendRoutes(ctx, self.keys, router, is_admin)
-        self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared, router, is_admin)
+        self.spend = SpendRoutes(ctx, self.keys)
+        self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
+        self.admin.router.include(self.spend, self.providers)
         ctx.metrics.read_at_scrape(self._read_metrics)
 
     @property

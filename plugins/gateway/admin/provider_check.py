@@ -5,6 +5,7 @@ A test has its own targets. An open breaker therefore does not stop it, and its 
 
 import secrets
 import time
+from contextlib import closing
 from dataclasses import dataclass
 from typing import Annotated, Any, Final, Literal
 
@@ -18,10 +19,11 @@ from plugins.gateway.api.inner_client import CHAT, InnerClient
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.dialects.openai import error_of
-from plugins.gateway.core.errors import ApiError, failure_of_status
+from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Malformed
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.upstream.provider_models import LIST_BYTES_MAX, LIST_PATHS, names_in
+from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import failure_of, read_body
 
 TIMEOUT_S: Final = 30.0
@@ -152,17 +154,10 @@ async def _ask_for_list(shared: SharedState, provider: Provider) -> _Passed | Ap
     timer = Timer(Clocks(), trio.current_time() + TIMEOUT_S)
     try:
         reply = await shared.transport.call(RequestTemplate("GET", url, provider.auth_headers()), b"", timer, ())
-        try:
-            content = await read_body(reply, LIST_BYTES_MAX)
-        finally:
-            reply.close()
-        if reply.status == 200:
-            models = names_in(content)
-            return _Passed(f"The provider lists {len(models):,} model{'' if len(models) == 1 else 's'}.", models)
+        with closing(reply):
+            if reply.status != 200:
+                return (await read_failure(provider, reply)).error
+            models = names_in(await read_body(reply, LIST_BYTES_MAX))
     except (Malformed, httpx.HTTPError) as error:
         return failure_of(provider, error).error
-    code, message, kind, param = error_of(content)
-    message = message or f"{provider.name} answered {reply.status}"
-    return failure_of_status(
-        provider.name, reply.status, code=code, message=message, kind=kind, param=param, retry_after_s=None
-    ).error
+    return _Passed(f"The provider lists {len(models):,} model{'' if len(models) == 1 else 's'}.", models)

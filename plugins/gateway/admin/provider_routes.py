@@ -5,7 +5,7 @@ from typing import Any, Final, get_args
 
 import httpx
 
-from host.api import Operation, PluginContext, Request, Response, Router, json_response
+from host.api import Operation, PluginContext, Request, Response, json_response
 from plugins.gateway.admin.provider_check import ProviderTest, check_provider
 from plugins.gateway.admin.provider_lines import NewProvider, lines_of
 from plugins.gateway.api.generation import Generation
@@ -22,19 +22,10 @@ _FRESH: Final = {"Cache-Control": "no-store"}
 class ProviderRoutes:
     """The handlers and the page's data."""
 
-    def __init__(
-        self,
-        ctx: PluginContext,
-        current: Callable[[], Generation],
-        shared: SharedState,
-        router: Router,
-        is_admin: Callable[[Request], bool],
-    ) -> None:
+    def __init__(self, ctx: PluginContext, current: Callable[[], Generation], shared: SharedState) -> None:
         self._ctx = ctx
         self._current = current
         self._shared = shared
-        self._is_admin = is_admin
-        router.include(self)
 
     @Operation(
         "POST",
@@ -66,7 +57,7 @@ class ProviderRoutes:
 
     async def page(self, request: Request) -> Mapping[str, Any]:
         """The page's data."""
-        if not self._is_admin(request):
+        if not self._ctx.is_admin(request.scope):
             return {"is_admin": False}
         targets = self._current().targets
         shown = [

@@ -37,12 +37,16 @@ class SpendQuery(BaseModel):
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
-    first: date | None = Field(default=None, description="The first day; 29 days before the last by default.")
-    last: date | None = Field(default=None, description="The last day; today by default.")
-    by: Annotated[tuple[Column, ...], BeforeValidator(_split)] = COLUMNS
-    key: str = ""
-    team: str = ""
-    model: str = Field(default="", description="A part of provider/model.")
+    first: date | None = Field(
+        default=None, description="The first day (UTC), as 2027-01-01; 29 days before the last by default"
+    )
+    last: date | None = Field(default=None, description="The last day; today by default")
+    by: Annotated[tuple[Column, ...], BeforeValidator(_split)] = Field(
+        default=COLUMNS, description="The columns to group by; day,key,team,model by default"
+    )
+    key: str = Field(default="", description="Only this key")
+    team: str = Field(default="", description="Only this team")
+    model: str = Field(default="", description="Only models whose name contains this text")
 
     def period(self) -> tuple[date, date]:
         """The first and the last day. Raises `HttpProblem` 422 if the period is empty or too long."""

@@ -1,13 +1,13 @@
 """The spend for administrators: as JSON, as CSV, and as the page `/gateway/spend`."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from operator import itemgetter
 from typing import Any, Final
 from urllib.parse import urlencode
 
 from pydantic import ValidationError
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
 from plugins.gateway.admin.spend import COLUMNS, SpendQuery, csv_of, summed, total_of
 from plugins.gateway.budgets.ledger import DayLine
 from plugins.gateway.keys.manager import KeyManager
@@ -16,15 +16,8 @@ PATH: Final = "/api/gateway/spend"
 ROWS_SHOWN: Final = 50
 """The page shows this many keys, teams and models, the most expensive first. The CSV has all."""
 _PARAMETERS: Final = tuple(
-    {"name": name, "in": "query", "description": text, "schema": {"type": "string"}}
-    for name, text in (
-        ("first", "The first day (UTC), as 2027-01-01; 29 days before the last by default"),
-        ("last", "The last day; today by default"),
-        ("by", "The columns to group by; day,key,team,model by default"),
-        ("key", "Only this key"),
-        ("team", "Only this team"),
-        ("model", "Only models whose name contains this text"),
-    )
+    {"name": name, "in": "query", "description": field.description, "schema": {"type": "string"}}
+    for name, field in SpendQuery.model_fields.items()
 )
 
 
@@ -37,13 +30,9 @@ def _operation(path: str, summary: str, answer: str) -> Operation:
 class SpendRoutes:
     """The handlers and the page's data."""
 
-    def __init__(
-        self, ctx: PluginContext, keys: KeyManager, router: Router, is_admin: Callable[[Request], bool]
-    ) -> None:
+    def __init__(self, ctx: PluginContext, keys: KeyManager) -> None:
         self._ctx = ctx
         self._keys = keys
-        self._is_admin = is_admin
-        router.include(self)
 
     @_operation(PATH, "The spend by day, key, team and model", "The lines and their total")
     async def spend(self, request: Request) -> Response:
@@ -70,7 +59,7 @@ class SpendRoutes:
 
     async def page(self, request: Request) -> Mapping[str, Any]:
         """The page's data. An invalid period keeps the form, and shows the reason."""
-        if not self._is_admin(request):
+        if not self._ctx.is_admin(request.scope):
             return {"is_admin": False}
         asked = {name: value for name, value in request.query.items() if value and name in SpendQuery.model_fields}
         try:

@@ -14,12 +14,12 @@ from pydantic_core import from_json, to_json
 from plugins.gateway.cache.flights import Flight, Subscriber
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.provider_state import made_in
-from plugins.gateway.core.reading import Reader, Seed, Whole
+from plugins.gateway.core.reading import Seed, Whole
 from plugins.gateway.core.translation.responses_writer import empty_response
 from plugins.gateway.responses.state import ResponseState, response_in
 from plugins.gateway.responses.store import ResponseStore, StoredResponse, is_id
-from plugins.gateway.upstream.calls import Call, Meta, Outcome, StreamInterrupted
-from plugins.gateway.upstream.pipeline import Pipeline
+from plugins.gateway.upstream.calls import Call, StreamInterrupted
+from plugins.gateway.upstream.pipeline import DiscardingSink, Pipeline
 
 BACKGROUND_MAX: Final = 1000
 """Maximum concurrent background responses per host."""
@@ -142,19 +142,10 @@ def failed(document: dict[str, Any], code: str | None, message: str) -> dict[str
     return document | {"status": "failed", "error": {"code": code or "server_error", "message": message}}
 
 
-class _Answer:
-    """Takes a whole answer."""
+class _Answer(DiscardingSink):
+    """Keeps a whole answer."""
 
     body = b""
 
-    async def begin(self, meta: Meta) -> None:
-        pass
-
     async def whole(self, whole: Whole) -> None:
         self.body = whole.body
-
-    async def frames(self, frames: list[bytes]) -> None:
-        raise AssertionError("no stream was asked for")
-
-    async def end(self, reader: Reader | None, outcome: Outcome) -> None:
-        pass

@@ -40,11 +40,10 @@ from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.cache_key import cache_key, digest_of_body
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
-from plugins.gateway.core.dialects.relayed import LEAD
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import estimate_json, estimate_prompt
+from plugins.gateway.core.estimate import estimate_prompt
 from plugins.gateway.core.normal_form import normal_form
-from plugins.gateway.core.provider_state import may_name_file, touches_state
+from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, Key
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.upstream.attempt import RELAYED
@@ -58,8 +57,6 @@ MEMO_MAX: Final = 20_000
 VISITOR_STORED_BYTES_MAX: Final = 64 * 1024
 """Anybody may use the simulated models of a gateway without keys, and their responses are kept in memory."""
 SHADOWS_MAX: Final = 64
-_WRITTEN_TO: Final = ("conversation", "thread", "container")
-"""Members that name state at a provider. A shadow would write into it."""
 
 
 class Api:
@@ -224,7 +221,7 @@ class Api:
         route = self._targets.resolve(exchange.model)
         self._admission.check(key, exchange.model, route, exchange.scope, headers)
         self._admission.check_fallbacks(key, body)
-        names_file = not _is_form(body) and may_name_file(raw)
+        names_file = not exchange.is_form and may_name_file(raw)
         if (
             names_file
             and not self._is_visitor(key, exchange)
@@ -362,7 +359,7 @@ class Api:
             team=key.team_name,
             deadline_s=trio.current_time() + self._settings.clocks.total,
             forwarded=forwarded_of(headers),
-            prompt_tokens=estimate_prompt(body, raw) if _is_form(body) else estimate_json(body, len(raw)),
+            prompt_tokens=estimate_prompt(body, raw),
             reserve=self._limits.reserver(key),
             is_repeat=headers.get(b"x-stainless-retry-count", b"0") != b"0",
             expects_events=expects_events(exchange.endpoint, body, route),
@@ -377,7 +374,8 @@ class Api:
     def _start_shadow(self, call: Call) -> None:
         nursery, route = self.delivery.nursery, call.route
         assert route.shadow is not None
-        if self._shadows < SHADOWS_MAX and nursery is not None and not any(map(call.body.get, _WRITTEN_TO)):
+        # A shadow would write into the state that the request names.
+        if self._shadows < SHADOWS_MAX and nursery is not None and not any(map(call.body.get, STATE_MEMBERS)):
             self._shadows += 1
             copied = Route(f"{route.name}:shadow", (Member(route.shadow),), overrides=route.overrides)
             nursery.start_soon(self._shadow, call, copied)
@@ -391,7 +389,3 @@ class Api:
 
 def _digest(exchange: Exchange, controls: Controls) -> bytes:
     return digest_of_body(exchange.key, exchange.endpoint, variant_of(exchange.headers, controls), exchange.raw)
-
-
-def _is_form(body: Mapping[str, Any]) -> bool:
-    return isinstance(body.get(LEAD), bytes)

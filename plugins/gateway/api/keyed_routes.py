@@ -20,7 +20,6 @@ class KeyedRoutes:
         self._admission = admission
         self._limits = limits
         self._router = Router()
-        self._handlers: dict[str, Handler] = {}
 
     def add(self, method: str, template: str, handler: Handler) -> None:
         """Add a route, as to a `Router`."""

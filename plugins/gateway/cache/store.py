@@ -124,9 +124,5 @@ class Store:
         return entry.headers
 
 
-def _now_ms() -> int:
-    return int(trio.current_time() * 1000)
-
-
 def _unix_ms() -> int:
     return time.time_ns() // 1_000_000

@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Final
 
 from plugins.gateway.core.chat_fitting import CACHE_MARKERS
-from plugins.gateway.core.fitting import fit as fit
 from plugins.gateway.core.fitting import fitted as fitted
 from plugins.gateway.core.model_rules import BOTH as BOTH
 from plugins.gateway.core.model_rules import Accepted as Accepted

@@ -18,9 +18,9 @@ from pydantic_core import to_json
 from plugins.gateway.core.chat_forms import NO_IDS, call_id_of, flatten_content
 from plugins.gateway.core.chunk_shape import ChunkShape
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of
-from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, parse_object, raise_if_error
+from plugins.gateway.core.reading import Malformed, ReaderState, Seed, UpstreamError, parse_object, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import usage_of_openai
 
 FINISH_REASONS: Final = frozenset({"stop", "length", "tool_calls", "content_filter", "function_call"})
 _TEXTS: Final = ("content", "reasoning_content", "reasoning", "refusal")
@@ -41,34 +41,13 @@ class _Choice:
         self.current_call: Any = None
 
 
-class ChatReader:
+class ChatReader(ReaderState):
     """Reads chunks in OpenAI's format, more or less."""
 
-    __slots__ = (
-        "_broken_by",
-        "_choices",
-        "_created",
-        "_id",
-        "_model",
-        "_seed",
-        "_shape",
-        "has_started",
-        "is_done",
-        "is_final",
-        "output_bytes",
-        "trailer",
-        "usage",
-        "usage_frame",
-    )
+    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_seed", "_shape")
 
     def __init__(self, seed: Seed) -> None:
-        self.has_started = False
-        self.is_done = False
-        self.is_final = False
-        self.usage: Usage | None = None
-        self.output_bytes = 0
-        self.usage_frame = b""
-        self.trailer = DONE
+        super().__init__(DONE)
         self._seed = seed
         self._id = ""
         self._created = 0

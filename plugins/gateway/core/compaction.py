@@ -20,6 +20,7 @@ from plugins.gateway.core.reading import (
     Seed,
     UpstreamError,
     Whole,
+    WholeCodec,
     parse_object,
     raise_if_error,
 )
@@ -58,10 +59,8 @@ def readable(items: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     return [_message(_LEAD + _summary_in(item)) if is_summary(item) else item for item in items]
 
 
-class CompactCodec:
+class CompactCodec(WholeCodec):
     """OpenAI's own compaction."""
-
-    streams = False
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         """See `Codec`."""
@@ -74,10 +73,6 @@ class CompactCodec:
         if not isinstance(document.get("output"), list):
             raise Malformed("there is no output in it")
         return Whole(content, usage_of_openai(document.get("usage")), is_final=False)
-
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("there is no stream of these")
 
 
 class SummaryCodec:

@@ -11,9 +11,9 @@ from plugins.gateway.core.media_tokens import PICTURE_TOKENS_MAX, MediaCounter
 from plugins.gateway.core.reading import (
     Malformed,
     Outgoing,
-    Reader,
     Seed,
     Whole,
+    WholeCodec,
     parse_object,
     raise_if_error,
     reading_client_input,
@@ -46,10 +46,8 @@ _TOTALS: Final[Mapping[Api, str]] = {
 }
 
 
-class CountingCodec:
+class CountingCodec(WholeCodec):
     """Has a provider's `api` count the tokens of a request to `endpoint`."""
-
-    streams = False
 
     def __init__(self, endpoint: str, api: Api, headers: tuple[tuple[bytes, bytes], ...] = ()) -> None:
         self._endpoint = endpoint
@@ -80,10 +78,6 @@ class CountingCodec:
         if not isinstance(tokens, int):
             raise Malformed("there is no count in it")
         return Whole(count_document(self._endpoint, tokens), Usage(), is_final=False)
-
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("there is no stream of these")
 
 
 def count_document(endpoint: str, tokens: int) -> bytes:

@@ -4,8 +4,6 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-import orjson
-
 from plugins.gateway.core import media_tokens
 from plugins.gateway.core.usage import estimate_tokens
 
@@ -29,17 +27,10 @@ _CLIENT_TOOLS: Final = ("function", "custom", "namespace", "local_shell", "apply
 
 
 def estimate_prompt(body: Mapping[str, Any], raw: bytes) -> int:
-    """About how many tokens a request to any endpoint has."""
+    """About how many tokens a request to any endpoint has. `raw` is its normal form, or the rest of a form."""
     if isinstance(body.get("lead"), bytes):
         return _form_tokens(body["lead"], raw)
-    if is_plain_text(raw):
-        return estimate_tokens(len(raw))
-    return estimate_json(body, _text_bytes(body, raw))
-
-
-def estimate_json(body: Mapping[str, Any], size_bytes: int) -> int:
-    """About how many tokens a JSON request has, if its normal form has `size_bytes`."""
-    text_bytes, tokens = size_bytes, 0
+    text_bytes, tokens = len(raw), 0
     if parts := media_parts(body):
         counter = media_tokens.MediaCounter()
         for part in parts:
@@ -127,16 +118,6 @@ def _data_of(part: Mapping[str, Any]) -> str | None:
     if text[:5].lower() == "data:":
         return text.partition(",")[2]
     return text if encoded else ""
-
-
-def _text_bytes(body: Mapping[str, Any], raw: bytes) -> int:
-    """The size of a request, without the escapes that some clients write for every letter outside ASCII."""
-    if b"\\u" not in raw:
-        return len(raw)
-    try:
-        return len(orjson.dumps(body))
-    except TypeError:
-        return len(raw)
 
 
 def _form_tokens(lead: bytes, rest: bytes) -> int:

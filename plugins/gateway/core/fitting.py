@@ -11,12 +11,12 @@ from typing import Any, Final
 
 import orjson
 
+from plugins.gateway.core.callers import OUTPUT_LIMITS
 from plugins.gateway.core.chat_fitting import fit_chat, lacking
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
 from plugins.gateway.core.translation.efforts import EFFORTS
 
-OUTPUT_LIMITS: Final = ("max_tokens", "max_completion_tokens", "max_output_tokens")
 _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*(\d{1,20})')
 _DEFAULTS: Final[Mapping[str, Any]] = {
     "modalities": ["text"],

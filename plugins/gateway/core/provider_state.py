@@ -6,11 +6,11 @@ A place is a path of member names, in which `*` stands for every element of a li
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from plugins.gateway.core.normal_form import normal_form
-
 Places = Mapping[str, tuple[str, ...]]
 """Places by API."""
 
+STATE_MEMBERS: Final = ("conversation", "thread", "container")
+"""Members of a request that name state at a provider."""
 CONTINUED: Final[Places] = {"responses": ("previous_response_id",), "messages": ("thread.previous_message_id",)}
 """Earlier answers. A key must have received them."""
 CLAIMED: Final[Places] = {
@@ -52,10 +52,8 @@ def api_of(endpoint: str) -> str:
     return endpoint.partition("/")[0]
 
 
-def touches_state(endpoint: str, body: Mapping[str, Any], raw: bytes = b"") -> bool:
-    """Whether a request can use or create state at a provider. Without `raw`, its files do not count."""
-    if raw and may_name_file(normal_form(body)):
-        return True
+def touches_state(endpoint: str, body: Mapping[str, Any]) -> bool:
+    """Whether a request can use or create state at a provider, apart from files."""
     if endpoint == "chat":
         return "audio" in body or any(type(each) is dict and "audio" in each for each in body["messages"])
     api = api_of(endpoint)

@@ -105,6 +105,19 @@ class Reader(Protocol):
         """The connection ended in good order: the last frames. Raises `Malformed` when the answer is not whole."""
 
 
+class ReaderState:
+    """The attributes of a `Reader`, for readers that keep them themselves."""
+
+    __slots__ = ("has_started", "is_done", "is_final", "output_bytes", "trailer", "usage", "usage_frame")
+
+    def __init__(self, trailer: bytes = b"") -> None:
+        self.has_started = self.is_done = self.is_final = False
+        self.usage: Usage | None = None
+        self.output_bytes = 0
+        self.usage_frame = b""
+        self.trailer = trailer
+
+
 class Codec(Protocol):
     """Speaks for one endpoint of ours to one dialect of an upstream. `streams` says that it has a stream to read."""
 
@@ -122,6 +135,16 @@ class Codec(Protocol):
 
     def reader(self, seed: Seed) -> Reader:
         """A reader of one stream."""
+
+
+class WholeCodec:
+    """The base of codecs that read only whole answers."""
+
+    streams = False
+
+    def reader(self, seed: Seed) -> Reader:
+        """Must not be called, because `streams` is false."""
+        raise AssertionError("this codec reads no stream")
 
 
 # What reading a value of another type than the format says runs into, in code that reads JSON.

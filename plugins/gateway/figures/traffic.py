@@ -9,7 +9,7 @@ import random
 from dataclasses import dataclass, field
 from typing import Final
 
-from plugins.gateway.config.resilience import BreakerSettings, ClockSettings, RetrySettings
+from plugins.gateway.config.settings import BreakerSettings, ClockSettings, RetrySettings
 from plugins.gateway.core.breaker import Breaker, Permit, State
 from plugins.gateway.core.errors import failure_of_connection
 from plugins.gateway.core.retry import Backoff, Budget, GiveUp, RetryState

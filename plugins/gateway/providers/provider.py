@@ -4,7 +4,7 @@ from base64 import b64encode
 from collections.abc import Mapping
 from dataclasses import dataclass
 from hashlib import sha256
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 import httpx
 
@@ -14,10 +14,12 @@ from plugins.gateway.config.settings import ProviderSettings, access_to_bedrock
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.anthropic import VERSION
 from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.errors import Failure, failure_of_status
 from plugins.gateway.core.redaction import redacted, secrets_in_url
 from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
+_STATEFUL: Final = ("openai", "azure", "xai")
 
 
 class Account(NamedTuple):
@@ -53,6 +55,20 @@ class Provider:
     def is_simulated(self) -> bool:
         return self.simulated is not None
 
+    @property
+    def keeping(self) -> Literal["stateful", "stateless", "unknown"]:
+        """Whether the provider stores responses."""
+        if self.responses != "auto":
+            return "stateful" if self.responses == "stateful" else "stateless"
+        if self.is_simulated:
+            return "stateless"
+        return "stateful" if self.known_as in _STATEFUL else "stateless" if self.known_as else "unknown"
+
+    @property
+    def may_store(self) -> bool:
+        """Whether the provider may store responses, whatever the configuration says about using that."""
+        return not self.is_simulated and (self.known_as in (*_STATEFUL, "") or self.responses == "stateful")
+
     def address(self) -> str:
         """The base of its URLs, without a slash at the end."""
         return self.simulated.base_url if self.simulated is not None else self.base_url
@@ -63,6 +79,21 @@ class Provider:
         if self.signer is not None:
             held += self.signer.secrets
         return redacted(text, [*(secret.reveal() for secret in held), *secrets_in_url(self.base_url)])
+
+    def failure(
+        self, status: int, code: str | None, message: str, kind: str, param: str | None, wait_s: float | None = None
+    ) -> Failure:
+        """Classify an error that the provider has reported. The failure has none of the provider's secrets."""
+        clean = self.without_secrets
+        return failure_of_status(
+            self.name,
+            status,
+            code=code and clean(code),
+            message=clean(message) or f"{self.name} answered {status}",
+            kind=clean(kind),
+            param=param and clean(param),
+            retry_after_s=wait_s,
+        )
 
     def auth_headers(self, account: int = 0) -> list[tuple[bytes, bytes]]:
         """The headers for a request to this provider, including the key of the account with this index."""

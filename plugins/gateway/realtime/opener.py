@@ -10,13 +10,7 @@ import trio
 from trio_websocket import ConnectionRejected, HandshakeError, WebSocketConnection, wrap_client_stream
 
 from plugins.gateway.core.dialects.openai import error_of
-from plugins.gateway.core.errors import (
-    ApiError,
-    Failure,
-    failure_of_clock,
-    failure_of_connection,
-    failure_of_status,
-)
+from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock, failure_of_connection
 from plugins.gateway.providers.targets import Route, Target
 
 MESSAGE_BYTES_MAX: Final = 16 * 2**20
@@ -123,14 +117,4 @@ def _failure_of(target: Target, errors: BaseExceptionGroup[Exception]) -> Failur
         rejected = rejected.exceptions[0]
     if not isinstance(rejected, ConnectionRejected):
         return failure_of_connection(provider.name, refused=True)
-    code, message, kind, param = error_of(rejected.body or b"")
-    clean = provider.without_secrets
-    return failure_of_status(
-        provider.name,
-        rejected.status_code,
-        code=code and clean(code),
-        message=clean(message) or f"{provider.name} answered {rejected.status_code}",
-        kind=clean(kind),
-        param=param and clean(param),
-        retry_after_s=None,
-    )
+    return provider.failure(rejected.status_code, *error_of(rejected.body or b""))

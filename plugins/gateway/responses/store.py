@@ -12,7 +12,7 @@ import structlog
 import trio
 from pydantic_core import from_json
 
-from plugins.gateway.config.stored_responses import StoredResponsesSettings
+from plugins.gateway.config.settings import StoredResponsesSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.responses.owners import Owners, unavailable
 

@@ -347,8 +347,6 @@ def _gemini(
 def _gemini_parts(reply: Reply) -> list[dict[str, Any]]:
     if not reply.tool:
         return [{"text": reply.text}]
-    from pydantic_core import from_json
-
     return [{"functionCall": {"name": reply.tool, "args": from_json(reply.text)}}]
 
 

@@ -12,7 +12,7 @@ from plugins.gateway.config.settings import ClockSettings
 from plugins.gateway.core.breaker import Permit
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.errors import Failure, failure_of_clock
-from plugins.gateway.core.provider_state import MENTIONED, ids_at
+from plugins.gateway.core.provider_state import MENTIONED, STATE_MEMBERS, ids_at
 from plugins.gateway.core.rests import is_about_key, rest_after
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
@@ -23,7 +23,6 @@ from plugins.gateway.upstream.response import UpstreamResponse
 LEFT_SHARE: Final = 0.5
 """A client's leaving counts against a target that has been silent for this share of `clocks.first_token`."""
 _SILENCES: Final = ("first_token_timeout", "idle_timeout", "write_timeout")
-_STATE_MEMBERS: Final = ("conversation", "thread", "container")
 _STATE_TOOLS: Final = ("code_execution", "code_interpreter", "file_search", "shell")
 
 
@@ -151,7 +150,7 @@ def _accounts_in_order(call: Call, target: Target) -> list[int]:
 def _needs_first_account(call: Call) -> bool:
     """Whether the call uses or creates state that only the provider keeps, such as its files and containers."""
     body = call.body
-    if any(map(body.get, _STATE_MEMBERS)) or (call.state is not None and (call.state.is_partial or body.get("prompt"))):
+    if any(map(body.get, STATE_MEMBERS)) or (call.state is not None and (call.state.is_partial or body.get("prompt"))):
         return True
     kinds = (str(tool.get("type")) for tool in body.get("tools") or () if isinstance(tool, dict))
     has_files = b'"file_id"' in call.raw or bool(ids_at(MENTIONED, call.endpoint, body))

@@ -17,10 +17,10 @@ import trio
 
 from host.api import Clocks, Timer, TrioTransport, clock_of
 from plugins.gateway.config.settings import ClockSettings
-from plugins.gateway.core.accepted import fit
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.dialects.relayed import CONTENT_TYPE, RelayedEvents, stream_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock
+from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.reading import (
     Codec,
     Malformed,

@@ -17,8 +17,7 @@ from plugins.gateway.core.usage import Usage, estimate_tokens
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Unused
-from plugins.gateway.upstream.cost_bounds import cost_max as cost_max
-from plugins.gateway.upstream.cost_bounds import cost_of, output_max
+from plugins.gateway.upstream.cost_bounds import cost_max, cost_of, output_max
 from plugins.gateway.upstream.response import UpstreamResponse
 
 TOKENS_PER_S: Final = 100

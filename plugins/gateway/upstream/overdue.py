@@ -8,8 +8,7 @@ from typing import Final
 
 import trio
 
-from plugins.gateway.config.resilience import THINKING_S
-from plugins.gateway.config.settings import ClockSettings
+from plugins.gateway.config.settings import THINKING_S, ClockSettings
 from plugins.gateway.core.callers import output_limit_of
 from plugins.gateway.upstream.calls import Attempt, Call
 from plugins.gateway.upstream.silence import works_silently

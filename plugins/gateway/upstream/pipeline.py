@@ -114,13 +114,15 @@ async def send_shadow(pipeline: Pipeline, call: Call, route: Route) -> None:
     copy = replace(call, route=route, state=state, attempts=0, failures=[], unused=[], reservation=None, is_shadow=True)
     copy.client_timeout_s = math.inf
     try:
-        await pipeline.execute(copy, _DiscardingSink())
+        await pipeline.execute(copy, DiscardingSink())
     except (ApiError, StreamInterrupted):
         # It is counted as the target's failure; nobody waits for it.
         return
 
 
-class _DiscardingSink:
+class DiscardingSink:
+    """A sink for an answer that no client waits for."""
+
     async def begin(self, meta: Meta) -> None:
         pass
 

@@ -10,7 +10,7 @@ import trio
 from host.api import Reply
 from plugins.gateway.core.dialects.bedrock_errors import error_of_answer
 from plugins.gateway.core.dialects.openai import error_of
-from plugins.gateway.core.errors import Failure, failure_of_status
+from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.provider_errors import retry_delay_s
 from plugins.gateway.core.reading import Malformed, parse_object
 from plugins.gateway.core.retry import parse_retry_after
@@ -38,19 +38,10 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
     retry_after_s = None
     if status in (429, 498) or status >= 500:
         retry_after_s = parse_retry_after(reply.headers, time.time()) or retry_delay_s(content)
-    clean = provider.without_secrets
-    failure = failure_of_status(
-        provider.name,
-        status,
-        code=code and clean(code),
-        message=clean(message) or f"{provider.name} answered {status}",
-        kind=clean(kind),
-        param=param and clean(param),
-        retry_after_s=retry_after_s,
-    )
+    failure = provider.failure(status, code, message, kind, param, retry_after_s)
     if failure.cause != "auth":
         error = failure.error
-        error.details, error.passed_on = _cleaned(_details_of(content), clean), passed_on_of(reply)
+        error.details, error.passed_on = _cleaned(_details_of(content), provider.without_secrets), passed_on_of(reply)
         told = (reply.header(b"x-should-retry") or b"").strip().lower()
         error.should_retry = {b"true": True, b"false": False}.get(told, error.should_retry)
     return failure

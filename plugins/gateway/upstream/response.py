@@ -12,22 +12,9 @@ import trio
 from host.api import Reply, clock_of
 from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.dialects.relayed import NoDecoder
-from plugins.gateway.core.errors import (
-    Failure,
-    failure_of_answer,
-    failure_of_clock,
-    failure_of_connection,
-    failure_of_status,
-)
+from plugins.gateway.core.errors import Failure, failure_of_answer, failure_of_clock, failure_of_connection
 from plugins.gateway.core.eventstream import EventStreamDecoder
-from plugins.gateway.core.reading import (
-    Malformed,
-    Reader,
-    UpstreamError,
-    Whole,
-    read_end,
-    read_event,
-)
+from plugins.gateway.core.reading import Malformed, Reader, UpstreamError, Whole, read_end, read_event
 from plugins.gateway.core.sse import Event, EventDecoder, EventTooLarge
 from plugins.gateway.core.translation.codec import TranslatedReader
 from plugins.gateway.providers.provider import Provider
@@ -222,22 +209,14 @@ async def close_parts(parts: AsyncIterator[bytes]) -> None:
 
 
 def failure_of(provider: Provider, error: BaseException) -> Failure:
-    clean = provider.without_secrets
     if isinstance(error, UpstreamError):
         status = _STATUS_OF_TYPE.get(error.type) or _STATUS_OF_TYPE.get(error.code or "")
-        failure = failure_of_status(
-            provider.name,
-            status if status and error.status == 502 else error.status,
-            code=error.code and clean(error.code),
-            message=clean(error.message),
-            kind=clean(error.type),
-            param=None,
-            retry_after_s=None,
-        )
+        status = status if status and error.status == 502 else error.status
+        failure = provider.failure(status, error.code, error.message, error.type, None)
         # The model wrote something unusable for this prompt.
         return Failure(failure.error, "fallback", False, "model_error") if error.type == "model_error" else failure
     if isinstance(error, httpx.TimeoutException):
         return failure_of_clock(provider.name, clock_of(error) or "first_byte")
     if isinstance(error, httpx.HTTPError):
         return failure_of_connection(provider.name, refused=isinstance(error, httpx.ConnectError))
-    return failure_of_answer(provider.name, clean(str(error)))
+    return failure_of_answer(provider.name, provider.without_secrets(str(error)))

@@ -16,7 +16,6 @@ from plugins.gateway.core.response_items import input_items, references_in
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.responses.guard import not_found
-from plugins.gateway.responses.keeping import keeping_of
 from plugins.gateway.responses.state import ResponseState
 from plugins.gateway.upstream.calls import AttemptFailed, Call
 from plugins.gateway.upstream.response import UpstreamResponse
@@ -84,7 +83,7 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
         counting = target.codec(call.endpoint)
         assert counting is not None
         return counting, body
-    compacts = is_native and keeping_of(provider) == "stateful" and provider.known_as in (*_COMPACTING, "")
+    compacts = is_native and provider.keeping == "stateful" and provider.known_as in (*_COMPACTING, "")
     if compacts and call.endpoint == COMPACT:
         return CompactCodec(), body
     if not compacts and (call.endpoint == COMPACT or has_trigger(state.items)):
@@ -100,7 +99,7 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
 
 def _body(body: dict[str, Any], state: ResponseState, provider: Provider, account: str, codec: Codec) -> dict[str, Any]:
     """The request with all that the provider does not store."""
-    keeping = keeping_of(provider) if isinstance(codec, ResponsesCodec) else "stateless"
+    keeping = provider.keeping if isinstance(codec, ResponsesCodec) else "stateless"
     if keeping == "stateful" or (keeping == "unknown" and state.is_foreign):
         return state.body_for(account, codec, body)
     whole = state.whole(body)

@@ -11,7 +11,6 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.provider_state import made_in
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.sse import frame
-from plugins.gateway.responses.keeping import may_store
 from plugins.gateway.responses.owners import Owner
 from plugins.gateway.responses.state import ResponseState, response_in
 from plugins.gateway.responses.store import is_id
@@ -86,7 +85,7 @@ class _StoringSink(_PassingSink):
 
     async def begin(self, meta: Meta) -> None:
         self._provider = self._state.native.get(meta.target.name, "")
-        if not self._provider or not may_store(meta.target.provider):
+        if not self._provider or not meta.target.provider.may_store:
             self._owner = None
         await self._sink.begin(meta)
 

@@ -7,7 +7,7 @@ import pytest
 import trio
 from pydantic_core import to_json
 
-from plugins.gateway.config.stored_responses import StoredResponsesSettings
+from plugins.gateway.config.settings import StoredResponsesSettings
 from plugins.gateway.responses.store import StoredResponse
 from tests.plugins.gateway.keys.test_guards import STRANGER
 from tests.plugins.gateway.kit import open_house

@@ -6,9 +6,18 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.dialects.openai import with_model
-from plugins.gateway.core.reading import Malformed, Outgoing, Reader, Seed, UpstreamError, Whole, parse_object
+from plugins.gateway.core.reading import (
+    Malformed,
+    Outgoing,
+    Reader,
+    ReaderState,
+    Seed,
+    UpstreamError,
+    Whole,
+    parse_object,
+)
 from plugins.gateway.core.sse import frame
-from plugins.gateway.core.usage import Usage, usage_of_anthropic
+from plugins.gateway.core.usage import usage_of_anthropic
 
 VERSION: Final = (b"anthropic-version", b"2023-06-01")
 _FINAL: Final = ("end_turn", "stop_sequence", "tool_use", "max_tokens", "model_context_window_exceeded")
@@ -50,15 +59,11 @@ class MessagesCodec:
         return MessagesReader()
 
 
-class MessagesReader:
+class MessagesReader(ReaderState):
     """Reads the events of a message up to message_stop."""
 
     def __init__(self) -> None:
-        self.has_started = self.is_done = self.is_final = False
-        self.usage: Usage | None = None
-        self.output_bytes = 0
-        self.usage_frame = b""
-        self.trailer = b""
+        super().__init__()
         self._usage: dict[str, Any] = {}
 
     def feed(self, name: str, data: bytes) -> list[bytes]:

@@ -6,15 +6,13 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.embeddings import encode_embeddings, texts_to_embed
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.reading import Malformed, Outgoing, Reader, Seed, Whole, parse_object
+from plugins.gateway.core.reading import Malformed, Outgoing, Seed, Whole, WholeCodec, parse_object
 from plugins.gateway.core.translation.converse_requests import path_of
 from plugins.gateway.core.usage import Usage
 
 
-class EmbeddingsOverInvokeCodec:
+class EmbeddingsOverInvokeCodec(WholeCodec):
     """Embeddings to InvokeModel. Titan takes one text a request, Cohere many."""
-
-    streams = False
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         """See `Codec`."""
@@ -50,7 +48,3 @@ class EmbeddingsOverInvokeCodec:
         usage = Usage(tokens) if isinstance(tokens, int) else None
         told = {"prompt_tokens": tokens or 0, "total_tokens": tokens or 0}
         return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
-
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("there is no stream of these")

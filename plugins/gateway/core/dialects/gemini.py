@@ -6,14 +6,20 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from plugins.gateway.core.embeddings import encode_embeddings, texts_to_embed
-from plugins.gateway.core.reading import Malformed, Outgoing, Reader, Seed, Whole, parse_object, raise_if_error
+from plugins.gateway.core.reading import (
+    Malformed,
+    Outgoing,
+    Seed,
+    Whole,
+    WholeCodec,
+    parse_object,
+    raise_if_error,
+)
 from plugins.gateway.core.usage import usage_of_gemini
 
 
-class EmbeddingsOverGeminiCodec:
+class EmbeddingsOverGeminiCodec(WholeCodec):
     """Embeddings to Gemini's batchEmbedContents."""
-
-    streams = False
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         """See `Codec`."""
@@ -38,7 +44,3 @@ class EmbeddingsOverGeminiCodec:
         usage = usage_of_gemini(document.get("usageMetadata"))
         told = dict.fromkeys(("prompt_tokens", "total_tokens"), usage.input_tokens if usage else 0)
         return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
-
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("there is no stream of these")

@@ -18,14 +18,16 @@ from plugins.gateway.core.reading import (
     Malformed,
     Outgoing,
     Reader,
+    ReaderState,
     Seed,
     UpstreamError,
     Whole,
+    WholeCodec,
     parse_object,
     raise_if_error,
 )
 from plugins.gateway.core.sse import DONE, frame
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import usage_of_openai
 
 
 def with_model(body: dict[str, Any], raw: bytes, model: str) -> bytes:
@@ -37,18 +39,19 @@ class ChatCodec:
     """Chat Completions. The usage of a stream is always asked for, and shown to those who asked themselves."""
 
     streams = True
+    path = "/chat/completions"
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         """See `Codec`."""
         if not stream:
             if body.get("stream"):
                 body = {name: value for name, value in body.items() if name not in ("stream", "stream_options")}
-            return Outgoing("/chat/completions", with_model(body, raw, model))
+            return Outgoing(self.path, with_model(body, raw, model))
         options = body.get("stream_options")
         options = options if isinstance(options, dict) else {}
         if body.get("stream") is not True or options.get("include_usage") is not True:
             body = body | {"stream": True, "stream_options": options | {"include_usage": True}}
-        return Outgoing("/chat/completions", with_model(body, raw, model))
+        return Outgoing(self.path, with_model(body, raw, model))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         """See `Codec`."""
@@ -63,34 +66,21 @@ class ChatCodec:
         return ChatReader(seed)
 
 
-class CompletionsCodec:
+class CompletionsCodec(ChatCodec):
     """The older Completions."""
 
-    streams = True
-
-    def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
-        outgoing = ChatCodec().request(body, raw, model, stream=stream)
-        return Outgoing("/completions", outgoing.content)
-
-    def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
-        return ChatCodec().whole(content, seed)
+    path = "/completions"
 
     def reader(self, seed: Seed) -> Reader:
         """See `Codec`."""
         return CompletionsReader()
 
 
-class CompletionsReader:
+class CompletionsReader(ReaderState):
     """Reads a stream of Completions, whose chunks need no mending beyond the usage."""
 
     def __init__(self) -> None:
-        self.has_started = self.is_done = self.is_final = False
-        self.usage: Usage | None = None
-        self.output_bytes = 0
-        self.usage_frame = b""
-        self.trailer = DONE
+        super().__init__(DONE)
         # The finish reason of each choice, or "".
         self._finished: dict[int, str] = {}
 
@@ -138,10 +128,9 @@ class CompletionsReader:
         return []
 
 
-class EmbeddingsCodec:
+class EmbeddingsCodec(WholeCodec):
     """Embeddings: never a stream."""
 
-    streams = False
     path = "/embeddings"
     member = "data"
 
@@ -159,10 +148,6 @@ class EmbeddingsCodec:
         if self.member == "data" and encode_embeddings(items, seed.encoding):
             content = to_json(document)
         return Whole(content, usage_of_openai(document.get("usage")))
-
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("there is no stream of these")
 
 
 class ModerationsCodec(EmbeddingsCodec):
@@ -204,15 +189,8 @@ class ResponsesCodec:
         return ResponsesReader()
 
 
-class ResponsesReader:
+class ResponsesReader(ReaderState):
     """Reads the events of a response up to the one that ends it."""
-
-    def __init__(self) -> None:
-        self.has_started = self.is_done = self.is_final = False
-        self.usage: Usage | None = None
-        self.output_bytes = 0
-        self.usage_frame = b""
-        self.trailer = b""
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
         """See `Reader`."""

@@ -9,9 +9,18 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.openai import with_model
-from plugins.gateway.core.reading import Malformed, Outgoing, Reader, Seed, Whole, parse_object, raise_if_error
+from plugins.gateway.core.reading import (
+    Malformed,
+    Outgoing,
+    ReaderState,
+    Seed,
+    Whole,
+    WholeCodec,
+    parse_object,
+    raise_if_error,
+)
 from plugins.gateway.core.sse import DONE, Event, frame
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import usage_of_openai
 
 PATHS: Final = (
     "/images/generations",
@@ -27,10 +36,8 @@ LEAD: Final = "lead"
 """The body key for the form's bytes before the model name. `raw` holds the bytes after it."""
 
 
-class RelayCodec:
+class RelayCodec(WholeCodec):
     """One endpoint. Whether its answer is a stream is seen from the answer: see `stream_of`."""
-
-    streams = False
 
     def __init__(self, path: str) -> None:
         self._path = path
@@ -51,22 +58,14 @@ class RelayCodec:
             usage = usage_of_openai(document.get("usage"))
         return Whole(content, usage, is_final=False)
 
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("what is a stream says its answer")
 
-
-class RelayedEvents:
+class RelayedEvents(ReaderState):
     """Reads a stream of events, which is whole once one of them has said that something is complete."""
 
     content_type = b"text/event-stream"
 
     def __init__(self) -> None:
-        self.has_started = self.is_done = self.is_final = False
-        self.usage: Usage | None = None
-        self.output_bytes = 0
-        self.usage_frame = b""
-        self.trailer = b""
+        super().__init__()
         self._has_completed = False
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
@@ -92,16 +91,12 @@ class RelayedEvents:
         return []
 
 
-class RelayedBytes:
+class RelayedBytes(ReaderState):
     """Reads bytes that mean nothing to the gateway: whole once their connection says that they are."""
 
     def __init__(self, content_type: bytes) -> None:
+        super().__init__()
         self.content_type = content_type
-        self.has_started = self.is_done = self.is_final = False
-        self.usage: Usage | None = None
-        self.output_bytes = 0
-        self.usage_frame = b""
-        self.trailer = b""
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
         """See `Reader`. `data` is what one read gave."""

@@ -11,7 +11,15 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.reading import Malformed, Outgoing, Reader, Seed, Whole, parse_object, raise_if_error
+from plugins.gateway.core.reading import (
+    Malformed,
+    Outgoing,
+    Seed,
+    Whole,
+    WholeCodec,
+    parse_object,
+    raise_if_error,
+)
 from plugins.gateway.core.translation.converse_requests import path_of
 from plugins.gateway.core.usage import Usage, estimate_tokens, usage_of_openai
 
@@ -20,10 +28,8 @@ _FORWARDED: Final = ("query", "documents", "top_n", "max_tokens_per_doc", "trunc
 """Parameters of the two APIs but `return_documents`, which Cohere's has no more and the gateway does itself."""
 
 
-class RerankCodec:
+class RerankCodec(WholeCodec):
     """Reranking for providers with `/rerank`: Cohere, Jina, Together, vLLM and others."""
-
-    streams = False
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         """See `Codec`."""
@@ -50,10 +56,6 @@ class RerankCodec:
             "meta": document.get("meta") or {"api_version": {"version": "2"}},
         }
         return Whole(to_json(answer), usage)
-
-    def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
-        raise AssertionError("there is no stream of these")
 
 
 class RerankOverInvokeCodec(RerankCodec):

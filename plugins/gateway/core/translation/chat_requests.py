@@ -44,7 +44,7 @@ _SEARCHES: Final = "search"
 """Models of Chat Completions that can look into the web say so in their names."""
 _ONE_SYSTEM_MESSAGE: Final = "qwen"
 """The chat templates of these models refuse a system message that is not the first message."""
-_ROLES: Final[dict[str, Role]] = {"system": "system", "developer": "system", "assistant": "assistant"}
+ROLES: Final[dict[str, Role]] = {"system": "system", "developer": "system", "assistant": "assistant"}
 
 
 def read_chat(body: dict[str, Any]) -> Conversation:
@@ -87,7 +87,7 @@ def _turn(message: dict[str, Any]) -> Turn:
             at = len(parts) if index else 0
             parts[at:at] = thoughts_in(call.get("extra_content"))
             parts.append(_call(call))
-    return Turn(_ROLES.get(str(role), "user"), parts, str(message.get("name") or ""))
+    return Turn(ROLES.get(str(role), "user"), parts, str(message.get("name") or ""))
 
 
 def _parts(content: Any) -> list[Text | Media]:

@@ -118,13 +118,10 @@ class MessagesAnswers:
         kind = delta.get("type")
         if kind == "text_delta":
             writer.text(delta["text"])
-        elif kind == "input_json_delta" and index in self._calls:
-            number, has_arguments = self._calls[index]
-            if delta.get("partial_json"):
-                self._calls[index] = number, True
-                writer.arguments(number, delta["partial_json"])
-            elif not has_arguments:
-                self._calls[index] = number, False
+        elif kind == "input_json_delta" and index in self._calls and delta.get("partial_json"):
+            number, _ = self._calls[index]
+            self._calls[index] = number, True
+            writer.arguments(number, delta["partial_json"])
         elif kind == "thinking_delta" and delta.get("thinking"):
             writer.thought(delta["thinking"])
         elif kind == "signature_delta":

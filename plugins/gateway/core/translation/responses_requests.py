@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.translation.chat_requests import CACHE_MARKS, cache_of
+from plugins.gateway.core.translation.chat_requests import CACHE_MARKS, ROLES, cache_of
 from plugins.gateway.core.translation.conversation import (
     Call,
     Conversation,
@@ -34,7 +34,6 @@ _STRUCTURED: Final = frozenset(
         *("stream", "stream_options", "include", "max_output_tokens", "store", "metadata", "top_logprobs"),
     )
 )
-_ROLES: Final[dict[str, Role]] = {"system": "system", "developer": "system", "assistant": "assistant"}
 _SEARCHES: Final = ("web_search", "web_search_preview")
 
 
@@ -97,7 +96,7 @@ def _are_results(*groups: list[Part]) -> bool:
 
 def _read_item(kind: str, item: dict[str, Any]) -> tuple[Role, list[Part]]:
     if kind == "message":
-        return _ROLES.get(str(item.get("role")), "user"), [*_parts(item.get("content"))]
+        return ROLES.get(str(item.get("role")), "user"), [*_parts(item.get("content"))]
     if kind == "function_call":
         return "assistant", [Call(item["call_id"], flat_name(item), item.get("arguments") or "{}")]
     if kind == "custom_tool_call":

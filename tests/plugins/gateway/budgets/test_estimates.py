@@ -13,6 +13,7 @@ import pytest
 from fpdf import FPDF
 from PIL import Image
 
+from plugins.gateway.api.parsed_request import parse_json
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.estimate import estimate_prompt
 from plugins.gateway.core.reading import Malformed, Seed, read_whole
@@ -34,7 +35,7 @@ def picture(side, kind="PNG"):
 
 
 def estimate(body):
-    return estimate_prompt(body, json.dumps(body).encode())
+    return estimate_prompt(*parse_json(json.dumps(body).encode()))
 
 
 def chat(*parts):

@@ -4,9 +4,10 @@ import json
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from plugins.gateway.core.accepted import BOTH, accepted_by, fit
+from plugins.gateway.core.accepted import BOTH, accepted_by
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.table import codec_of
+from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.reading import (
     Codec,
     Malformed,
