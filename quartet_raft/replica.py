@@ -41,7 +41,7 @@ from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.upgrade import Upgrade
 from quartet_raft.proposer import FIRST_ATTEMPT_S, RETRY_S, Proposer
 from quartet_raft.requests import NotTaken
-from quartet_raft.runner import NodeRunner
+from quartet_raft.runner import NodeRunner, first_error
 from quartet_raft.storage import Storage
 
 HAND_OVER_S: Final = 1.0
@@ -148,7 +148,7 @@ class Replica(Peering):
             # One failure ends the process, and is what it says.
             known, rest = group_of_errors.split(HostError)
             if known is not None and rest is None:
-                error = _leaf(known)
+                error = first_error(known)
                 raise error from error.__cause__
             raise
         finally:
@@ -290,11 +290,3 @@ async def open_replica(
         yield replica
         await replica.hand_over()
         nursery.cancel_scope.cancel(reason="the block is over")
-
-
-def _leaf(group: BaseExceptionGroup[HostError]) -> HostError:
-    error: BaseException = group
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    assert isinstance(error, HostError)
-    return error

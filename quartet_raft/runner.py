@@ -394,6 +394,13 @@ class NodeRunner:
                 listener(status)
 
 
+def first_error(error: BaseException) -> BaseException:
+    """The first exception in nested exception groups, such as those that a node's tasks raise."""
+    while isinstance(error, BaseExceptionGroup):
+        error = error.exceptions[0]
+    return error
+
+
 Shell = NodeRunner
 ShellStopped = NodeStopped
 """Their names in the first release."""

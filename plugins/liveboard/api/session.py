@@ -203,6 +203,8 @@ class Session:
             with self._scope:
                 self._welcome()
                 await self._read()
+        except ServiceError:
+            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
         finally:
             self.subscriber.end()
             room.sessions.discard(self)
@@ -332,10 +334,7 @@ class Session:
             may_change = None if self._may_change_others or receipt is not None else self._author.may_change
             offered.append(Offered(entry, self._known, self._refused, may_change))
         if not self._may_change_others:
-            try:
-                await self._author.look_up(each.entry.operation for each in offered if each.may_change)
-            except ServiceError:
-                raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
+            await self._author.look_up(each.entry.operation for each in offered if each.may_change)
         wait_s = self._operations.take(len(operations), trio.current_time())
         await self.room.committer.offer(await self._with_space(offered, is_restore=is_restore))
         if wait_s:
@@ -410,11 +409,7 @@ class Session:
         if len(self.sites) >= SITES_MAX:
             raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed")
         self.rooms.visitors.claims.take(self._socket.scope)
-        try:
-            is_ours = self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True)
-        except ServiceError:
-            raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from None
-        if is_ours:
+        if self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True):
             self.sites.add(site)
         else:
             frame = f.Refused(site, 0, int(Refusal.SITE), 0)

@@ -212,6 +212,7 @@ async def run_node(
 ) -> int:
     """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1."""
     from plugins.raft.process.node import NodeProcess  # as above
+    from quartet_raft.runner import first_error
 
     process = NodeProcess(options, ctx.log.warning, port, limits)
     gc.set_threshold(*GC_THRESHOLDS)
@@ -228,9 +229,7 @@ async def run_node(
                 await process.hand_over()
                 nursery.cancel_scope.cancel(reason="a signal asked for the end")
     except* HostError as group:
-        failure = group
-        while isinstance(failure, BaseExceptionGroup):
-            failure = failure.exceptions[0]
+        failure = first_error(group)
     if failure is not None:
         sys.stderr.write(f"{failure}\n")
         return 1

@@ -44,7 +44,7 @@ class _Node(Collector):
             "log_size_bytes": ("The size of the log in memory", self._runner.snapshots.log_bytes),
             "snapshot_size_bytes": ("The size of the newest snapshot", len(node.snapshot.data)),
             "store_size_bytes": ("The size of the store, as the quota counts it", self._store.size_bytes),
-            "store_quota_bytes": ("The size at which the store refuses writes", self._store.quota_bytes),
+            "store_quota_bytes": ("The size at which the store refuses writes", self._store.limits.quota_bytes),
             "revision": ("The revision of the store", self._store.revision),
             "leases": ("Leases in the store", self._store.lease_count),
         }

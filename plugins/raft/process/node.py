@@ -78,6 +78,6 @@ class NodeProcess(Replica):
         app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
         self._app = app if login is None else behind_login(app, login)
         member = Member(runner, self.directory, members, self._store)
-        self._gateway = gateway = Gateway(StoreClient(self, self._store, self._feed), member, self.health, login)
+        self._gateway = gateway = Gateway(StoreClient(self, self._store), self._feed, member, self.health, login)
         nursery.start_soon(gateway.run)
         nursery.start_soon(run_upkeep, runner, self._store, members, self._limits)

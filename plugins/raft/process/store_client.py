@@ -6,7 +6,6 @@ import trio
 
 from host.api import OutcomeUnknown
 from plugins.raft.process.upkeep import wait_for_upgrade
-from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, StoreError, check, encode_command, is_read
 from quartet_raft.core.store.ranges import defer_range, scan
 from quartet_raft.core.store.records import Range, Request, Result
@@ -31,11 +30,10 @@ class _Ticket:
 class StoreClient:
     """Results do not travel between nodes. Each node takes them from its own store, so it sees its own writes."""
 
-    def __init__(self, replica: Replica, store: Store, feed: Feed) -> None:
+    def __init__(self, replica: Replica, store: Store) -> None:
         self.store = store
         store.range_reader = defer_range
         self._replica = replica
-        self._feed = feed
         # Drawn by lot, so that no entry of another node or of an earlier run is taken for one of this run.
         self._ticket = secrets.randbits(62)
 
@@ -75,14 +73,6 @@ class StoreClient:
             await wait_for_upgrade(self.store)
         if not self.store.is_upgraded:
             raise StoreError("not-upgraded")
-
-    async def changed(self) -> None:
-        """Wait for the next change of any key."""
-        await self._feed.wait()
-
-    async def take_turn(self) -> None:
-        """See `Feed.take_turn`."""
-        await self._feed.take_turn()
 
     async def _write(self, request: Request) -> Result:
         self._ticket += 1

@@ -1,15 +1,18 @@
 """The interface through which clients, faults and the final checks use the world that owns them."""
 
+from collections.abc import Callable
 from typing import Any, Protocol
 
 from plugins.raft.sim.history import Seen
-from plugins.raft.sim.loop import Handler
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.network import Network
 from plugins.raft.sim.oracle import Oracle
 from plugins.raft.sim.plan import Plan
 from quartet_raft.core.inputs import Input
 from quartet_raft.core.settings import Settings
+
+Handler = Callable[[int, Any], None]
+"""Takes an event's target and payload."""
 
 
 class Environment(Protocol):

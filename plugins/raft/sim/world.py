@@ -1,15 +1,21 @@
-"""The simulated world: delivers events to nodes and carries out their effects."""
+"""The simulated world: delivers events to nodes and carries out their effects.
 
+Order is by (time, sequence): two events at one time happen in the order in which they were put into the heap.
+"""
+
+import hashlib
+import struct
 from collections.abc import Sequence
-from typing import Final
+from heapq import heappop, heappush
+from typing import Any, Final
 
 from plugins.raft.sim import rules
 from plugins.raft.sim.clients import Caller, Client
 from plugins.raft.sim.disk import Disk
+from plugins.raft.sim.environment import Handler
 from plugins.raft.sim.faults import ON_A_NODE, do_fault
 from plugins.raft.sim.history import Seen
 from plugins.raft.sim.invariants import Invariants
-from plugins.raft.sim.loop import Loop
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.network import Network
 from plugins.raft.sim.oracle import Oracle
@@ -18,6 +24,7 @@ from plugins.raft.sim.plan import MS, Fault, FaultKind, Plan
 from plugins.raft.sim.recovery import check_end
 from plugins.raft.sim.spec import Spec
 from plugins.raft.sim.violation import Violation
+from quartet_raft.core.codec import encode
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Answer, Changed, Effects, Persist, Role
 from quartet_raft.core.inputs import (
@@ -33,9 +40,10 @@ from quartet_raft.core.settings import NEVER_US
 
 LEADER: Final = Role.LEADER
 _TICK: Final = Tick()
+_STAMP: Final = struct.Struct("<qB")
 
 
-class World(Loop):
+class World:
     """One run of a plan. `run` goes to the end; `step` goes one event."""
 
     is_wide = False
@@ -48,7 +56,13 @@ class World(Loop):
             raise ValueError("; ".join(problems))
         if plan.is_wide != self.is_wide:
             raise ValueError("a wide plan runs only in the wide world: use `quartet raft sim --link`")
-        super().__init__((plan.duration_ms + plan.settle_ms) * MS)
+        self.now = 0
+        self.events = 0
+        self.end_us = (plan.duration_ms + plan.settle_ms) * MS
+        self._heap: list[tuple[int, int, Handler, int, Any]] = []
+        self._sequence = 0
+        self._hash = hashlib.sha256()
+        """The hash of what the nodes were fed."""
         self.plan = plan
         self.settings = plan.settings()
         self.node_class = rules.node_class(plan.rule, plan.node_version)
@@ -88,6 +102,21 @@ class World(Loop):
         for machine in self.machines[1:]:
             self.start(machine)
 
+    def put(self, at: int, handler: Handler, target: int, payload: Any = None) -> None:
+        """Call `handler(target, payload)` at the true time `at`."""
+        self._sequence += 1
+        heappush(self._heap, (at, self._sequence, handler, target, payload))
+
+    def step(self) -> bool:
+        """Take the next event; False when the run is at its end. Raises Violation."""
+        heap = self._heap
+        if not heap or heap[0][0] > self.end_us:
+            return False
+        self.now, _, handler, target, payload = heappop(heap)
+        self.events += 1
+        handler(target, payload)
+        return True
+
     def run(self) -> Outcome:
         """Go to the end, or to the first violation."""
         step = self.step
@@ -122,7 +151,7 @@ class World(Loop):
         node = machine.node
         if node is None:
             return
-        self._add_to_trace(machine.id, event)
+        self._hash.update(_STAMP.pack(self.now, machine.id) + encode(event))
         clock_us = machine.clock(self.now)
         effects = node.handle(clock_us, event)
         if self.is_noted:

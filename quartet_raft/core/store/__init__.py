@@ -8,9 +8,6 @@ older format of snapshots, so that it can share a group with older nodes.
 `Timekeeper` therefore advances the leases' clock through commands in the log.
 """
 
-from typing import Final
-
-from quartet_raft.core.kv import KINDS
 from quartet_raft.core.store.changes import (
     CHANGES,
     TIMED_CHANGES,
@@ -22,14 +19,12 @@ from quartet_raft.core.store.changes import (
 from quartet_raft.core.store.checks import check, is_read
 from quartet_raft.core.store.commands import Configure, Limits, encode_command
 from quartet_raft.core.store.keyspace import Listener
-from quartet_raft.core.store.machine import FULL, Store
+from quartet_raft.core.store.machine import FULL, PUT, Store
 from quartet_raft.core.store.records import StoreError
 from quartet_raft.core.store.snapshots import CHUNK_BYTES, CHUNK_KEYS, LIFETIMES
 from quartet_raft.core.store.timekeeper import TICK_US, Timekeeper
 from quartet_raft.core.store.timers import EXPIRED_MAX
 from quartet_raft.core.store.watcher import Watcher
-
-PUT: Final = KINDS.index("put")
 
 __all__ = [
     "CHANGES",

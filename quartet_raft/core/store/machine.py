@@ -17,7 +17,7 @@ from quartet_raft.core.store.timers import timer_bytes
 FULL: Final = b"#"
 REFUSED: Final = b"~"
 """Results beside those of `kv`: the store is at its quota, or it refused a request for another reason."""
-_PUT: Final = KINDS.index("put")
+PUT: Final = KINDS.index("put")
 _HEAD_BYTES: Final = HEAD.size
 
 
@@ -47,16 +47,6 @@ class Store(Keyspace):
         return self.history.compacted
 
     @property
-    def quota_bytes(self) -> int:
-        """See `Limits`."""
-        return self.limits.quota_bytes
-
-    @property
-    def history_bytes(self) -> int:
-        """See `Limits`."""
-        return self.limits.history_bytes
-
-    @property
     def lease_count(self) -> int:
         """The number of leases and of keys with a lifetime."""
         return len(self.timers)
@@ -71,7 +61,7 @@ class Store(Keyspace):
     def apply(self, command: bytes) -> bytes:
         """Execute the command and return its result, as in `kv`."""
         kind = command[0] if command else -1
-        if kind == _PUT and len(command) >= _HEAD_BYTES:
+        if kind == PUT and len(command) >= _HEAD_BYTES:
             # Most commands are puts that fit. They skip the records of the general way below.
             _, key_size, value_size = HEAD.unpack_from(command)
             middle = _HEAD_BYTES + key_size

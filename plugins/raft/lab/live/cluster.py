@@ -86,8 +86,7 @@ class Cluster:
             nursery.start_soon(self.network.run)
             nursery.start_soon(self.feed.run)
             await self.start_fresh()
-            with trio.move_on_after(5):
-                await self.led.wait()
+            await self.wait_for_leader(5)
             task_status.started()
 
     def _wipe(self) -> None:
@@ -237,6 +236,12 @@ class Cluster:
     def leader(self) -> int:
         """The node that currently leads a majority; 0 if none."""
         return self._leader
+
+    async def wait_for_leader(self, timeout_s: float) -> None:
+        """Wait until a node leads a majority, or the time is over."""
+        with trio.move_on_after(timeout_s):
+            while not self._leader:
+                await self.led.wait()
 
     def leader_runner(self) -> NodeRunner:
         """The leader's runner. Raises HttpProblem 503 if there is no leader."""

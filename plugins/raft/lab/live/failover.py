@@ -33,14 +33,14 @@ async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) 
     started = time.perf_counter()
     token = secrets.token_hex(8).encode()
     operator.touch()
-    await _led(cluster)
+    await cluster.wait_for_leader(LED_TIMEOUT_S)
     old = cluster.leader_runner().id
     written = await store.write(Operation("put", PROOF_KEY, token), None, None)
     at_us = cluster.now_us()
     with trio.CancelScope(shield=True):
         await operator.do(actions.OnNode(action="kill", node=old))
     try:
-        await _led(cluster)
+        await cluster.wait_for_leader(LED_TIMEOUT_S)
         document: dict[str, Any] = {
             "verdict": "unknown",
             "cluster": "shared",
@@ -92,12 +92,6 @@ async def _prove_until_decided(cluster: Cluster) -> dict[str, Any]:
             if document["verdict"] != "unknown":
                 return document
         await trio.sleep(cluster.settings.heartbeat)
-
-
-async def _led(cluster: Cluster) -> None:
-    with trio.move_on_after(LED_TIMEOUT_S):
-        while not cluster.leader:
-            await cluster.led.wait()
 
 
 async def _verdict(cluster: Cluster, store: LabStore, token: bytes, index: int) -> dict[str, Any]:

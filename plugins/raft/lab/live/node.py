@@ -16,7 +16,7 @@ from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
-from quartet_raft.runner import NodeRunner, Observer, Transport
+from quartet_raft.runner import NodeRunner, Observer, Transport, first_error
 from quartet_raft.storage import Files, Storage, StorageDamaged, StorageError, StorageFailed
 from quartet_raft.storage.frames import FRAME_HEAD, SEGMENT_HEAD
 from quartet_raft.storage.recovery import recover
@@ -116,10 +116,7 @@ class LabNode:
             with self._scope:
                 await runner.run(task_status=task_status)
         except* StorageFailed as group:
-            failure: BaseException = group
-            while isinstance(failure, BaseExceptionGroup):
-                failure = failure.exceptions[0]
-            self.reason = str(failure)
+            self.reason = str(first_error(group))
         finally:
             runner.storage.close()
             self.state = "down"

@@ -127,8 +127,7 @@ class Player:
         await self._operator.heal()
         if set(self._cluster.nodes) != {1, 2, 3, 4, 5}:
             raise HttpProblem(409, "topologies are for nodes 1 to 5: reset the lab first")
-        with trio.move_on_after(STEP_TIMEOUT_S):
-            await self._cluster.led.wait()
+        await self._cluster.wait_for_leader(STEP_TIMEOUT_S)
         if not self._cluster.leader:
             raise HttpProblem(409, "nobody leads yet: try again in a moment")
         await nursery.start(self._run, topology)

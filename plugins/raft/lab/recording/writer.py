@@ -51,7 +51,6 @@ class StepWriter:
         self._segment = Segment(0, bytes(32), nodes, scene, [])
         self._hash = bytes(32)
         self._settings = settings
-        self._takes: list[int] = []
 
     @property
     def is_full(self) -> bool:
@@ -68,8 +67,7 @@ class StepWriter:
 
     def fed(self, at_us: int, node: int, clock_us: int, event: Input, effects: Effects) -> None:
         """Record a node's input. `sent` reports the delays of its messages afterwards."""
-        self._takes = [0] * len(effects.send)
-        self._add(Step(INPUT, at_us, node, clock_us, encode(event), tuple(self._takes)), effects)
+        self._add(Step(INPUT, at_us, node, clock_us, encode(event), (0,) * len(effects.send)), effects)
 
     def sent(self, takes_us: Sequence[int]) -> None:
         """How long the messages of the last input are under way; -1 for those that are lost."""

@@ -115,9 +115,7 @@ class Visitors:
         if not self._has_majority() or (named is not None and named.runner is None):
             await self.faults.give_way(visitor)
         if named is None and not isinstance(action, actions.Partition) and self._has_majority():
-            with trio.move_on_after(WAIT_S):
-                while not cluster.leader:
-                    await cluster.led.wait()
+            await cluster.wait_for_leader(WAIT_S)
 
     def _has_majority(self) -> bool:
         """Whether some running node can talk with more than half of the nodes."""

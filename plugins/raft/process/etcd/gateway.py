@@ -25,6 +25,7 @@ from plugins.raft.process.etcd.member import VERSIONS, Member
 from plugins.raft.process.etcd.watching import WatchStream
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
+from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import check, is_read
 from quartet_raft.core.store.records import (
     KeepAlive,
@@ -72,12 +73,13 @@ def is_for_gateway(scope: Scope) -> bool:
 class Gateway:
     """An ASGI app for the gateway's requests. `run` first."""
 
-    def __init__(self, client: StoreClient, member: Member, health: Health, login: Login | None) -> None:
+    def __init__(self, client: StoreClient, feed: Feed, member: Member, health: Health, login: Login | None) -> None:
         self._client = client
+        self._feed = feed
         self._member = member
         self._health = health
         self._login = login
-        self._idle = IdleWatches(client)
+        self._idle = IdleWatches(client.store, feed)
         calls = {
             "kv/range": _Call(self._range),
             "kv/put": _Call(self._put),
@@ -184,7 +186,9 @@ class Gateway:
         if not store.is_upgraded:
             await self._client.wait_for_upgrade()
         needs_leader = _NEEDS_LEADER in scope["headers"]
-        await WatchStream(stream, store, self._member, self._idle, needs_leader=needs_leader).serve(requests)
+        await WatchStream(stream, store, self._feed, self._member, self._idle, needs_leader=needs_leader).serve(
+            requests
+        )
 
     async def _grant(self, body: bytes, scope: Scope) -> Pieces:
         lease = cast("LeaseResult", await self._client.execute(messages.read_grant(parse(body))))

@@ -5,8 +5,8 @@ from collections.abc import Collection
 
 import trio
 
-from plugins.raft.process.store_client import StoreClient
-from quartet_raft.core.store import Watcher
+from plugins.raft.process.watch import Feed
+from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.records import FROM_KEY, StoreError
 
 KeyRange = tuple[bytes, bytes]
@@ -21,8 +21,9 @@ class _Sleeper:
 class IdleWatches:
     """Looks through each change once, for all sleeping watches. `run` first."""
 
-    def __init__(self, client: StoreClient) -> None:
-        self._client = client
+    def __init__(self, store: Store, feed: Feed) -> None:
+        self._store = store
+        self._feed = feed
         self._checked = 0
         """Up to this revision, every change has woken its sleepers."""
         self._by_key: dict[KeyRange, set[_Sleeper]] = {}
@@ -35,7 +36,7 @@ class IdleWatches:
         It may return early. The result is a revision up to which `ranges` have not changed since the call.
         """
         if not self._by_key and not self._by_range:
-            self._checked = self._client.store.revision
+            self._checked = self._store.revision
             self._needed.set()
         sleeper = _Sleeper()
         places = [(self._by_range if end else self._by_key, (key, end)) for key, end in set(ranges)]
@@ -51,25 +52,20 @@ class IdleWatches:
                     del table[keys]
         return sleeper.unchanged_until if sleeper.woken.is_set() else self._checked
 
-    async def take_turn(self) -> None:
-        """Wait until few other watches work."""
-        await self._client.take_turn()
-
     async def run(self) -> None:
         """Wake sleepers until cancelled."""
-        store = self._client.store
         while True:
             if not self._by_key and not self._by_range:
                 self._needed = trio.Event()
                 await self._needed.wait()
-            elif self._checked >= store.revision:
-                await self._client.changed()
+            elif self._checked >= self._store.revision:
+                await self._feed.wait()
             else:
                 self._check()
                 await trio.lowlevel.checkpoint()
 
     def _check(self) -> None:
-        store = self._client.store
+        store = self._store
         try:
             watcher = Watcher(store, FROM_KEY, FROM_KEY, self._checked + 1)
             changed = sorted({key for _, _, key, _, _ in watcher.take_changes()})

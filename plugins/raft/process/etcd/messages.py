@@ -42,7 +42,6 @@ OBJECTS_MAX: Final = 30_000
 """JSON objects in one transaction. Two full levels of nesting stay below it, and reading it takes about 0.1 s."""
 TTL_S_MIN: Final = 2
 """A shorter lease gets this lifetime, as in etcd with its default election timeout."""
-TTL_S_MAX: Final = 9_000_000_000
 
 NOPUT, NODELETE = range(2)
 
@@ -168,8 +167,6 @@ def read_grant(document: Any) -> Grant:
     """A new lease, with a random id unless the client chose one."""
     fields = _GRANT.read(document)
     ttl_s = max(fields.get("TTL", 0), TTL_S_MIN)
-    if ttl_s > TTL_S_MAX:
-        raise StoreError("ttl-too-large")
     return Grant(fields.get("ID") or 1 + secrets.randbelow((1 << 63) - 1), ttl_s * 1000)
 
 

@@ -11,7 +11,7 @@ from plugins.raft.process.etcd.errors import NO_LEADER, EtcdError
 from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT, WatchCancel, WatchCreate, WatchRequest
-from plugins.raft.process.watch import STEPS_MAX
+from plugins.raft.process.watch import STEPS_MAX, Feed
 from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.history import Change, event_of
 from quartet_raft.core.store.keyspace import is_in_range
@@ -41,9 +41,12 @@ class _Watch:
 class WatchStream:
     """The watches of one HTTP request."""
 
-    def __init__(self, stream: Stream, store: Store, member: Member, idle: IdleWatches, *, needs_leader: bool) -> None:
+    def __init__(
+        self, stream: Stream, store: Store, feed: Feed, member: Member, idle: IdleWatches, *, needs_leader: bool
+    ) -> None:
         self._stream = stream
         self._store = store
+        self._feed = feed
         self._member = member
         self._idle = idle
         self._needs_leader = needs_leader
@@ -65,11 +68,11 @@ class WatchStream:
         # A progress answer promises that all events up to its revision have been sent.
         promised = self._store.revision
         while self._watches or progress_requests:
-            await self._idle.take_turn()
+            await self._feed.take_turn()
             for step, watch in enumerate(list(self._watches.values()), start=1):
                 await self._advance(watch)
                 if step % STEPS_MAX == 0:
-                    await self._idle.take_turn()
+                    await self._feed.take_turn()
             served = min((watch.next_revision - 1 for watch in self._watches.values()), default=promised)
             while progress_requests and served >= promised:
                 progress_requests -= 1
@@ -128,7 +131,7 @@ class WatchStream:
         earlier: dict[tuple[int, bytes], bytes] = {}
         for step, (revision, index, key, after, before) in enumerate(changes, start=1):
             if step % STEPS_MAX == 0:
-                await self._idle.take_turn()
+                await self._feed.take_turn()
             if not is_in_range(key, request.key, request.range_end):
                 continue
             # As in etcd, the previous key is that of the revision before, even if a transaction writes it twice.
@@ -148,7 +151,7 @@ class WatchStream:
     async def _send_written(self, watch: _Watch, revision: int, events: list[bytes], *, is_fragment: bool) -> None:
         opening = b',"fragment":true,"events":[' if is_fragment else b',"events":['
         await self._send(revision, watch.id, opening, b",".join(events), b"]")
-        await self._idle.take_turn()
+        await self._feed.take_turn()
 
     async def _sleep(self) -> None:
         watches = self._watches.values()
