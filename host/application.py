@@ -22,8 +22,7 @@ from typing import Any
 import structlog
 import trio
 
-from host.base.crashes import leaves
-from host.base.errors import ConfigError, HostError
+from host.base.crashes import join_host_errors
 from host.base.other_workers import Siblings
 from host.config.settings import Settings
 from host.descriptors import ASGIApp
@@ -34,7 +33,7 @@ from host.http.pages.rendering import Pages
 from host.http.server.engine import Engine, SocketFile, engine_named, is_loopback, socket_files, urls
 from host.loader.config_reload import changed_by, read_again
 from host.loader.discovery import HOST_DISTRIBUTION
-from host.loader.inventory import Inventory, take_inventory
+from host.loader.inventory import Inventory, take_valid_inventory
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.runtime.host_metrics import HostCollector
@@ -115,21 +114,16 @@ class Application:
             HostError: the host cannot start: the port is taken, an embedded server does not come up, and the like.
         """
         try:
-            # Outside of what the second signal cancels, so that there is somebody to hear the third.
-            async with trio.open_nursery() as signals:
-                if self.options.owns_process:
-                    await signals.start(
-                        partial(handle_signals, stop=self.stop, abort=self._abort.cancel, reload=self.reload)
-                    )
-                with self._abort:
-                    await self._run(task_status)
-                signals.cancel_scope.cancel("the host has stopped")
-        except BaseExceptionGroup as group:
-            own = [leaf for leaf in leaves(group) if isinstance(leaf, HostError)]
-            if len(own) < len(leaves(group)):
-                raise
-            # Two servers that do not start are two things to mend.
-            raise (own[0] if len(own) == 1 else HostError("; ".join(map(str, own)))) from group
+            with join_host_errors():
+                # Outside of what the second signal cancels, so that there is somebody to hear the third.
+                async with trio.open_nursery() as signals:
+                    if self.options.owns_process:
+                        await signals.start(
+                            partial(handle_signals, stop=self.stop, abort=self._abort.cancel, reload=self.reload)
+                        )
+                    with self._abort:
+                        await self._run(task_status)
+                    signals.cancel_scope.cancel("the host has stopped")
         finally:
             self._remove_socket_files()
         if self._abort.cancelled_caught:
@@ -141,9 +135,7 @@ class Application:
 
     async def _run(self, task_status: trio.TaskStatus["Application"]) -> None:
         began_s = trio.current_time()
-        inventory = take_inventory(self.settings, safe_mode=self.options.safe_mode)
-        if inventory.problems:
-            raise ConfigError(inventory.problems)
+        inventory = take_valid_inventory(self.settings, safe_mode=self.options.safe_mode)
         limits = self.settings.server.limits.to_limits()
         link = self.options.link
         sockets = self._systemd.sockets() if link is None else link.sockets()
@@ -197,13 +189,7 @@ class Application:
         metrics = MetricsPage()
         self.urls = urls(sockets, tls=server.certfile is not None)
         self._trusts_machine = trusts_machine(settings, sockets, warns=link is None or not link.serves_late)
-        lender = Lender(
-            url_of=lambda service: self._servers.url_of(self.settings, service),
-            acquire_timeout_s=settings.postgres.acquire_timeout,
-            response_timeout_s=settings.postgres.response_timeout,
-            redis_timeout_s=settings.redis.timeout,
-            postgres_session_url=settings.postgres.reveal_session_url(),
-        )
+        lender = Lender.configured(settings, lambda service: self._servers.url_of(self.settings, service))
         self.dispatcher = Dispatcher(
             limits=server.limits.to_limits(),
             policy=policy_of(server, loopback=is_loopback(sockets)),

@@ -9,6 +9,8 @@ import math
 import signal
 import threading
 import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final
 
 import trio
@@ -58,6 +60,30 @@ def leaves(error: BaseException) -> list[BaseException]:
     if isinstance(error, BaseExceptionGroup):
         return [leaf for inner in error.exceptions for leaf in leaves(inner)]
     return [error]
+
+
+@contextmanager
+def unwrap_single_error() -> Iterator[None]:
+    """Raise the only exception of a group by itself. A nursery wraps even a single error."""
+    try:
+        yield
+    except BaseExceptionGroup as group:
+        errors = leaves(group)
+        if len(errors) == 1:
+            raise errors[0] from None
+        raise
+
+
+@contextmanager
+def join_host_errors() -> Iterator[None]:
+    """Raise a group that holds only `HostError`s as one error, which has all their messages."""
+    try:
+        yield
+    except BaseExceptionGroup as group:
+        errors = leaves(group)
+        if not all(isinstance(error, HostError) for error in errors):
+            raise
+        raise (errors[0] if len(errors) == 1 else HostError("; ".join(map(str, errors)))) from group
 
 
 def message_of(error: BaseException) -> str:

@@ -10,7 +10,7 @@ from typing import Final
 import trio
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 
-from host.base.crashes import leaves
+from host.base.crashes import unwrap_single_error
 from host.base.errors import ConfigError, HostError, ServiceUnavailable
 from host.commands.options import settings_from
 from host.config.settings import Settings
@@ -77,13 +77,8 @@ def use_database(
         return use(Database(url, programs, pooler.is_shared))
     if not make and not has_run(settings.data.dir, "postgres"):
         raise HostError(f"there is no embedded database in {settings.data.dir.absolute()}: see [data] dir, or --config")
-    try:
+    with unwrap_single_error():
         return trio.run(_use_embedded, settings, lambda url: use(Database(url, programs)), beside_host)
-    except BaseExceptionGroup as group:
-        errors = leaves(group)
-        if len(errors) == 1:
-            raise errors[0] from None
-        raise
 
 
 async def _find_pooler(url: str) -> Pooler:

@@ -10,9 +10,8 @@ from typing import Any
 import structlog
 import trio
 
-from host.base.crashes import leaves
+from host.base.crashes import unwrap_single_error
 from host.base.data_dir import ensure_directory
-from host.base.errors import ConfigError
 from host.commands import Exit
 from host.commands.options import add_config_options, settings_from
 from host.commands.running_host import open_host_client
@@ -21,7 +20,7 @@ from host.config.settings import Settings
 from host.context import PluginContext
 from host.descriptors import Command
 from host.loader.discovery import Candidate, LoadedPlugin, commands_of, load
-from host.loader.inventory import take_inventory
+from host.loader.inventory import take_valid_inventory
 from host.runtime.plugin_run import RunSettings
 from host.runtime.plugin_services import Lender
 from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_postgres, run_embedded_redis
@@ -47,20 +46,11 @@ def run(candidate: Candidate, words: Sequence[str], terminal: Terminal) -> int:
         return Exit.USAGE
     arguments = _parser(plugin, commands).parse_args(words)
     settings, problems = settings_from(arguments)
-    inventory = take_inventory(settings, only=[plugin.name])
-    problems += inventory.problems
-    if problems:
-        raise ConfigError(problems)
+    inventory = take_valid_inventory(settings, problems, only=[plugin.name])
     configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
     command = commands[arguments.command]
-    try:
+    with unwrap_single_error():
         return trio.run(_run_command, settings, plugin, inventory.configured[plugin.name][1], command, arguments)
-    except BaseExceptionGroup as group:
-        # One error in nested nurseries is that error; `quartet` knows how to say it.
-        errors = leaves(group)
-        if len(errors) == 1:
-            raise errors[0] from None
-        raise
 
 
 def _parser(plugin: LoadedPlugin, commands: dict[str, Command]) -> ArgumentParser:
@@ -98,13 +88,7 @@ async def _run_command(
             urls["postgres"] = await _embedded(nursery, partial(run_embedded_postgres, upgrades=False), data_dir)
         if "redis" in services and settings.redis.url.is_embedded:
             urls["redis"] = await _embedded(nursery, run_embedded_redis, data_dir)
-        lender = Lender(
-            urls.__getitem__,
-            acquire_timeout_s=settings.postgres.acquire_timeout,
-            response_timeout_s=settings.postgres.response_timeout,
-            redis_timeout_s=settings.redis.timeout,
-            postgres_session_url=settings.postgres.reveal_session_url(),
-        )
+        lender = Lender.configured(settings, urls.__getitem__)
         lent = await stack.enter_async_context(lender.lend(plugin, RunSettings(services=services)))
         if lent.postgres is not None and plugin.info.migrations is not None:
             await migrate(lent.postgres, plugin.name, plugin.info.migrations)

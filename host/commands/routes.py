@@ -3,13 +3,13 @@
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterable, Iterator
 
-from host.base.errors import ConfigError, PluginError
+from host.base.errors import PluginError
 from host.commands import Exit
 from host.commands.dry_run import host_offer, offer_of
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Terminal
 from host.descriptors import Mount, Page
-from host.loader.inventory import take_inventory
+from host.loader.inventory import take_valid_inventory
 
 EXAMPLE = "quartet routes\nquartet routes --json"
 
@@ -23,10 +23,7 @@ def add_arguments(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace, terminal: Terminal) -> int:
     settings, problems = settings_from(arguments)
-    inventory = take_inventory(settings, safe_mode=arguments.safe_mode)
-    problems += inventory.problems
-    if problems:
-        raise ConfigError(problems)
+    inventory = take_valid_inventory(settings, problems, safe_mode=arguments.safe_mode)
     errors = list(inventory.errors.values())
     rows = list(_rows("host", host_offer()))
     for plugin in inventory.ordered:

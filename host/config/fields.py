@@ -4,7 +4,7 @@ import os
 import re
 from ipaddress import ip_address, ip_network
 from pathlib import Path
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Final, Literal, TypeVar
 
 from pydantic import (
     AfterValidator,
@@ -129,17 +129,11 @@ Origins = Annotated[tuple[Annotated[str, AfterValidator(_origin)], ...], Field(s
 Proxies = Annotated[tuple[Annotated[str, AfterValidator(_proxy)], ...], Field(strict=False)]
 EngineName = Annotated[str, BeforeValidator(_engine), WithJsonSchema({"enum": sorted(ENGINES)})]
 # TOML has no null, so a limit that is not to be is "off".
-OptionalItems = Annotated[
-    Items | None, BeforeValidator(_off_to_none), WrapSerializer(_none_to_off, return_type=Any, when_used="json")
+_Limit = TypeVar("_Limit")
+_OrOff = Annotated[
+    _Limit | None, BeforeValidator(_off_to_none), WrapSerializer(_none_to_off, return_type=Any, when_used="json")
 ]
-OptionalRate = Annotated[
-    Annotated[float, Field(gt=0, le=1_000_000)] | None,
-    BeforeValidator(_off_to_none),
-    WrapSerializer(_none_to_off, return_type=Any, when_used="json"),
-]
-OptionalAge = Annotated[
-    Duration | None, BeforeValidator(_off_to_none), WrapSerializer(_none_to_off, return_type=Any, when_used="json")
-]
-OptionalSeconds = Annotated[
-    Seconds | None, BeforeValidator(_off_to_none), WrapSerializer(_none_to_off, return_type=Any, when_used="json")
-]
+OptionalItems = _OrOff[Items]
+OptionalRate = _OrOff[Annotated[float, Field(gt=0, le=1_000_000)]]
+OptionalAge = _OrOff[Duration]
+OptionalSeconds = _OrOff[Seconds]

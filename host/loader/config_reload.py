@@ -8,7 +8,7 @@ from host.base.crashes import leaves
 from host.base.errors import ConfigError, HostError
 from host.config.loading import changed_plugins
 from host.config.settings import Settings
-from host.loader.inventory import Inventory, take_inventory
+from host.loader.inventory import Inventory, take_valid_inventory
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
@@ -23,9 +23,7 @@ async def read_again(
     problems: list[str] = []
     try:
         new = reload()
-        inventory = take_inventory(new, safe_mode=safe_mode)
-        if inventory.problems:
-            raise ConfigError(inventory.problems)
+        inventory = take_valid_inventory(new, safe_mode=safe_mode)
         await prepare(new, inventory)
     except* HostError as group:
         for error in leaves(group):

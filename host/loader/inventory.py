@@ -1,6 +1,6 @@
 """Finds, loads, configures and orders all plugins before any of them runs."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 from pydantic import BaseModel
@@ -78,4 +78,14 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
         inventory.loaded.append(plugin)
     inventory.ordered, unordered = start_order(inventory.loaded)
     inventory.errors |= {error.plugin: error for error in unordered}
+    return inventory
+
+
+def take_valid_inventory(
+    settings: Settings, problems: Sequence[str] = (), *, safe_mode: bool = False, only: Iterable[str] | None = None
+) -> Inventory:
+    """Take the inventory. Raises `ConfigError` with the earlier `problems` and its own, if there are any."""
+    inventory = take_inventory(settings, safe_mode=safe_mode, only=only)
+    if problems or inventory.problems:
+        raise ConfigError([*problems, *inventory.problems])
     return inventory

@@ -7,10 +7,11 @@ from another.
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Final, Literal, Self
 
 import trio
 
+from host.config.settings import Settings
 from host.context import Lent
 from host.loader.discovery import LoadedPlugin
 from host.runtime.plugin_run import RunSettings
@@ -30,6 +31,13 @@ class Lender:
     response_timeout_s: float
     redis_timeout_s: float
     postgres_session_url: str | None = field(default=None, repr=False)
+
+    @classmethod
+    def configured(cls, settings: Settings, url_of: Callable[[Literal["postgres", "redis"]], str]) -> Self:
+        """A lender with the time limits and the session URL of these settings."""
+        postgres = settings.postgres
+        session_url = postgres.reveal_session_url()
+        return cls(url_of, postgres.acquire_timeout, postgres.response_timeout, settings.redis.timeout, session_url)
 
     @asynccontextmanager
     async def lend(self, plugin: LoadedPlugin, settings: RunSettings) -> AsyncIterator[Lent]:

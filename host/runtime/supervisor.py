@@ -162,12 +162,14 @@ class Supervisor:
             raise ServiceUnavailable(f"plugin {name!r} is down ({unit.state}{unit.reason and f': {unit.reason}'})")
         return unit.run.shared.use()
 
+    def with_dependents(self, names: set[str]) -> set[str]:
+        """These plugins, and all that require one of them, directly or through others."""
+        found = names | {name for name, unit in self.units.items() if names.intersection(unit.plugin.info.requires)}
+        return found if found == names else self.with_dependents(found)
+
     async def stop(self, names: Iterable[str] | None = None) -> None:
         """Stop these plugins (all by default) for good: dependents first, each in order."""
-        chosen = set(self.units if names is None else names)
-        for name in tuple(chosen):
-            chosen.update(unit.name for unit in self._dependents(name))
-        for unit in self._stop_order(chosen):
+        for unit in self._stop_order(self.with_dependents(set(self.units if names is None else names))):
             unit.wanted = False
             await self._stop_run(unit)
             if unit.state not in (PluginState.FAILED, PluginState.STOPPED):
@@ -195,7 +197,7 @@ class Supervisor:
         self._enter(unit, PluginState.STOPPING, "its configuration changed")
         await self._stop_run(unit)
         self.add(plugin, configured)
-        for dependent in self._dependents(name):
+        for dependent in reversed(self._dependents(name)):
             if dependent.state is PluginState.BACKOFF and dependent.waits_for:
                 self._enter(dependent, PluginState.CONFIGURED, "")
 
@@ -361,14 +363,12 @@ class Supervisor:
         await self.wait_for(lambda: unit.run is not run)
 
     async def _stop_dependents(self, unit: Supervised) -> None:
-        dependents = {dependent.name for dependent in self._dependents(unit.name)}
-        for dependent in self._stop_order(dependents):
+        for dependent in self._dependents(unit.name):
             await self._stop_run(dependent)
 
     def _dependents(self, name: str) -> list[Supervised]:
-        """All that require `name`, directly or through others."""
-        direct = [unit for unit in self.units.values() if name in unit.plugin.info.requires]
-        return direct + [further for unit in direct for further in self._dependents(unit.name)]
+        """All that require `name`, directly or through others, in the order in which they stop."""
+        return self._stop_order(self.with_dependents({name}) - {name})
 
     def _stop_order(self, names: set[str]) -> list[Supervised]:
         """`units` is in start order."""

@@ -16,12 +16,12 @@ from typing import Any
 
 import trio
 
-from host.base.crashes import leaves
-from host.base.errors import ConfigError, HostError
+from host.base.crashes import join_host_errors
+from host.base.errors import HostError
 from host.config.settings import Settings
 from host.http.server.engine import SocketFile, socket_files, urls
 from host.loader.config_reload import changed_by, read_again
-from host.loader.inventory import Inventory, take_inventory
+from host.loader.inventory import Inventory, take_valid_inventory
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.system.listeners import bind_configured, trusts_machine
@@ -60,33 +60,27 @@ class Manager:
             HostError: the host cannot start: the port is taken, an embedded server does not come up, and the like.
         """
         try:
-            async with trio.open_nursery() as signals:
-                heard = partial(
-                    handle_signals,
-                    stop=self._stop.set,
-                    abort=self._hurry,
-                    reload=partial(self._ask, "reload"),
-                    replace=partial(self._ask, "replace"),
-                    reopen=partial(self._pool.signal_all, signal.SIGUSR1),
-                )
-                await signals.start(heard)
-                with self._abort, _runtime_folder() as self._folder:
-                    await self._run()
-                signals.cancel_scope.cancel("the host has stopped")
-        except BaseExceptionGroup as group:
-            own = [leaf for leaf in leaves(group) if isinstance(leaf, HostError)]
-            if len(own) < len(leaves(group)):
-                raise
-            raise (own[0] if len(own) == 1 else HostError("; ".join(map(str, own)))) from group
+            with join_host_errors():
+                async with trio.open_nursery() as signals:
+                    heard = partial(
+                        handle_signals,
+                        stop=self._stop.set,
+                        abort=self._hurry,
+                        reload=partial(self._ask, "reload"),
+                        replace=partial(self._ask, "replace"),
+                        reopen=partial(self._pool.signal_all, signal.SIGUSR1),
+                    )
+                    await signals.start(heard)
+                    with self._abort, _runtime_folder() as self._folder:
+                        await self._run()
+                    signals.cancel_scope.cancel("the host has stopped")
         finally:
             self._close_sockets()
         return EXIT_FORCED if self._abort.cancelled_caught else self._pool.exit_code
 
     async def _run(self) -> None:
         began_s = trio.current_time()
-        inventory = take_inventory(self.settings, safe_mode=self._options.safe_mode)
-        if inventory.problems:
-            raise ConfigError(inventory.problems)
+        inventory = take_valid_inventory(self.settings, safe_mode=self._options.safe_mode)
         self._keep_config(self.settings)
         self._sockets += self._systemd.sockets()
         if not self._sockets:

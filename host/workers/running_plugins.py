@@ -56,7 +56,7 @@ class RunningPlugins:
         """
         assert self._inventory is not None
         old_inventory, old_settings = self._inventory, self._settings
-        with self._restarts.changing(self._with_dependents(changed)):
+        with self._restarts.changing(self._supervisor.with_dependents(changed)):
             if self._membership is None or is_final:
                 await self.apply(inventory, settings, changed)
                 return []
@@ -72,7 +72,7 @@ class RunningPlugins:
         before = {name: (unit, unit.failures) for name, unit in units.items()}
         healthy = {name for name, unit in units.items() if _is_healthy(unit)}
         await self.apply(inventory, settings, changed)
-        touched = [units[name] for name in sorted(self._with_dependents(changed)) if name in units]
+        touched = [units[name] for name in sorted(self._supervisor.with_dependents(changed)) if name in units]
         # A plugin that was added or replaced counts its crashes from zero.
         crashes = {unit.name: 0 for unit in touched}
         crashes |= {name: count for name, (unit, count) in before.items() if name in crashes and unit is units[name]}
@@ -105,7 +105,7 @@ class RunningPlugins:
             if name not in self._supervisor.units:
                 self._supervisor.add(plugin, self._configured(plugin))
             elif name in changed:
-                wait = partial(self._dispatcher.await_answers, self._with_dependents({name}))
+                wait = partial(self._dispatcher.await_answers, self._supervisor.with_dependents({name}))
                 await self._supervisor.replace(name, plugin, self._configured(plugin), wait)
         if self._membership is not None:
             self._membership.refresh()
@@ -116,12 +116,6 @@ class RunningPlugins:
             return
         if {plugin.name for plugin in self._placed(self._inventory)} != self._supervisor.units.keys():
             await self.apply(self._inventory, self._settings, set())
-
-    def _with_dependents(self, names: set[str]) -> set[str]:
-        """These plugins, and all that require one of them, directly or through others."""
-        units = self._supervisor.units
-        found = names | {name for name, unit in units.items() if names.intersection(unit.plugin.info.requires)}
-        return found if found == names else self._with_dependents(found)
 
     def _take(self, inventory: Inventory, settings: Settings) -> None:
         self._inventory, self._settings = inventory, settings

@@ -11,7 +11,7 @@ from typing import Final
 import trio
 
 from host.application import Application, Options
-from host.base.crashes import leaves
+from host.base.crashes import unwrap_single_error
 from host.base.data_dir import reason
 from host.base.errors import HostError
 from host.base.secret import ServiceUrl
@@ -36,14 +36,8 @@ def failed_plugins(settings: Settings, *, safe_mode: bool) -> dict[str, str]:
         raise HostError(f"a temporary folder cannot be made: {reason(error)} — {mend}") from error
     with temporary as folder:
         application = Application(_apart(settings, Path(folder)), Options(safe_mode=safe_mode, owns_process=False))
-        try:
+        with unwrap_single_error():
             return trio.run(_start, application)
-        except BaseExceptionGroup as group:
-            # The nursery wraps even a single error.
-            errors = leaves(group)
-            if len(errors) == 1:
-                raise errors[0] from None
-            raise
 
 
 async def _start(application: Application) -> dict[str, str]:

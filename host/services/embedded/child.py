@@ -16,6 +16,7 @@ from pathlib import Path
 import trio
 
 from host.base.errors import HostError
+from host.services.embedded.directories import ServerDirectories
 from host.services.embedded.owner import Owner
 
 _LAUNCHER = Path(__file__).with_name("launch.py")
@@ -114,6 +115,17 @@ class Child:
                     await self.wait()
                     return number
         raise HostError(f"process {self.pid} does not end even after SIGKILL; it hangs in the kernel")
+
+
+async def run_tool(command: Sequence[str | Path], directories: ServerDirectories, directory: Path) -> int:
+    """Run one of a server's tools in `directory`, and return its exit status. Cancelled, the tool is killed."""
+    child = Child.spawn(
+        command, owner=directories.owner, directory=directory, log=directories.log, death_signal=signal.SIGKILL
+    )
+    try:
+        return await child.wait()
+    finally:
+        await child.stop()
 
 
 def _open_pidfd(pid: int) -> int | None:

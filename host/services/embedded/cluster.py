@@ -10,7 +10,6 @@
 import os
 import pwd
 import shutil
-import signal
 import threading
 from pathlib import Path
 
@@ -19,7 +18,7 @@ import trio
 from host.base.durable import sync_folder
 from host.base.errors import HostError
 from host.services.embedded.binaries import PostgresBinaries
-from host.services.embedded.child import Child
+from host.services.embedded.child import run_tool
 from host.services.embedded.directories import ServerDirectories, log
 
 SUPERUSER = "postgres"
@@ -76,15 +75,9 @@ async def initdb(directories: ServerDirectories, binaries: PostgresBinaries) -> 
     ]  # fmt: skip
     if binaries.major >= 17:
         command += ["--locale-provider=builtin", "--builtin-locale=C.UTF-8"]
-    child = Child.spawn(
-        command, owner=directories.owner, directory=directories.home, log=directories.log, death_signal=signal.SIGKILL
-    )
     status = None
-    try:
-        with trio.move_on_after(INITDB_TIMEOUT_S):
-            status = await child.wait()
-    finally:
-        await child.stop()
+    with trio.move_on_after(INITDB_TIMEOUT_S):
+        status = await run_tool(command, directories, directories.home)
     if status is None:
         raise HostError(
             f"initdb did not end within {INITDB_TIMEOUT_S:.0f} s (INITDB_TIMEOUT_S): {directories.log_tail()}"

@@ -24,6 +24,7 @@ from host.services.embedded.child import Child
 from host.services.embedded.cluster import SUPERUSER
 from host.services.embedded.directories import ServerDirectories, log
 from host.services.embedded.leftovers import Leftovers
+from host.services.embedded.supervise import start_process
 
 USER = DATABASE = "quartet"
 SOCKET_NAME = ".s.PGSQL.5432"
@@ -98,24 +99,7 @@ class PostgresServer:
                 # What initdb left to the kernel (--no-sync) is on the disk soon after; the start need not wait for it.
                 threading.Thread(target=os.sync, name="sync new cluster", daemon=True).start()
         self._remove_stale_lock_files()
-        child = Child.spawn(
-            self._command(),
-            owner=self.directories.owner,
-            directory=self.directories.home,
-            log=self.directories.log,
-            death_signal=signal.SIGQUIT,
-        )
-        try:
-            with trio.move_on_after(START_TIMEOUT_S):
-                await self._until_answering(child)
-                return child
-            raise HostError(
-                f"postgres did not answer within {START_TIMEOUT_S:.0f} s (START_TIMEOUT_S): "
-                f"{self.directories.log_tail()}"
-            )
-        except BaseException:
-            await self.stop(child)
-            raise
+        return await start_process(self, self._command(), signal.SIGQUIT, self._until_answering, START_TIMEOUT_S)
 
     async def stop(self, child: Child | None) -> None:
         """Fast shutdown, then immediate, then SIGKILL; backends that are orphaned by then are ended too."""
@@ -157,8 +141,7 @@ class PostgresServer:
         Postgres itself takes any live process with that pid for its own, and in a container small pids come again.
         """
         for path in (self.data / "postmaster.pid", self.socket.with_name(f"{SOCKET_NAME}.lock"), self.socket):
-            with contextlib.suppress(FileNotFoundError):
-                path.unlink()
+            path.unlink(missing_ok=True)
 
     async def _until_answering(self, child: Child) -> None:
         """Watch the postmaster's status file, which costs it nothing, then log in once."""

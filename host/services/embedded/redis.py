@@ -4,7 +4,6 @@ It writes nothing to disk, so a restart loses all its data. When full it refuses
 as dropping a hold silently would be worse than an error.
 """
 
-import contextlib
 import re
 import signal
 from collections.abc import Callable, Mapping
@@ -19,7 +18,7 @@ from host.services.embedded.binaries import RedisBinary, find_redis
 from host.services.embedded.child import Child
 from host.services.embedded.directories import ServerDirectories, claim_directories, log
 from host.services.embedded.leftovers import Leftovers
-from host.services.embedded.supervise import Endpoint, Restart, Supervisor
+from host.services.embedded.supervise import Endpoint, Restart, Supervisor, start_process
 
 SOCKET_NAME = "redis.sock"
 START_TIMEOUT_S = 15.0
@@ -93,33 +92,15 @@ class RedisServer:
             HostError: with the end of the server's log.
         """
         await self._leftovers.clear()
-        with contextlib.suppress(FileNotFoundError):
-            self.socket.unlink()
-        child = Child.spawn(
-            self._command(),
-            owner=self.directories.owner,
-            directory=self.directories.home,
-            log=self.directories.log,
-            # It has nothing to save, and a script that runs for ever would make it deaf to SIGTERM.
-            death_signal=signal.SIGKILL,
-        )
-        try:
-            with trio.move_on_after(START_TIMEOUT_S):
-                await self._until_answering(child)
-                return child
-            raise HostError(
-                f"redis did not answer within {START_TIMEOUT_S:.0f} s (START_TIMEOUT_S): {self.directories.log_tail()}"
-            )
-        except BaseException:
-            await self.stop(child)
-            raise
+        self.socket.unlink(missing_ok=True)
+        # It has nothing to save, and a script that runs for ever would make it deaf to SIGTERM.
+        return await start_process(self, self._command(), signal.SIGKILL, self._until_answering, START_TIMEOUT_S)
 
     async def stop(self, child: Child | None) -> None:
         """SIGTERM, then SIGKILL; the socket file goes too."""
         if child is not None:
             await child.stop((signal.SIGTERM, STOP_TIMEOUT_S))
-        with contextlib.suppress(FileNotFoundError):
-            self.socket.unlink()
+        self.socket.unlink(missing_ok=True)
 
     def _command(self) -> list[str | Path]:
         settings = dict(self._settings) | {

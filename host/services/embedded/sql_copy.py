@@ -5,14 +5,13 @@ example, 15.20 sets the option `pg_attver` on every column, and 18.6 dumps that 
 version's own pg_dumpall writes the script. This is slower than pg_upgrade, because it builds every index again.
 """
 
-import signal
 from collections.abc import Mapping
 from pathlib import Path
 
 from host.base.errors import HostError
 from host.services.embedded import cluster
 from host.services.embedded.binaries import PostgresBinaries
-from host.services.embedded.child import Child
+from host.services.embedded.child import run_tool
 from host.services.embedded.directories import ServerDirectories
 from host.services.embedded.postgres_server import DATABASE, USER, PostgresServer
 
@@ -34,18 +33,7 @@ async def copy_as_sql(
     login: list[str | Path] = ["--host", directories.run_dir, "--port", "5432", "--username", cluster.SUPERUSER]
 
     async def run(program: Path, *arguments: str | Path) -> None:
-        child = Child.spawn(
-            [program, *arguments],
-            owner=directories.owner,
-            directory=scratch,
-            log=directories.log,
-            death_signal=signal.SIGKILL,
-        )
-        try:
-            status = await child.wait()
-        finally:
-            await child.stop()
-        if status != 0:
+        if await run_tool([program, *arguments], directories, scratch) != 0:
             raise HostError(f"{program.name} failed: {directories.log_tail()}")
 
     async with PostgresServer(directories, old, settings).running():

@@ -6,7 +6,8 @@ for ever, because the disk may be full only for a while.
 """
 
 import logging
-from collections.abc import Callable
+import signal
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol
@@ -61,6 +62,30 @@ class Server(Protocol):
 
     async def stop(self, child: Child | None) -> None:
         """Stop the server cleanly, or clean up if it already exited (None). Shielded and time-limited."""
+
+
+async def start_process(
+    server: Server,
+    command: Sequence[str | Path],
+    death_signal: signal.Signals,
+    until_answering: Callable[[Child], Awaitable[None]],
+    timeout_s: float,
+) -> Child:
+    """Start the server's process, and return it once it answers. After a failure or a cancellation it is stopped."""
+    directories = server.directories
+    child = Child.spawn(
+        command, owner=directories.owner, directory=directories.home, log=directories.log, death_signal=death_signal
+    )
+    try:
+        with trio.move_on_after(timeout_s):
+            await until_answering(child)
+            return child
+        raise HostError(
+            f"{directories.service} did not answer within {timeout_s:.0f} s (START_TIMEOUT_S): {directories.log_tail()}"
+        )
+    except BaseException:
+        await server.stop(child)
+        raise
 
 
 class Supervisor:

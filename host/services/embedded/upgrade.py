@@ -8,7 +8,6 @@ data as they were.
 import contextlib
 import os
 import shutil
-import signal
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from pathlib import Path
@@ -18,7 +17,7 @@ import trio
 from host.base.errors import HostError
 from host.services.embedded import cluster, wire
 from host.services.embedded.binaries import PostgresBinaries
-from host.services.embedded.child import Child
+from host.services.embedded.child import run_tool
 from host.services.embedded.directories import ServerDirectories, log, make_private
 from host.services.embedded.postgres_server import DATABASE, PostgresServer, clear_leftovers
 from host.services.embedded.sql_copy import copy_as_sql
@@ -133,13 +132,9 @@ async def _run_pg_upgrade(
     ]  # fmt: skip
     if settings["fsync"] == "off":
         command.append("--no-sync")
-    child = Child.spawn(
-        command, owner=directories.owner, directory=scratch, log=directories.log, death_signal=signal.SIGKILL
-    )
     try:
-        status = await child.wait()
+        status = await run_tool(command, directories, scratch)
     finally:
-        await child.stop()
         # What it started has sessions of its own.
         with trio.CancelScope(shield=True):
             await clear_leftovers(directories)

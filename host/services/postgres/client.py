@@ -17,10 +17,9 @@ from psycopg.abc import Params, Query
 from psycopg.conninfo import conninfo_to_dict
 from psycopg.rows import TupleRow
 
-from host.base.errors import HostError
+from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
 from host.services.postgres.connection import TrioConnection
-from host.services.postgres.exchange import RESPONSE_TIMEOUT_S, PGresult, row_count
-from host.services.postgres.outcomes import release_failed
+from host.services.postgres.exchange import RESPONSE_TIMEOUT_S, PGresult, ResponseTimeout, row_count
 from host.services.postgres.pool import (
     IDLE_CHECK_S,
     LIFETIME_MAX_S,
@@ -30,6 +29,8 @@ from host.services.postgres.pool import (
     PostgresStatistics,
     one_line,
 )
+from host.services.postgres.replication import UnconfirmedCommit
+from host.services.postgres.unavailable import OUTCOME_UNKNOWN, READ_ONLY, ended_without_effect, means_unavailable
 
 T = TypeVar("T")
 
@@ -168,7 +169,7 @@ class Postgres:
                 connection.is_lent_for_transaction = connection.has_changed_session = False
                 self._pool.restore(connection)
         except BaseException as error:
-            await release_failed(self._pool, connection, error, in_transaction=True)
+            await _release_failed(self._pool, connection, error, in_transaction=True)
             raise
         self._pool.release(connection)
 
@@ -194,7 +195,7 @@ class Postgres:
             finally:
                 await pool.reset_session(connection)
         except BaseException as error:
-            await release_failed(pool, connection, error)
+            await _release_failed(pool, connection, error)
             raise
         pool.release(connection)
 
@@ -223,7 +224,7 @@ class Postgres:
         try:
             found = read(connection, (await connection.perform(connection.to_statement(query, params)))[0])
         except BaseException as error:
-            await release_failed(self._pool, connection, error)
+            await _release_failed(self._pool, connection, error)
             raise
         self._pool.release(connection)
         return found
@@ -248,6 +249,34 @@ def parse_url(conninfo: str, name: str) -> dict[str, Any]:
         # libpq quotes the part that it cannot read, which may be the password.
         reason = re.sub(r'".*"', '"…"', one_line(error))
         raise HostError(f"the Postgres URL of {name!r} cannot be used: it is malformed ({reason})") from None
+
+
+async def _release_failed(
+    pool: ConnectionPool, connection: PooledConnection, error: BaseException, *, in_transaction: bool = False
+) -> None:
+    """Take a connection back after an error, and say what became of the last statement.
+
+    Raises:
+        ServiceUnavailable, OutcomeUnknown: that is what the error means.
+    """
+    if not isinstance(error, psycopg.Error):
+        pool.release(connection)
+        pool.cancelled_total += isinstance(error, trio.Cancelled)
+        return
+    was_lost, was_committing = connection.closed, connection.is_committing
+    is_unavailable = means_unavailable(error)
+    if error.sqlstate == READ_ONLY and not was_lost:
+        is_unavailable = await pool.is_read_only(connection)
+    pool.release(connection)
+    if isinstance(error, UnconfirmedCommit):
+        raise OutcomeUnknown(f"postgres {pool.name!r}: {error}") from error
+    may_be_done = was_lost and (was_committing or not in_transaction)
+    if error.sqlstate in OUTCOME_UNKNOWN or (may_be_done and not ended_without_effect(error)):
+        what = "COMMIT" if in_transaction else "the statement"
+        reason = f"the connection was lost after {what} was sent: {one_line(error)}"
+        raise OutcomeUnknown(f"postgres {pool.name!r}: {reason}") from error
+    if was_lost or is_unavailable or isinstance(error, ResponseTimeout):
+        raise ServiceUnavailable(f"postgres {pool.name!r}: nothing was done: {one_line(error)}") from error
 
 
 def _count_rows(connection: PooledConnection, result: PGresult) -> int:

@@ -11,6 +11,7 @@ call opens the first connection. `watch` looks after the lent ones, and `opening
 
 import random
 from collections import OrderedDict
+from dataclasses import dataclass
 from math import inf
 from typing import Any
 
@@ -26,7 +27,6 @@ from host.services.postgres.connecting import address_of, began_read_only, route
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.exchange import SETTLE_TIMEOUT_S
 from host.services.postgres.opening import Opener
-from host.services.postgres.pool_statistics import PostgresStatistics as PostgresStatistics
 from host.services.postgres.pooled import PooledConnection as PooledConnection
 from host.services.postgres.pooler import Pooler
 from host.services.postgres.transaction_mode import TransactionMode
@@ -56,6 +56,32 @@ WAITERS_MAX = 10_000
 
 _MODE = TransactionMode(autocommit=True, isolation_level=IsolationLevel.READ_COMMITTED)
 _IDLE = pq.TransactionStatus.IDLE
+
+
+@dataclass(frozen=True, slots=True)
+class PostgresStatistics:
+    """The state of a pool. `size` counts connections that are open or being opened: `in_use` + `idle`.
+
+    Totals are since the pool was made. `cancelled_total` counts callers that were cancelled while they waited for a
+    connection or held one, `timeouts_total` those that got none in time, `refused_total` those beyond `waiters_max`,
+    `lost_total` connections that broke, `closed_total` all that were closed, for age, damage or at the end.
+    """
+
+    name: str
+    connections_max: int
+    size: int
+    in_use: int
+    idle: int
+    waiting: int
+    waiting_peak: int
+    acquired_total: int
+    opened_total: int
+    closed_total: int
+    lost_total: int
+    connect_failures_total: int
+    timeouts_total: int
+    refused_total: int
+    cancelled_total: int
 
 
 class _Waiter:
