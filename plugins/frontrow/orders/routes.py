@@ -24,7 +24,6 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.signature import HEADER, problem_of
 from plugins.frontrow.core.tokens import BadToken, Hold, decode
-from plugins.frontrow.models import StrictBody
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.free_bookings import FreeBookings
@@ -45,17 +44,18 @@ EVENTS_MAX: Final = 200
 """Events in one report."""
 
 _AWAY: Final = "The database is unavailable; a retry is safe"
+_WITHOUT_NUL: Final = r"^[^\x00]*$"
 _KEYED: Final = {400: "Malformed JSON or Idempotency-Key"}
 
 
-class ReportBody(StrictBody):
-    """An event of the payment provider."""
+class ReportBody(BaseModel):
+    """An event of the payment provider. A purchase has two, and patterns cost less than `StrictBody`'s validator."""
 
-    model_config = ConfigDict(extra="ignore")
+    model_config = ConfigDict(extra="ignore", strict=True)
 
-    id: str = Field(min_length=1, max_length=100)
-    type: str = Field(min_length=1, max_length=60)
-    payment_id: str = Field(min_length=1, max_length=100)
+    id: str = Field(min_length=1, max_length=100, pattern=_WITHOUT_NUL)
+    type: str = Field(min_length=1, max_length=60, pattern=_WITHOUT_NUL)
+    payment_id: str = Field(min_length=1, max_length=100, pattern=_WITHOUT_NUL)
     order_id: uuid.UUID
     amount: int = Field(ge=0)
     authorised: int = Field(ge=0)

@@ -283,12 +283,15 @@ class Venues:
 
     def cached(self, event_id: int) -> SeatMap | None:
         """The seat map of an event, if it is in memory."""
-        return self._seat_maps.get(event_id)
+        # A purchase asks ten times, and the cache's `get` costs twice as much as this.
+        try:
+            return self._seat_maps[event_id]
+        except KeyError:
+            return None
 
     async def seat_map(self, event_id: int) -> SeatMap | None:
         """The seat map of an event on public sale, None when there is none such. Kept in memory."""
-        known = self._seat_maps.get(event_id)
-        if known is not None:
+        if (known := self.cached(event_id)) is not None:
             return known
         event = await self._postgres.fetch_one(_EVENT, [event_id])
         if event is None:

@@ -61,3 +61,9 @@ async def test_report_that_is_not_the_providers_is_401_and_changes_nothing(shop)
 async def test_report_for_nobodys_order_is_404(shop):
     order = (await shop.order(0)) | {"id": str(uuid.uuid4())}
     assert (await shop.report(order, "payment.authorised", authorised=5000)).status_code == 404
+
+
+async def test_report_with_a_nul_in_a_text_is_400(shop):
+    event = event_of(await shop.order(0), "payment.authorised")
+    for name in ("id", "type", "payment_id"):
+        assert (await shop.send_report(event | {name: "a\x00"})).status_code == 400
