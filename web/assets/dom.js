@@ -2,6 +2,8 @@
 
 const SVG = "http://www.w3.org/2000/svg";
 
+/** @typedef {HTMLElementTagNameMap & Record<`${string}-${string}`, HTMLElement>} Tags built-in and custom elements */
+
 /**
  * The first part that a selector finds.
  * @template {Element} T
@@ -19,14 +21,14 @@ export function one(selector, kind, place = document) {
 
 /**
  * A new element: `html("td", { class: "number" }, "7")`. Attributes that are false or undefined are left out, true is empty.
- * @template {keyof HTMLElementTagNameMap} K
+ * @template {keyof Tags} K
  * @param {K} tag
  * @param {Record<string, string | number | boolean | undefined>} [attributes]
  * @param {...(Node | string)} children
- * @returns {HTMLElementTagNameMap[K]}
+ * @returns {Tags[K]}
  */
 export function html(tag, attributes = {}, ...children) {
-  const element = document.createElement(tag);
+  const element = /** @type {Tags[K]} */ (document.createElement(tag));
   set(element, attributes);
   element.append(...children);
   return element;
@@ -53,6 +55,17 @@ export function svg(tag, attributes = {}, ...children) {
  */
 export function write(element, text) {
   if (element.textContent !== text) element.textContent = text;
+}
+
+/**
+ * Writes a text into the first element that a selector finds, if there is one.
+ * @param {ParentNode} place
+ * @param {string} selector
+ * @param {string} text
+ */
+export function writeIn(place, selector, text) {
+  const element = place.querySelector(selector);
+  if (element !== null) write(element, text);
 }
 
 /**

@@ -51,6 +51,9 @@ import { Stream } from "./stream.js";
  * @property {(state: StreamState) => void} [onState]
  */
 
+/** The states in which a plugin serves requests. */
+export const RUNNING = new Set(["ready", "degraded"]);
+
 /** @type {Set<Listener>} */
 const listeners = new Set();
 /** @type {Stream | null} */

@@ -1,6 +1,7 @@
 // A form that sends one operation of the API and shows what came back.
 
 import { adminHeaders, askForToken, wantsAdmin } from "/assets/admin-token.js";
+import { html } from "/assets/dom.js";
 import { span } from "/assets/format.js";
 import { address, example } from "./openapi.js";
 
@@ -13,20 +14,13 @@ const TIMEOUT_MS = 130_000;
  * @returns {HTMLFormElement}
  */
 export function tryIt(api, operation) {
-  const form = document.createElement("form");
-  form.className = "try-it stack";
-  const head = document.createElement("h3");
-  head.textContent = "Try it";
-  form.append(head);
+  const form = html("form", { class: "try-it stack" }, html("h3", {}, "Try it"));
   const inputs = operation.parameters.filter(({ in: where }) => where !== "cookie").map((parameter) => input(operation, parameter));
   for (const { label, field } of inputs) form.append(label, field);
   const body = operation.body === null ? null : bodyField(api, operation);
   if (body !== null) form.append(body.label, body.field);
-  const button = document.createElement("button");
-  button.className = "button";
-  button.textContent = `Send ${operation.method}`;
-  const answer = document.createElement("div");
-  answer.setAttribute("role", "status");
+  const button = html("button", { class: "button" }, `Send ${operation.method}`);
+  const answer = html("div", { role: "status" });
   form.append(button, answer);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
@@ -47,14 +41,9 @@ export function tryIt(api, operation) {
  * @param {any} parameter
  */
 function input(operation, parameter) {
-  const field = document.createElement("input");
-  field.type = "text";
-  field.name = parameter.name;
-  field.id = `${operation.id}-${parameter.name}`;
-  field.required = parameter.required === true;
-  const label = document.createElement("label");
-  label.htmlFor = field.id;
-  label.textContent = parameter.name;
+  const id = `${operation.id}-${parameter.name}`;
+  const field = html("input", { type: "text", name: parameter.name, id, required: parameter.required === true });
+  const label = html("label", { for: id }, parameter.name);
   return { label, field, where: String(parameter.in) };
 }
 
@@ -63,15 +52,10 @@ function input(operation, parameter) {
  * @param {import("./openapi.js").ApiOperation} operation
  */
 function bodyField(api, operation) {
-  const field = document.createElement("textarea");
-  field.id = `${operation.id}-body`;
+  const field = html("textarea", { id: `${operation.id}-body`, spellcheck: "false" });
   field.value = JSON.stringify(example(api, operation.body), null, 2);
   field.rows = Math.min(12, field.value.split("\n").length + 1);
-  field.spellcheck = false;
-  const label = document.createElement("label");
-  label.htmlFor = field.id;
-  label.textContent = "Body (JSON)";
-  return { label, field };
+  return { label: html("label", { for: field.id }, "Body (JSON)"), field };
 }
 
 /**
@@ -109,13 +93,9 @@ async function send(operation, inputs, body, answer) {
  * @param {number} began
  */
 function show(answer, status, text, began) {
-  const head = document.createElement("p");
-  head.className = "answer-status";
-  head.textContent = `${status.trim()} · ${span(performance.now() - began)} as seen from this browser`;
-  const pre = document.createElement("pre");
-  pre.tabIndex = 0;
-  pre.textContent = text.length > SHOWN_CHARS_MAX ? `${text.slice(0, SHOWN_CHARS_MAX)}\n… cut here` : text;
-  answer.replaceChildren(head, pre);
+  const head = `${status.trim()} · ${span(performance.now() - began)} as seen from this browser`;
+  const shown = text.length > SHOWN_CHARS_MAX ? `${text.slice(0, SHOWN_CHARS_MAX)}\n… cut here` : text;
+  answer.replaceChildren(html("p", { class: "answer-status" }, head), html("pre", { tabindex: 0 }, shown));
 }
 
 /**

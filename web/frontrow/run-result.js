@@ -2,6 +2,7 @@
 
 import { PercentileStrip } from "/assets/components/percentile-strip.js";
 import { VerdictMark } from "/assets/components/verdict-mark.js";
+import { html, writeIn } from "/assets/dom.js";
 import { count, counted, MISSING, moment, span, timeOfDay, toDate } from "/assets/format.js";
 
 /** One invariant after the other is shown, this far apart. */
@@ -27,11 +28,11 @@ export class RunResult extends HTMLElement {
     this.hidden = false;
     const mark = this.querySelector(".verdict-line verdict-mark");
     if (mark instanceof VerdictMark) mark.verdict = run.state === "running" ? "running" : (run.verdict ?? "unknown");
-    write(this, "[data-sentence]", sentence(run));
+    writeIn(this, "[data-sentence]", sentence(run));
     for (const cell of this.querySelectorAll("[data-count]")) {
       cell.textContent = count(run[/** @type {HTMLElement} */ (cell).dataset.count ?? ""]);
     }
-    write(this, '[data-span="elapsed_ms"]', span(run.elapsed_ms));
+    writeIn(this, '[data-span="elapsed_ms"]', span(run.elapsed_ms));
     for (const entry of /** @type {NodeListOf<HTMLElement>} */ (this.querySelectorAll("[data-when]"))) {
       entry.hidden = !run[entry.dataset.when ?? ""];
     }
@@ -59,15 +60,7 @@ export class RunResult extends HTMLElement {
     this.querySelector("[data-facts]")?.replaceChildren(
       ...facts
         .filter(([, value]) => value !== undefined && value !== null)
-        .map(([name, value]) => {
-          const entry = document.createElement("div");
-          const term = document.createElement("dt");
-          const definition = document.createElement("dd");
-          term.textContent = name;
-          definition.textContent = String(value);
-          entry.append(term, definition);
-          return entry;
-        }),
+        .map(([name, value]) => html("div", {}, html("dt", {}, name), html("dd", {}, String(value)))),
     );
   }
 
@@ -112,16 +105,11 @@ function sentence(run) {
 
 /** @param {any} invariant */
 function invariantItem(invariant) {
-  const item = document.createElement("li");
-  const mark = document.createElement("verdict-mark");
-  mark.setAttribute("verdict", "none");
-  const statement = document.createElement("p");
-  statement.textContent = invariant.statement ?? invariant.name ?? "";
-  const found = document.createElement("p");
-  found.className = "found";
+  const mark = html("verdict-mark", { verdict: "none" });
+  const found = html("p", { class: "found" });
   found.textContent = `found ${invariant.found ?? "nothing"}, expected ${invariant.expected ?? MISSING} · ${timeOfDay(toDate(invariant.checked_at))}`;
   found.title = `Checked ${moment(toDate(invariant.checked_at))} in this host’s database (${invariant.name})`;
-  item.append(mark, statement, found);
+  const item = html("li", {}, mark, html("p", {}, invariant.statement ?? invariant.name ?? ""), found);
   const reveal = () => {
     const isOpen = typeof invariant.holds !== "boolean";
     mark.setAttribute("verdict", isOpen ? "unknown" : invariant.holds ? "holds" : "broke");
@@ -142,16 +130,6 @@ export function stamp(time, write) {
   time.textContent = write(date);
   time.setAttribute("datetime", date.toISOString());
   time.setAttribute("title", moment(date));
-}
-
-/**
- * @param {Element} root
- * @param {string} selector
- * @param {string} words
- */
-function write(root, selector, words) {
-  const element = root.querySelector(selector);
-  if (element !== null) element.textContent = words;
 }
 
 customElements.define("run-result", RunResult);

@@ -1,6 +1,7 @@
 // <stampede-picture>: a stampede as a picture, replayed from its recorded timeline slower than it happened.
 
 import { unwatchTheme, watchTheme } from "/assets/canvas.js";
+import { html } from "/assets/dom.js";
 import { count } from "/assets/format.js";
 import { AFTERMATH } from "./crowd.js";
 import { Painter } from "./painter.js";
@@ -15,10 +16,10 @@ const BEFORE_GUN_MS = 450;
 export class StampedePicture extends HTMLElement {
   /** @type {Painter | null} */
   #painter = null;
-  #canvas = document.createElement("canvas");
-  #scrubber = document.createElement("input");
-  #button = document.createElement("button");
-  #pace = document.createElement("span");
+  #canvas = html("canvas", { role: "img", class: "crowd" });
+  #scrubber = html("input", { type: "range", min: 0, max: SCRUB_STEPS, "aria-label": "Moment of the run" });
+  #button = html("button", { type: "button", class: "button button-small" }, "Replay");
+  #pace = html("span", { class: "pace" });
   /** @type {Point[]} */
   #points = [];
   #elapsed_ms = 0;
@@ -136,25 +137,13 @@ export class StampedePicture extends HTMLElement {
   }
 
   #build() {
-    this.#canvas.setAttribute("role", "img");
-    this.#canvas.className = "crowd";
-    this.#button.type = "button";
-    this.#button.className = "button button-small";
-    this.#button.textContent = "Replay";
     this.#button.addEventListener("click", () => this.#play());
-    this.#scrubber.type = "range";
-    this.#scrubber.min = "0";
-    this.#scrubber.max = String(SCRUB_STEPS);
-    this.#scrubber.setAttribute("aria-label", "Moment of the run");
     this.#scrubber.addEventListener("input", () => {
       cancelAnimationFrame(this.#frame);
       const part = Number(this.#scrubber.value) / SCRUB_STEPS;
       this.#show(part === 1 ? this.#end_ms : part * this.#elapsed_ms);
     });
-    this.#pace.className = "pace";
-    const controls = document.createElement("div");
-    controls.className = "picture-controls";
-    controls.append(this.#button, this.#scrubber, this.#pace);
+    const controls = html("div", { class: "picture-controls" }, this.#button, this.#scrubber, this.#pace);
     this.replaceChildren(this.#canvas, controls);
     this.#painter = new Painter(this.#canvas);
     this.#painter.resize();

@@ -6,9 +6,10 @@ import "/assets/components/percentile-strip.js";
 import "/assets/components/tab-set.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { WORDS } from "/assets/components/verdict-mark.js";
+import { html } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, counted, shortMoment, span } from "/assets/format.js";
-import { follow } from "/assets/overview.js";
+import { follow, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { followPicture } from "./clock.js";
 import { RunResult, stamp } from "./run-result.js";
@@ -17,7 +18,6 @@ import { StampedeForm, wishWords } from "./stampede-form.js";
 import { StampedePicture } from "./stampede-picture.js";
 
 const RUNS_SHOWN_MAX = 50;
-const RUNNING = new Set(["ready", "degraded"]);
 
 const stage = /** @type {HTMLElement} */ (document.querySelector(".stage"));
 const picture = /** @type {StampedePicture} */ (document.querySelector("stampede-picture"));
@@ -31,8 +31,6 @@ const form = new StampedeForm(/** @type {HTMLFormElement} */ (document.getElemen
 
 let isRunning = false;
 let pluginState = "ready";
-/** @type {unknown} what the note shows, so that only a plugin's return takes its own absence away */
-let shownProblem = null;
 
 followPicture(stage);
 const lab = /** @type {HTMLElement} */ (document.getElementById("lab"));
@@ -68,7 +66,7 @@ function showRequest(wish) {
 async function fire(wish) {
   const pressed = document.activeElement;
   isRunning = true;
-  showProblem(null);
+  problems.report(null);
   showRequest(wish);
   enable();
   outcome.hidden = true;
@@ -88,7 +86,7 @@ async function fire(wish) {
     });
     showRun(run);
   } catch (error) {
-    showProblem(error);
+    problems.report(error);
     if (error instanceof Problem) form.refuse(error.errors);
     setPhase("failed", "The run did not happen, or is not known to have.");
   } finally {
@@ -121,7 +119,6 @@ function faultWords(run) {
 
 /** @param {any} run */
 function runRow(run) {
-  const row = document.createElement("tr");
   const cells = /** @type {[string, string][]} */ ([
     [`${count(run.buyers)} × ${count(run.seats)}`, "number"],
     [count(run.booked), "number wide-only"],
@@ -129,30 +126,15 @@ function runRow(run) {
     [count(run.oversold), "number"],
     [span(run.elapsed_ms), "number wide-only"],
   ]);
-  const first = document.createElement("td");
-  const link = document.createElement("a");
-  link.href = `/frontrow/runs/${encodeURIComponent(run.run_id)}`;
-  const time = document.createElement("time");
-  time.dataset.at = String(run.started_at ?? "");
-  time.textContent = String(run.run_id);
+  const time = html("time", { "data-at": run.started_at ?? "" }, String(run.run_id));
   stamp(time, when);
-  link.append(time);
-  first.append(link);
-  const verdict = document.createElement("td");
-  const mark = document.createElement("verdict-mark");
-  mark.setAttribute("verdict", run.verdict ?? "unknown");
-  verdict.append(mark);
-  row.append(
-    first,
-    ...cells.map(([text, className]) => {
-      const cell = document.createElement("td");
-      cell.className = className;
-      cell.textContent = text;
-      return cell;
-    }),
-    verdict,
+  return html(
+    "tr",
+    {},
+    html("td", {}, html("a", { href: `/frontrow/runs/${encodeURIComponent(run.run_id)}` }, time)),
+    ...cells.map(([text, className]) => html("td", { class: className }, text)),
+    html("td", {}, html("verdict-mark", { verdict: run.verdict ?? "unknown" })),
   );
-  return row;
 }
 
 /**
@@ -173,20 +155,13 @@ function showPlugin(state, reason) {
   const isDown = !RUNNING.has(state);
   enable();
   if (isDown) {
-    showProblem(new Problem({ kind: "http", status: 503, detail: `FrontRow is ${state}${reason === "" ? "" : `: ${reason}`}.` }));
-  } else if (wasDown && shownProblem instanceof Problem && shownProblem.status === 503) showProblem(null);
+    problems.reportOutage("FrontRow", state, reason);
+  } else if (wasDown && problems.showsOutage) problems.report(null);
 }
 
 function enable() {
   for (const button of form.form.querySelectorAll("button")) button.disabled = isRunning || !RUNNING.has(pluginState);
   form.button.textContent = isRunning ? "Running …" : "Start the stampede";
-}
-
-/** @param {unknown} error */
-function showProblem(error) {
-  if (error instanceof Problem && shownProblem instanceof Problem && error.detail === shownProblem.detail) return;
-  shownProblem = error;
-  problems.show(error);
 }
 
 /**

@@ -4,10 +4,10 @@ import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
 import { PercentileStrip } from "/assets/components/percentile-strip.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
-import { one as element } from "/assets/dom.js";
-import { Problem, requestJson } from "/assets/fetch.js";
+import { one as element, write } from "/assets/dom.js";
+import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
-import { follow } from "/assets/overview.js";
+import { follow, RUNNING } from "/assets/overview.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { LanePicture } from "./traffic/lane-picture.js";
@@ -18,7 +18,6 @@ import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js
 import { TargetList } from "./traffic/target-list.js";
 import { bytes, linkWords, money, STATE_WORDS } from "./words.js";
 
-const RUNNING = new Set(["ready", "degraded"]);
 /** For so long the proof's providers keep the lanes after it. */
 const PROOF_LINGERS_MS = 8000;
 
@@ -49,8 +48,6 @@ let pluginState = "ready";
 let lastStatus = null;
 /** @type {typeof import("./below.js") | null} null until somebody gets near to it */
 let below = null;
-/** @type {unknown} */
-let shownProblem = null;
 
 element("[data-base]", HTMLElement).textContent = `${location.origin}/v1`;
 if (proof !== null) {
@@ -182,7 +179,7 @@ function showLink(state) {
   stage.dataset.link = state.name;
   const words = linkWords(state, Date.now());
   const phase = element("#phase", HTMLElement);
-  if (phase.textContent !== words) phase.textContent = words;
+  write(phase, words);
 }
 
 /**
@@ -196,16 +193,9 @@ function showPlugin(state, reason) {
   if (proof !== null) proof.enabled = isUp;
   below?.enable(isUp);
   if (!isUp) {
-    showProblem(new Problem({ kind: "http", status: 503, detail: `The gateway is ${state}${reason === "" ? "" : `: ${reason}`}.` }));
-  } else if (wasDown && shownProblem instanceof Problem && shownProblem.status === 503) {
-    showProblem(null);
+    problems.reportOutage("The gateway", state, reason);
+  } else if (wasDown && problems.showsOutage) {
+    problems.report(null);
     stream.retryNow();
   }
-}
-
-/** @param {unknown} error */
-function showProblem(error) {
-  if (error instanceof Problem && shownProblem instanceof Problem && error.detail === shownProblem.detail) return;
-  shownProblem = error;
-  problems.show(error);
 }

@@ -3,6 +3,7 @@
 import { EventLog } from "/assets/components/event-log.js";
 import "/assets/components/host-score.js";
 import { SparkLine } from "/assets/components/spark-line.js";
+import { writeIn } from "/assets/dom.js";
 import { counted } from "/assets/format.js";
 import "/assets/host-figures.js";
 import { follow } from "/assets/overview.js";
@@ -29,16 +30,16 @@ function update(plugin) {
   if (article === null) return;
   const dot = /** @type {HTMLElement | null} */ (article.querySelector(".state-dot"));
   if (dot !== null) dot.dataset.state = plugin.state;
-  write(article, "[data-state-word]", plugin.enabled === false ? "not enabled" : plugin.state);
-  write(article, "[data-restarts]", String(plugin.restarts ?? 0));
-  if ("workers" in plugin && Array.isArray(plugin.workers)) write(article, "[data-workers]", plugin.workers.join(", "));
+  writeIn(article, "[data-state-word]", plugin.enabled === false ? "not enabled" : plugin.state);
+  writeIn(article, "[data-restarts]", String(plugin.restarts ?? 0));
+  if ("workers" in plugin && Array.isArray(plugin.workers)) writeIn(article, "[data-workers]", plugin.workers.join(", "));
   const reason = /** @type {HTMLElement | null} */ (article.querySelector("[data-reason]"));
   if (reason !== null && plugin.enabled !== false) {
     reason.textContent = plugin.reason ?? "";
     reason.hidden = (plugin.reason ?? "") === "";
   }
   const checks = (plugin.checks ?? []).map(({ name, error }) => `${name}: ${error || "healthy"}`).join(", ");
-  if (checks !== "") write(article, "[data-checks]", checks);
+  if (checks !== "") writeIn(article, "[data-checks]", checks);
 }
 
 /** @param {PluginState} plugin */
@@ -50,14 +51,4 @@ function record(plugin) {
   const restarts = (plugin.restarts ?? 0) > (known.restarts ?? 0) ? `, ${counted(plugin.restarts ?? 0, "restart")}` : "";
   const reason = plugin.reason ? `: ${plugin.reason}` : "";
   log.add({ text: `${plugin.name}: ${known.state} → ${plugin.state}${restarts}${reason}`, voice: plugin.name });
-}
-
-/**
- * @param {Element} root
- * @param {string} selector
- * @param {string} words
- */
-function write(root, selector, words) {
-  const element = root.querySelector(selector);
-  if (element !== null && element.textContent !== words) element.textContent = words;
 }

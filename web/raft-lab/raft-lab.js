@@ -4,8 +4,7 @@ import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
-import { Problem } from "/assets/fetch.js";
-import { follow } from "/assets/overview.js";
+import { follow, RUNNING } from "/assets/overview.js";
 import { Checks } from "./checks/checks.js";
 import { followFragment } from "./panels/expert.js";
 import { Frames } from "./frames.js";
@@ -20,7 +19,6 @@ import { Routine } from "./ring/routine.js";
 import { RaftTimeline } from "./timeline/timeline.js";
 import { sentence } from "./words.js";
 
-const RUNNING = new Set(["ready", "degraded"]);
 const KEPT_MS = 90_000;
 /** The live ring moves in every second frame of a 60 Hz screen. Replays use every frame. */
 const LIVE_FRAME_MS = 20;
@@ -36,6 +34,7 @@ const stage = one(".stage", HTMLElement);
 const ring = one("raft-ring", RaftRing);
 const timeline = one("raft-timeline", RaftTimeline);
 const problems = one("main problem-note", ProblemNote);
+const showProblem = problems.report.bind(problems);
 const log = one("event-log", EventLog);
 const logs = new Logs();
 const checks = new Checks();
@@ -47,8 +46,6 @@ let shown_ms = 0;
 let isNewRound = false;
 let timelineDrawn_ms = 0;
 let pluginState = "ready";
-/** @type {unknown} */
-let shownProblem = null;
 
 const rewind = new Rewind((messages, isJump) => {
   if (isJump) ring.clear();
@@ -221,9 +218,9 @@ function showPlugin(state, reason) {
   const wasDown = !RUNNING.has(pluginState);
   pluginState = state;
   if (!RUNNING.has(state)) {
-    showProblem(new Problem({ kind: "http", status: 503, detail: `The lab is ${state}${reason === "" ? "" : `: ${reason}`}.` }));
+    problems.reportOutage("The lab", state, reason);
   } else if (wasDown) {
-    if (shownProblem instanceof Problem && shownProblem.status === 503) showProblem(null);
+    if (problems.showsOutage) showProblem(null);
     lab?.retryNow();
   }
   enable();
@@ -231,13 +228,6 @@ function showPlugin(state, reason) {
 
 function enable() {
   lab?.enable(RUNNING.has(pluginState) && ["live", "stale"].includes(stage.dataset.link ?? ""));
-}
-
-/** @param {unknown} error null takes it away */
-function showProblem(error) {
-  if (error instanceof Problem && shownProblem instanceof Problem && error.detail === shownProblem.detail) return;
-  shownProblem = error;
-  problems.show(error);
 }
 
 lab?.connect(ring);

@@ -3,7 +3,7 @@
 import "/assets/components/proof-card.js";
 import { one, write } from "/assets/dom.js";
 import "/assets/host-figures.js";
-import { follow } from "/assets/overview.js";
+import { follow, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { inWords } from "./failures.js";
 
@@ -17,7 +17,6 @@ const DEMOS = {
   cache: async (section, say) => (await import("./ask.js")).ask(section, say),
   crash: async (section, say) => (await import("./crash.js")).crash(section, say),
 };
-const RUNNING = new Set(["ready", "degraded"]);
 
 if (document.querySelector("host-score") !== null) void retryImport(() => import("/assets/components/host-score.js"));
 

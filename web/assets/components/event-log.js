@@ -1,22 +1,19 @@
 // <event-log label="…" empty="…">: what happened, newest first, bounded; read politely by screen readers.
 
+import { html } from "../dom.js";
 import { timeOfDay } from "../format.js";
 
 const ENTRIES_MAX = 100;
 
 export class EventLog extends HTMLElement {
-  #list = document.createElement("ol");
+  #list = html("ol");
   /** What scrolls. A log is no list (ARIA 1.2), so the list is inside of it. */
-  #log = document.createElement("div");
-  #empty = document.createElement("p");
+  #log = html("div", { role: "log", tabindex: 0 }, this.#list);
+  #empty = html("p", { class: "event-empty" });
 
   connectedCallback() {
     if (this.#list.isConnected) return;
-    this.#log.setAttribute("role", "log");
     this.#log.setAttribute("aria-label", this.getAttribute("label") ?? "Events");
-    this.#log.tabIndex = 0;
-    this.#log.append(this.#list);
-    this.#empty.className = "event-empty";
     this.#empty.textContent = this.getAttribute("empty") ?? "Nothing has happened yet.";
     this.replaceChildren(this.#empty, this.#log);
   }
@@ -24,17 +21,9 @@ export class EventLog extends HTMLElement {
   /** @param {{text: string, detail?: string, at?: Date, voice?: string}} entry the oldest leaves when there are too many */
   add({ text, detail = "", at = new Date(), voice = "" }) {
     this.#empty.hidden = true;
-    const item = document.createElement("li");
-    if (voice !== "") item.dataset.voice = voice;
-    const time = document.createElement("time");
-    time.dateTime = at.toISOString();
-    time.textContent = timeOfDay(at);
-    item.append(time, " ", text);
-    if (detail !== "") {
-      const small = document.createElement("small");
-      small.textContent = detail;
-      item.append(" ", small);
-    }
+    const time = html("time", { datetime: at.toISOString() }, timeOfDay(at));
+    const item = html("li", { "data-voice": voice || undefined }, time, " ", text);
+    if (detail !== "") item.append(" ", html("small", {}, detail));
     this.#list.prepend(item);
     while (this.#list.children.length > ENTRIES_MAX) this.#list.lastElementChild?.remove();
   }

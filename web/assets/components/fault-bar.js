@@ -1,5 +1,6 @@
 // <fault-bar>: the buttons that break things, what each does and for how long, and the one that heals them all.
 
+import { html } from "../dom.js";
 import { explain, requestJson } from "../fetch.js";
 
 /**
@@ -12,7 +13,7 @@ import { explain, requestJson } from "../fetch.js";
  */
 
 export class FaultBar extends HTMLElement {
-  #note = document.createElement("p");
+  #note = html("p", { class: "fault-note", role: "status" });
 
   /**
    * @param {Fault[]} faults
@@ -21,8 +22,6 @@ export class FaultBar extends HTMLElement {
   offer(faults, heal) {
     this.setAttribute("role", "group");
     if (!this.hasAttribute("aria-label")) this.setAttribute("aria-label", "Break it");
-    this.#note.className = "fault-note";
-    this.#note.setAttribute("role", "status");
     const buttons = faults.map((fault) => this.#button(fault, "button button-fault"));
     if (heal !== null) buttons.push(this.#button(heal, "button"));
     this.replaceChildren(...buttons, this.#note);
@@ -33,14 +32,8 @@ export class FaultBar extends HTMLElement {
    * @param {string} className
    */
   #button(fault, className) {
-    const button = document.createElement("button");
-    button.type = "button";
-    button.className = className;
-    const label = document.createElement("span");
-    label.textContent = fault.label;
-    const effect = document.createElement("small");
-    effect.textContent = `${fault.effect} · ${fault.lasts}`;
-    button.append(label, effect);
+    const effect = html("small", {}, `${fault.effect} · ${fault.lasts}`);
+    const button = html("button", { type: "button", class: className }, html("span", {}, fault.label), effect);
     button.addEventListener("click", () => void this.#send(fault, button));
     return button;
   }

@@ -1,5 +1,6 @@
 // <host-score>: the host as a picture: a line a plugin, drawn from left to right as it lives, breaks and comes back.
 
+import { html, svg } from "../dom.js";
 import { counted, uptime } from "../format.js";
 import { remember, stretchesSeen } from "../lives.js";
 import { follow } from "../overview.js";
@@ -7,7 +8,6 @@ import { follow } from "../overview.js";
 /** @typedef {import("../overview.js").PluginState} PluginState */
 /** @typedef {import("../lives.js").Stretch} Stretch */
 
-const SVG = "http://www.w3.org/2000/svg";
 const WINDOW_S = 120;
 const WIDTH = 600;
 const ROW = 40;
@@ -30,7 +30,7 @@ export class HostScore extends HTMLElement {
   #lives = new Map();
   /** @type {(() => void) | null} */
   #unfollow = null;
-  #list = document.createElement("ul");
+  #list = html("ul", { class: "score" });
 
   connectedCallback() {
     this.#unfollow = follow({
@@ -52,7 +52,6 @@ export class HostScore extends HTMLElement {
    */
   #draw(plugins, now_s) {
     if (!this.#list.isConnected) {
-      this.#list.className = "score";
       this.#list.setAttribute("aria-label", this.getAttribute("label") ?? "Plugins");
       this.replaceChildren(this.#list, legend());
     }
@@ -64,18 +63,11 @@ export class HostScore extends HTMLElement {
    * @param {number} now_s
    */
   #row(plugin, now_s) {
-    const row = document.createElement("li");
-    row.dataset.voice = plugin.name;
-    row.dataset.state = plugin.state;
-    const name = document.createElement("span");
-    name.className = "score-name";
-    name.textContent = plugin.name;
-    const words = document.createElement("span");
-    words.className = "score-words";
+    const name = html("span", { class: "score-name" }, plugin.name);
     const life = this.#lives.get(plugin.name) ?? [];
     const since = life.at(-1)?.from_s;
     const restarts = plugin.restarts ?? 0;
-    words.textContent =
+    const text =
       plugin.enabled === false
         ? "not enabled"
         : [
@@ -85,41 +77,25 @@ export class HostScore extends HTMLElement {
           ]
             .filter((part) => part !== "")
             .join(" · ");
-    row.append(name, draw(stretchesSeen(life, now_s, WINDOW_S)), words);
-    return row;
+    const words = html("span", { class: "score-words" }, text);
+    const picture = draw(stretchesSeen(life, now_s, WINDOW_S));
+    return html("li", { "data-voice": plugin.name, "data-state": plugin.state }, name, picture, words);
   }
 }
 
 /** @param {ReturnType<typeof stretchesSeen>} stretches */
 function draw(stretches) {
-  const svg = document.createElementNS(SVG, "svg");
-  svg.setAttribute("viewBox", `0 0 ${WIDTH} ${ROW}`);
-  svg.setAttribute("preserveAspectRatio", "none");
-  svg.setAttribute("aria-hidden", "true");
+  const picture = svg("svg", { viewBox: `0 0 ${WIDTH} ${ROW}`, preserveAspectRatio: "none", "aria-hidden": "true" });
   for (const { state, from, to, isRestart } of stretches) {
-    svg.append(line(from * WIDTH, to * WIDTH, ROW / 2, ROW / 2, `life life-${LINES[state] ?? "gap"}`));
-    if (isRestart) svg.append(line(from * WIDTH, from * WIDTH, 9, ROW - 9, "life-restart"));
+    const [x1, x2] = [from * WIDTH, to * WIDTH];
+    picture.append(svg("line", { x1, x2, y1: ROW / 2, y2: ROW / 2, class: `life life-${LINES[state] ?? "gap"}` }));
+    if (isRestart) picture.append(svg("line", { x1, x2: x1, y1: 9, y2: ROW - 9, class: "life-restart" }));
   }
-  return svg;
-}
-
-/**
- * @param {number} x1
- * @param {number} x2
- * @param {number} y1
- * @param {number} y2
- * @param {string} className
- */
-function line(x1, x2, y1, y2, className) {
-  const element = document.createElementNS(SVG, "line");
-  for (const [key, value] of Object.entries({ x1, x2, y1, y2 })) element.setAttribute(key, String(value));
-  element.setAttribute("class", className);
-  return element;
+  return picture;
 }
 
 function legend() {
-  const words = document.createElement("p");
-  words.className = "score-legend";
+  const words = html("p", { class: "score-legend" });
   const kinds = /** @type {[string, string][]} */ ([
     ["solid", "serving"],
     ["dashed", "degraded"],
@@ -127,17 +103,10 @@ function legend() {
     ["gap", "down"],
   ]);
   for (const [kind, meaning] of kinds) {
-    const sample = document.createElementNS(SVG, "svg");
-    sample.setAttribute("viewBox", "0 0 32 8");
-    sample.setAttribute("aria-hidden", "true");
-    sample.append(line(0, 32, 4, 4, `life life-${kind}`));
-    const item = document.createElement("span");
-    item.append(sample, meaning);
-    words.append(item);
+    const line = svg("line", { x1: 0, x2: 32, y1: 4, y2: 4, class: `life life-${kind}` });
+    words.append(html("span", {}, svg("svg", { viewBox: "0 0 32 8", "aria-hidden": "true" }, line), meaning));
   }
-  const span = document.createElement("span");
-  span.textContent = `last ${WINDOW_S / 60} minutes, now at the right`;
-  words.append(span);
+  words.append(html("span", {}, `last ${WINDOW_S / 60} minutes, now at the right`));
   return words;
 }
 

@@ -1,15 +1,16 @@
 // <live-number label="…" unit="…">: a figure off the running process, with where and when it was measured.
 
+import { html } from "../dom.js";
 import { ago, figure, timeOfDay, toDate } from "../format.js";
 
 /** Screen readers hear a change this long after it, so that a figure that moves each second does not shout. */
 const ANNOUNCE_AFTER_MS = 3000;
 
 export class LiveNumber extends HTMLElement {
-  #value = document.createElement("span");
-  #unit = document.createElement("span");
-  #note = document.createElement("span");
-  #spoken = document.createElement("span");
+  #value = html("span", { class: "live-value figure" });
+  #unit = html("span", { class: "live-unit" });
+  #note = html("span", { class: "live-note", id: `note-${Math.random().toString(36).slice(2)}`, role: "tooltip" });
+  #spoken = html("span", { class: "visually-hidden", role: "status" });
   /** @type {Date | null} */
   #measuredAt = null;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
@@ -19,19 +20,8 @@ export class LiveNumber extends HTMLElement {
   connectedCallback() {
     if (this.#isBuilt) return;
     this.#isBuilt = true;
-    const label = document.createElement("span");
-    label.className = "live-label";
-    label.textContent = this.getAttribute("label") ?? "";
-    this.#value.className = "live-value figure";
-    this.#unit.className = "live-unit";
-    this.#note.className = "live-note";
-    this.#note.id = `note-${Math.random().toString(36).slice(2)}`;
-    this.#note.setAttribute("role", "tooltip");
-    this.#spoken.className = "visually-hidden";
-    this.#spoken.setAttribute("role", "status");
-    const figures = document.createElement("span");
-    figures.className = "live-figure";
-    figures.append(this.#value, this.#unit);
+    const label = html("span", { class: "live-label" }, this.getAttribute("label") ?? "");
+    const figures = html("span", { class: "live-figure" }, this.#value, this.#unit);
     if (!this.hasAttribute("tabindex")) this.tabIndex = 0;
     this.setAttribute("aria-describedby", this.#note.id);
     this.setAttribute("role", "group");

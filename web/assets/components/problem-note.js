@@ -1,8 +1,12 @@
 // <problem-note>: a failure told to a person: what happened, what the host said, what to do next.
 
+import { html } from "../dom.js";
 import { explain, Problem } from "../fetch.js";
 
 export class ProblemNote extends HTMLElement {
+  /** @type {unknown} what `report` showed last */
+  #reported = null;
+
   connectedCallback() {
     this.setAttribute("role", "alert");
     if (this.childElementCount === 0) this.hidden = true;
@@ -13,22 +17,32 @@ export class ProblemNote extends HTMLElement {
     this.hidden = error === null;
     if (error === null) return this.replaceChildren();
     const { headline, detail, next } = explain(error);
-    const head = document.createElement("strong");
-    head.textContent = headline;
-    const rest = document.createElement("p");
-    rest.textContent = [detail, next].filter((words) => words !== "").join(" ");
-    this.replaceChildren(head, rest);
+    const rest = [detail, next].filter((words) => words !== "").join(" ");
+    this.replaceChildren(html("strong", {}, headline), html("p", {}, rest));
     if (error instanceof Problem && error.errors.length > 0) {
-      const list = document.createElement("ul");
-      for (const { field, message } of error.errors) {
-        const item = document.createElement("li");
-        const name = document.createElement("code");
-        name.textContent = field;
-        item.append(name, ` ${message}`);
-        list.append(item);
-      }
-      this.append(list);
+      const items = error.errors.map(({ field, message }) => html("li", {}, html("code", {}, field), ` ${message}`));
+      this.append(html("ul", {}, ...items));
     }
+  }
+
+  /**
+   * Shows an error unless it repeats the last report, which a screen reader would say again.
+   * @param {unknown} error null takes the note away
+   */
+  report(error) {
+    if (error instanceof Problem && this.#reported instanceof Problem && error.detail === this.#reported.detail) return;
+    this.#reported = error;
+    this.show(error);
+  }
+
+  /** Reports that a plugin does not run. @param {string} name @param {string} state @param {string} reason */
+  reportOutage(name, state, reason) {
+    this.report(new Problem({ kind: "http", status: 503, detail: `${name} is ${state}${reason === "" ? "" : `: ${reason}`}.` }));
+  }
+
+  /** Whether the last report was a 503. A plugin's return takes only such a note away. */
+  get showsOutage() {
+    return this.#reported instanceof Problem && this.#reported.status === 503;
   }
 }
 

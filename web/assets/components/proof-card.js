@@ -4,14 +4,13 @@ import { askForToken } from "../admin-token.js";
 import { write } from "../dom.js";
 import { explain, Problem, requestJson } from "../fetch.js";
 import { OUTCOMES } from "../outcomes.js";
-import { follow } from "../overview.js";
+import { follow, RUNNING } from "../overview.js";
 import { LiveNumber } from "./live-number.js";
 import "./verdict-mark.js";
 
 /** @typedef {import("../overview.js").Card} Card */
 /** @typedef {import("./verdict-mark.js").VerdictMark} VerdictMark */
 
-const RUNNING = new Set(["ready", "degraded"]);
 const PROOF_TIMEOUT_MS = 120_000;
 /** A visitor's proof takes a few seconds. The host does not say when its turn has come, so a longer wait is explained. */
 const USUAL_MS = 5000;

@@ -1,5 +1,6 @@
 // <site-header>: keeps the header's plugin states live and says when the host cannot be heard.
 
+import { html, writeIn } from "../dom.js";
 import { follow, retryNow } from "../overview.js";
 
 /** Failures in a row after which the host counts as gone rather than as being reconnected. */
@@ -48,8 +49,7 @@ class SiteHeader extends HTMLElement {
     if (dot === null || dot.dataset.state === state) return;
     dot.dataset.state = state;
     dot.title = `${plugin}: ${state}`;
-    const words = dot.querySelector(".visually-hidden");
-    if (words !== null) words.textContent = `(${state})`;
+    writeIn(dot, ".visually-hidden", `(${state})`);
   }
 
   /** @param {import("../overview.js").StreamState} state */
@@ -77,21 +77,11 @@ class SiteHeader extends HTMLElement {
   #showBanner(retryAt) {
     clearInterval(this.#countdown);
     if (this.#banner === null) {
-      this.#banner = document.createElement("div");
-      this.#banner.className = "gone-banner";
-      this.#banner.setAttribute("role", "alert");
-      const words = document.createElement("p");
-      words.textContent = "The host does not answer. This page shows the last known state. ";
-      const wait = document.createElement("span");
-      wait.className = "figure";
-      wait.setAttribute("aria-hidden", "true");
-      words.append(wait);
-      const button = document.createElement("button");
-      button.type = "button";
-      button.className = "button button-small";
-      button.textContent = "Try now";
+      const wait = html("span", { class: "figure", "aria-hidden": "true" });
+      const words = html("p", {}, "The host does not answer. This page shows the last known state. ", wait);
+      const button = html("button", { type: "button", class: "button button-small" }, "Try now");
       button.addEventListener("click", retryNow);
-      this.#banner.append(words, button);
+      this.#banner = html("div", { class: "gone-banner", role: "alert" }, words, button);
       document.body.append(this.#banner);
     }
     const wait = /** @type {HTMLElement} */ (this.#banner.querySelector(".figure"));

@@ -1,34 +1,26 @@
 // <spark-line label="…" unit="…">: the last values of one figure, drawn, and as a table for those who do not see it.
 
+import { html, svg } from "../dom.js";
 import { figure } from "../format.js";
 
 const WIDTH = 120;
 const HEIGHT = 28;
 const POINTS_MAX = 120;
 const ROWS_MAX = 12;
-const SVG = "http://www.w3.org/2000/svg";
 
 export class SparkLine extends HTMLElement {
   /** @type {number[]} */
   #values = [];
-  #line = document.createElementNS(SVG, "path");
-  #last = document.createElementNS(SVG, "circle");
-  #table = document.createElement("table");
+  #line = svg("path", { class: "spark-path" });
+  #last = svg("circle", { class: "spark-last", r: 2.2 });
+  #table = html("table", { class: "visually-hidden" });
   #isBuilt = false;
 
   connectedCallback() {
     if (this.#isBuilt) return;
     this.#isBuilt = true;
-    const svg = document.createElementNS(SVG, "svg");
-    svg.setAttribute("viewBox", `0 0 ${WIDTH} ${HEIGHT}`);
-    svg.setAttribute("preserveAspectRatio", "none");
-    svg.setAttribute("aria-hidden", "true");
-    this.#line.setAttribute("class", "spark-path");
-    this.#last.setAttribute("class", "spark-last");
-    this.#last.setAttribute("r", "2.2");
-    svg.append(this.#line, this.#last);
-    this.#table.className = "visually-hidden";
-    this.replaceChildren(svg, this.#table);
+    const frame = { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": "true" };
+    this.replaceChildren(svg("svg", frame, this.#line, this.#last), this.#table);
     this.#draw();
   }
 
@@ -57,18 +49,10 @@ export class SparkLine extends HTMLElement {
       this.#last.setAttribute("cy", String(last[1]));
     }
     const unit = this.getAttribute("unit") ?? "";
-    const caption = document.createElement("caption");
-    caption.textContent = `${this.getAttribute("label") ?? "values"}, newest first`;
     const rows = this.#values.slice(-ROWS_MAX).reverse();
     this.#table.replaceChildren(
-      caption,
-      ...rows.map((value) => {
-        const row = document.createElement("tr");
-        const cell = document.createElement("td");
-        cell.textContent = `${figure(value)} ${unit}`.trim();
-        row.append(cell);
-        return row;
-      }),
+      html("caption", {}, `${this.getAttribute("label") ?? "values"}, newest first`),
+      ...rows.map((value) => html("tr", {}, html("td", {}, `${figure(value)} ${unit}`.trim()))),
     );
   }
 }

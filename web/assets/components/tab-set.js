@@ -1,5 +1,7 @@
 // <tab-set label="…">: its sections one at a time behind tabs; without script all of them stand one below the other.
 
+import { html } from "../dom.js";
+
 /** Each section has `data-tab`, its name, and an h2 or h3 whose words become the tab's. */
 export class TabSet extends HTMLElement {
   /** @type {HTMLButtonElement[]} */
@@ -10,10 +12,7 @@ export class TabSet extends HTMLElement {
   connectedCallback() {
     if (this.#tabs.length > 0) return;
     this.#panels = [...this.querySelectorAll("section")].filter((panel) => panel.dataset.tab !== undefined);
-    const list = document.createElement("div");
-    list.className = "tabs";
-    list.setAttribute("role", "tablist");
-    list.setAttribute("aria-label", this.getAttribute("label") ?? "");
+    const list = html("div", { class: "tabs", role: "tablist", "aria-label": this.getAttribute("label") ?? "" });
     this.#tabs = this.#panels.map((panel, place) => this.#tab(panel, place));
     list.append(...this.#tabs);
     this.prepend(list);
@@ -37,13 +36,8 @@ export class TabSet extends HTMLElement {
     panel.setAttribute("role", "tabpanel");
     panel.setAttribute("aria-labelledby", `tab-${name}`);
     if (heading instanceof HTMLElement) heading.hidden = true;
-    const tab = document.createElement("button");
-    tab.type = "button";
-    tab.id = `tab-${name}`;
-    tab.className = "tab";
-    tab.textContent = heading?.textContent ?? name;
-    tab.setAttribute("role", "tab");
-    tab.setAttribute("aria-controls", panel.id);
+    const attributes = { type: "button", id: `tab-${name}`, class: "tab", role: "tab", "aria-controls": panel.id };
+    const tab = html("button", attributes, heading?.textContent ?? name);
     tab.addEventListener("click", () => this.#choose(place));
     tab.addEventListener("keydown", (event) => this.#onKey(event, place));
     return tab;

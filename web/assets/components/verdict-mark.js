@@ -1,5 +1,7 @@
 // <verdict-mark verdict="holds|broke|unknown|refused|running|none">: a verdict as shape, word and colour together.
 
+import { html, svg } from "../dom.js";
+
 export const WORDS = /** @type {Record<string, string>} */ ({
   holds: "Passed",
   broke: "Failed",
@@ -39,16 +41,9 @@ export class VerdictMark extends HTMLElement {
   }
 
   #draw() {
-    const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-    svg.setAttribute("viewBox", "0 0 24 24");
-    svg.setAttribute("aria-hidden", "true");
-    const path = document.createElementNS("http://www.w3.org/2000/svg", "path");
-    path.setAttribute("d", SHAPES[this.verdict] ?? "");
-    svg.append(path);
-    const word = document.createElement("span");
-    word.textContent = WORDS[this.verdict] ?? "";
+    const shape = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: SHAPES[this.verdict] ?? "" }));
     this.dataset.verdict = this.verdict;
-    this.replaceChildren(svg, word);
+    this.replaceChildren(shape, html("span", {}, WORDS[this.verdict] ?? ""));
   }
 }
 

@@ -16,9 +16,7 @@ const TEST_TIMEOUT_MS = 100_000;
  * @param {string} words
  */
 function verdictLine(verdict, words) {
-  const mark = document.createElement("verdict-mark");
-  mark.setAttribute("verdict", verdict);
-  return html("p", { class: "tested-line" }, mark, html("span", {}, words));
+  return html("p", { class: "tested-line" }, html("verdict-mark", { verdict }), html("span", {}, words));
 }
 
 /** @param {{keys: number, failed_keys: number[]}} result */

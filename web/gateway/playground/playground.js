@@ -1,6 +1,7 @@
 // <gateway-playground>: asks the real or the demo gateway and shows the answer as it arrives, with who gave it and how fast.
 
 import { ProblemNote } from "/assets/components/problem-note.js";
+import { html } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { bypassWords } from "./cache-words.js";
@@ -13,21 +14,21 @@ const FIRST_QUESTION = "Say in one sentence what happens to a request when its p
 const FIRST_ECHO = "A simulated model says back what it is told. This came back through the gateway, token by token.";
 
 export class GatewayPlayground extends HTMLElement {
-  #form = document.createElement("form");
-  #model = document.createElement("input");
-  #models = document.createElement("datalist");
-  #question = document.createElement("textarea");
+  #form = html("form");
+  #models = html("datalist", { id: "playground-models" });
+  #model = html("input", { id: "playground-model", type: "text", required: true, autocomplete: "off", spellcheck: "false", list: this.#models.id });
+  #question = html("textarea", { id: "playground-question", rows: 3, required: true });
   #stream = checkbox("As a stream", true);
   #fresh = checkbox("Past the cache", false);
-  #key = document.createElement("input");
-  #temperature = document.createElement("input");
-  #send = document.createElement("button");
-  #stop = document.createElement("button");
-  #answer = document.createElement("div");
-  #facts = document.createElement("dl");
-  #status = document.createElement("p");
-  #bypass = document.createElement("p");
-  #hint = document.createElement("p");
+  #key = html("input", { id: "playground-key", type: "password", autocomplete: "off", placeholder: "if required" });
+  #temperature = html("input", { id: "playground-temperature", type: "number", min: 0, max: 2, step: "any", value: 0, placeholder: "default" });
+  #send = html("button", { type: "submit", class: "button button-primary" }, "Ask");
+  #stop = html("button", { type: "button", class: "button", hidden: true }, "Stop");
+  #answer = html("div", { class: "answer", "data-state": "empty" }, "The answer appears here.");
+  #facts = html("dl", { class: "facts" });
+  #status = html("p", { class: "small soft", role: "status" });
+  #bypass = html("p", { class: "small bypass", hidden: true });
+  #hint = html("p", { class: "small soft", hidden: true }, "Simulated models: echo repeats your message, story writes a long text.");
   #problems = new ProblemNote();
   #stopping = new AbortController();
   #isBuilt = false;
@@ -58,61 +59,22 @@ export class GatewayPlayground extends HTMLElement {
   }
 
   #build() {
-    this.#model.id = "playground-model";
-    this.#model.type = "text";
-    this.#model.required = true;
-    this.#model.autocomplete = "off";
-    this.#model.spellcheck = false;
-    this.#models.id = "playground-models";
-    this.#model.setAttribute("list", this.#models.id);
-    this.#question.id = "playground-question";
-    this.#question.rows = 3;
     this.#question.value = FIRST_QUESTION;
-    this.#question.required = true;
     this.#question.addEventListener("keydown", (event) => {
       if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.#form.requestSubmit();
     });
-    this.#key.id = "playground-key";
-    this.#key.type = "password";
-    this.#key.autocomplete = "off";
-    this.#key.placeholder = "if required";
-    Object.assign(this.#temperature, { id: "playground-temperature", type: "number", min: "0", max: "2", step: "any" });
-    Object.assign(this.#temperature, { value: "0", placeholder: "default" });
-    this.#send.type = "submit";
-    this.#send.className = "button button-primary";
-    this.#send.textContent = "Ask";
-    this.#stop.type = "button";
-    this.#stop.className = "button";
-    this.#stop.textContent = "Stop";
-    this.#stop.hidden = true;
     this.#stop.addEventListener("click", () => this.#stopping.abort());
-    const options = document.createElement("div");
-    options.className = "playground-options";
+    const options = html("div", { class: "playground-options" });
     options.append(field("Model", this.#model), this.#models, field("Key", this.#key));
-    const checks = document.createElement("div");
-    checks.append(this.#stream.label, this.#fresh.label);
+    const checks = html("div", {}, this.#stream.label, this.#fresh.label);
     options.append(field("Temperature", this.#temperature), checks);
-    this.#hint.className = "small soft";
-    this.#hint.hidden = true;
-    this.#hint.textContent = "Simulated models: echo repeats your message, story writes a long text.";
-    const actions = document.createElement("div");
-    actions.className = "playground-actions";
-    actions.append(this.#send, this.#stop);
+    const actions = html("div", { class: "playground-actions" }, this.#send, this.#stop);
     this.#form.append(field("Question", this.#question), options, this.#hint, actions);
     this.#form.addEventListener("submit", (event) => {
       event.preventDefault();
       void this.#ask();
     });
-    this.#answer.className = "answer";
-    this.#answer.dataset.state = "empty";
-    this.#answer.textContent = "The answer appears here.";
-    this.#facts.className = "facts";
-    this.#status.className = "small soft";
-    this.#status.setAttribute("role", "status");
-    this.#bypass.className = "small bypass";
-    this.#bypass.hidden = true;
-    const side = document.createElement("div");
-    side.className = "playground-answer";
+    const side = html("div", { class: "playground-answer" });
     side.append(this.#answer, this.#facts, this.#status, this.#bypass, this.#problems);
     this.replaceChildren(this.#form, side);
   }
@@ -183,17 +145,7 @@ export class GatewayPlayground extends HTMLElement {
 
   /** @param {[string, string][]} facts */
   #show(facts) {
-    this.#facts.replaceChildren(
-      ...facts.map(([name, value]) => {
-        const pair = document.createElement("div");
-        const term = document.createElement("dt");
-        term.textContent = name;
-        const description = document.createElement("dd");
-        description.textContent = value;
-        pair.append(term, description);
-        return pair;
-      }),
-    );
+    this.#facts.replaceChildren(...facts.map(([name, value]) => html("div", {}, html("dt", {}, name), html("dd", {}, value))));
   }
 
   /** @param {string} words */
@@ -224,12 +176,7 @@ function factsOf(answer) {
  * @param {HTMLElement} control
  */
 function field(label, control) {
-  const wrapper = document.createElement("div");
-  const words = document.createElement("label");
-  words.htmlFor = control.id;
-  words.textContent = label;
-  wrapper.append(words, control);
-  return wrapper;
+  return html("div", {}, html("label", { for: control.id }, label), control);
 }
 
 /**
@@ -237,13 +184,8 @@ function field(label, control) {
  * @param {boolean} isChecked
  */
 function checkbox(words, isChecked) {
-  const label = document.createElement("label");
-  label.className = "check";
-  const input = document.createElement("input");
-  input.type = "checkbox";
-  input.checked = isChecked;
-  label.append(input, ` ${words}`);
-  return { label, input };
+  const input = html("input", { type: "checkbox", checked: isChecked });
+  return { label: html("label", { class: "check" }, input, ` ${words}`), input };
 }
 
 customElements.define("gateway-playground", GatewayPlayground);

@@ -1,6 +1,7 @@
 // <break-it>: chooses one of the demo gateway's providers and offers the faults that it can be told to have.
 
 import { FaultBar } from "/assets/components/fault-bar.js";
+import { html } from "/assets/dom.js";
 import { FAULTS, faultUrl, HEAL_URL, LASTS_S } from "./faults.js";
 import { announce, DEMO_PROVIDERS } from "../source.js";
 
@@ -17,18 +18,9 @@ export class BreakIt extends HTMLElement {
    * @param {boolean} isChosen
    */
   #choice(provider, isChosen) {
-    const label = document.createElement("label");
-    label.className = "preset";
-    const input = document.createElement("input");
-    input.type = "radio";
-    input.name = "provider";
-    input.value = provider;
-    input.checked = isChosen;
+    const input = html("input", { type: "radio", name: "provider", value: provider, checked: isChosen });
     input.addEventListener("change", () => this.#offerFaults(provider));
-    const words = document.createElement("span");
-    words.textContent = provider;
-    label.append(input, words);
-    return label;
+    return html("label", { class: "preset" }, input, html("span", {}, provider));
   }
 
   /** @param {string} provider */

@@ -1,5 +1,6 @@
 // The latest requests as a table: newest first, a row for each, changed only where something has changed.
 
+import { html, write } from "../../assets/dom.js";
 import { shortMoment, span, toDate } from "../../assets/format.js";
 import { outcomeWords, routeWords } from "../words.js";
 
@@ -43,26 +44,13 @@ export class RequestList {
  * @returns {HTMLTableRowElement}
  */
 function emptyRow(request) {
-  const row = document.createElement("tr");
-  row.dataset.request = request.id;
-  for (const className of ["", "wide-only", "", "", "number wide-only", "number"]) {
-    const cell = document.createElement("td");
-    cell.className = className;
-    row.append(cell);
-  }
-  const time = document.createElement("time");
-  time.dataset.at = String(request.at ?? "");
+  const cells = ["", "wide-only", "", "", "number wide-only", "number"].map((name) => html("td", { class: name }));
+  const row = html("tr", { "data-request": request.id }, ...cells);
+  const time = html("time", { "data-at": request.at ?? "" });
   stamp(time);
   row.cells[0]?.append(time);
-  const model = document.createElement("code");
-  model.textContent = request.model;
-  row.cells[1]?.append(model);
-  if (request.stream) {
-    const mark = document.createElement("span");
-    mark.className = "soft";
-    mark.textContent = "stream";
-    row.cells[1]?.append(" ", mark);
-  }
+  row.cells[1]?.append(html("code", {}, request.model));
+  if (request.stream) row.cells[1]?.append(" ", html("span", { class: "soft" }, "stream"));
   return row;
 }
 
@@ -77,7 +65,7 @@ function fill(row, request, failed) {
   const texts = [routeWords(request, failed), outcomeWords(request), span(request.first_token_ms), span(request.elapsed_ms)];
   for (const [place, text] of texts.entries()) {
     const cell = row.cells[place + 2];
-    if (cell !== undefined && cell.textContent !== text) cell.textContent = text;
+    if (cell !== undefined) write(cell, text);
   }
 }
 

@@ -1,9 +1,9 @@
 // The rows at the end of the lanes: each target with its breaker as a gate, and how both stand, in words.
 
+import { html, svg, writeIn } from "../../assets/dom.js";
 import { count } from "../../assets/format.js";
 import { breakerWords, seconds } from "../words.js";
 
-const SVG = "http://www.w3.org/2000/svg";
 /** More lanes than this cannot be told apart. */
 export const LANES_MAX = 8;
 
@@ -64,11 +64,11 @@ export class TargetList {
 function update(row, target) {
   row.dataset.breaker = target.breaker;
   const words = [breakerWords(target), ...(target.in_flight > 0 ? [`${count(target.in_flight)} under way`] : [])];
-  put(row, "[data-words]", words.join(" · "));
+  writeIn(row, "[data-words]", words.join(" · "));
   const fault = row.querySelector("[data-fault]");
   if (!(fault instanceof HTMLElement)) return;
   fault.hidden = target.fault === "";
-  if (target.fault !== "") put(row, "[data-fault]", `told to fail: ${target.fault.replaceAll("_", " ")}, ${seconds(target.fault_for_s * 1000)} left`);
+  if (target.fault !== "") writeIn(row, "[data-fault]", `told to fail: ${target.fault.replaceAll("_", " ")}, ${seconds(target.fault_for_s * 1000)} left`);
 }
 
 /**
@@ -76,67 +76,17 @@ function update(row, target) {
  * @returns {HTMLElement}
  */
 function rowOf(target) {
-  const row = document.createElement("li");
-  row.className = "target";
-  row.dataset.target = target.id;
-  const words = document.createElement("div");
-  words.className = "target-words";
-  const name = paragraph("target-name");
-  const provider = document.createElement("b");
-  provider.textContent = target.provider;
-  const model = document.createElement("span");
-  model.textContent = target.model;
-  name.append(provider, " ", model);
-  if (target.simulated) {
-    const chip = document.createElement("i");
-    chip.className = "chip";
-    chip.textContent = "simulated";
-    name.append(" ", chip);
-  }
-  const state = paragraph("target-state");
-  state.dataset.words = "";
-  const fault = paragraph("target-fault");
-  fault.dataset.fault = "";
-  words.append(name, state, fault);
-  row.append(gate(), words);
-  return row;
+  const name = html("p", { class: "target-name" }, html("b", {}, target.provider), " ", html("span", {}, target.model));
+  if (target.simulated) name.append(" ", html("i", { class: "chip" }, "simulated"));
+  const state = html("p", { class: "target-state", "data-words": true });
+  const fault = html("p", { class: "target-fault", "data-fault": true });
+  const words = html("div", { class: "target-words" }, name, state, fault);
+  return html("li", { class: "target", "data-target": target.id }, gate(), words);
 }
 
 /** A switch in the lane: its lever lies in it while the breaker is closed. */
 function gate() {
-  const svg = document.createElementNS(SVG, "svg");
-  svg.setAttribute("class", "gate");
-  svg.setAttribute("viewBox", "0 0 48 40");
-  svg.setAttribute("aria-hidden", "true");
-  const lever = document.createElementNS(SVG, "path");
-  lever.setAttribute("class", "gate-lever");
-  lever.setAttribute("d", "M8 20H40");
-  svg.append(lever, contact(8), contact(40));
-  return svg;
-}
-
-/** @param {number} x */
-function contact(x) {
-  const circle = document.createElementNS(SVG, "circle");
-  circle.setAttribute("cx", String(x));
-  circle.setAttribute("cy", "20");
-  circle.setAttribute("r", "3");
-  return circle;
-}
-
-/** @param {string} className */
-function paragraph(className) {
-  const element = document.createElement("p");
-  element.className = className;
-  return element;
-}
-
-/**
- * @param {HTMLElement} row
- * @param {string} selector
- * @param {string} text
- */
-function put(row, selector, text) {
-  const element = row.querySelector(selector);
-  if (element !== null && element.textContent !== text) element.textContent = text;
+  const lever = svg("path", { class: "gate-lever", d: "M8 20H40" });
+  const contacts = [8, 40].map((cx) => svg("circle", { cx, cy: 20, r: 3 }));
+  return svg("svg", { class: "gate", viewBox: "0 0 48 40", "aria-hidden": "true" }, lever, ...contacts);
 }

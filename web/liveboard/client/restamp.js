@@ -1,7 +1,7 @@
 // Gives operations new ids under another site, and updates their references to each other.
 
 import { encodeOperation } from "../core/codec.js";
-import { keyOf } from "../core/operations.js";
+import { byName, keyOf } from "../core/operations.js";
 import { entryOf } from "../core/opset.js";
 
 /** @typedef {import("../core/types.d.ts").Entry} Entry */
@@ -46,7 +46,7 @@ function renamedBody(operation, names) {
   if (!("targets" in operation)) return operation;
   const renamed = (/** @type {any} */ each) => ({ ...each, ...(names.get(keyOf(each)) ?? idOf(each)) });
   const targets = operation.targets.map(renamed);
-  targets.sort((one, other) => (one.site === other.site ? one.seq - other.seq : one.site < other.site ? -1 : 1));
+  targets.sort(byName);
   return /** @type {import("../core/types.d.ts").Operation} */ ({
     ...operation,
     targets,

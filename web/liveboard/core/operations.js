@@ -63,3 +63,9 @@ export function rankIn(list, stamp, stampOf) {
   }
   return low;
 }
+
+/** The nearest valid coordinate. @param {number} value */
+export const bounded = (value) => Math.min(Math.max(Math.round(value), -COORDINATE_MAX), COORDINATE_MAX);
+
+/** Sorts targets by site, then by sequence number. @param {{site: string, seq: number}} one @param {{site: string, seq: number}} other */
+export const byName = (one, other) => (one.site === other.site ? one.seq - other.seq : one.site < other.site ? -1 : 1);

@@ -1,6 +1,6 @@
 // The state that tools share: board, view, selection, style and draft.
 
-import { COORDINATE_MAX, keyOf, PLACED_MAX, TARGETS_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
+import { bounded, byName, keyOf, PLACED_MAX, TARGETS_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 import { withContents } from "../geometry/groups.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -171,7 +171,6 @@ export class EditorState extends EventTarget {
 
   /** Puts marks at a distance from where they were. Of two people's moves, the later wins. @param {{shown: Shown, dx: number, dy: number}[]} moves @returns {Body[]} */
   placing(moves) {
-    const bounded = (/** @type {number} */ value) => Math.min(Math.max(Math.round(value), -COORDINATE_MAX), COORDINATE_MAX);
     const all = moves.map(({ shown, dx, dy }) => ({ site: shown.operation.site, seq: shown.operation.seq, dx: bounded(shown.dx + dx), dy: bounded(shown.dy + dy) })).sort(byName);
     return Array.from({ length: Math.ceil(all.length / PLACED_MAX) }, (_, at) => ({ kind: "place", targets: all.slice(at * PLACED_MAX, (at + 1) * PLACED_MAX) }));
   }
@@ -218,9 +217,6 @@ export class EditorState extends EventTarget {
     return mine.map(({ operation }) => keyOf(operation));
   }
 }
-
-/** @param {OpId} one @param {OpId} other */
-const byName = (one, other) => (one.site === other.site ? one.seq - other.seq : one.site < other.site ? -1 : 1);
 
 /** A mark as it will show, that has no name yet. @param {any} body @returns {Shown} */
 export function draftOf(body) {

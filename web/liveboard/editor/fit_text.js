@@ -1,6 +1,6 @@
 // Grows shapes until they hold their labels. Texts and notes need no operation: their layout sets their height.
 
-import { COORDINATE_MAX } from "../core/operations.js";
+import { bounded, COORDINATE_MAX } from "../core/operations.js";
 import { middleOf, rotationOf, turned } from "../geometry/boxes.js";
 import { labelOf, MARGIN } from "../geometry/labels.js";
 import { boxOfPoints, isOpenLine, pointsOf } from "../geometry/shapes.js";
@@ -99,6 +99,3 @@ function around([x, y], width, height) {
 
 /** Height counts double, so shapes stay wider than high. @param {number} width @param {number} height */
 const costOf = (width, height) => width + 2 * height;
-
-/** @param {number} value */
-const bounded = (value) => Math.min(Math.max(Math.round(value), -COORDINATE_MAX), COORDINATE_MAX);

@@ -5,7 +5,7 @@ import { checked, marksOf } from "../client/board_file.js";
 import { OWN, operationsOf } from "../client/settings.js";
 import { LETTERS_MAX, writing } from "../client/writing.js";
 import { compareRanks } from "../core/features.js";
-import { COORDINATE_MAX, keyOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
+import { byName, COORDINATE_MAX, keyOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
 import { groupOf } from "../geometry/groups.js";
 import { resized } from "../geometry/scaling.js";
@@ -236,7 +236,7 @@ const isWithin = (inner, outer) => inner.every(([start, length]) => outer.some((
 
 /** @template {OpId} T @param {T[]} targets @param {(part: T[]) => Body} bodyOf @param {number} [most] in a part @returns {Body[]} */
 function inParts(targets, bodyOf, most = TARGETS_MAX) {
-  const sorted = targets.sort((one, other) => (one.site === other.site ? one.seq - other.seq : one.site < other.site ? -1 : 1));
+  const sorted = targets.sort(byName);
   const bodies = [];
   for (let at = 0; at < sorted.length; at += most) bodies.push(bodyOf(sorted.slice(at, at + most)));
   return bodies;

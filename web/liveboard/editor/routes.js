@@ -1,7 +1,7 @@
 // The operations that give a line other points, or a straight or right-angled route.
 
 import { looksAfter } from "../client/trial.js";
-import { COORDINATE_MAX, keyOf } from "../core/operations.js";
+import { bounded, keyOf } from "../core/operations.js";
 import { middleOf, rotationOf, turned } from "../geometry/boxes.js";
 import { isElbow } from "../geometry/elbows.js";
 import { boxOfPoints, isOpenLine, pairsOf, pointsOf } from "../geometry/shapes.js";
@@ -47,9 +47,7 @@ export function verticesOf(line) {
 /** @param {Shown} line @param {Point[]} vertices on the board @returns {Body[]} */
 export function reshaping({ operation: { site, seq }, features, dx, dy }, vertices) {
   const targets = [{ site, seq }];
-  const points = vertices
-    .flatMap(([x, y]) => [x - dx, y - dy])
-    .map((value) => Math.min(Math.max(Math.round(value), -COORDINATE_MAX), COORDINATE_MAX));
+  const points = vertices.flatMap(([x, y]) => [x - dx, y - dy]).map(bounded);
   /** @type {Body} */
   const reshape = { kind: "reshape", targets, points, pressures: null };
   return features?.values.turn ? [reshape, { kind: "arrange", targets, turn: 0 }] : [reshape];

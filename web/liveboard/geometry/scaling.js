@@ -1,6 +1,6 @@
 // Scales marks, as a preview and as operations.
 
-import { COORDINATE_MAX, SIZE_MAX } from "../core/operations.js";
+import { bounded, COORDINATE_MAX, SIZE_MAX } from "../core/operations.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -61,6 +61,3 @@ function boxOf({ operation: mark, features }) {
 
 /** @param {Shown} shown */
 const idOf = ({ operation: { site, seq } }) => ({ site, seq });
-
-/** @param {number} value */
-const bounded = (value) => Math.min(Math.max(Math.round(value), -COORDINATE_MAX), COORDINATE_MAX);

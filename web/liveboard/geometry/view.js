@@ -1,6 +1,6 @@
 // The viewport. A board unit is an eighth of a pixel at zoom 1.
 
-import { COORDINATE_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
+import { bounded, COORDINATE_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 
 export const ZOOM_MIN = 0.05;
 export const ZOOM_MAX = 16;
@@ -87,6 +87,3 @@ export class View {
     this.y = Math.min(Math.max(y, -most), most);
   }
 }
-
-/** @param {number} value */
-const bounded = (value) => Math.min(Math.max(Math.round(value), -COORDINATE_MAX), COORDINATE_MAX);

@@ -1,6 +1,6 @@
 // Boards: the lists of mine and of open ones, making one, and renaming this one.
 
-import { one } from "/assets/dom.js";
+import { html, one } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
@@ -72,15 +72,7 @@ async function make(wish) {
 
 /** @param {{room: string, title: string, operations: number, clients: number}} room @param {string} here */
 function itemOf({ room, title, operations, clients }, here) {
-  const link = document.createElement("a");
-  link.href = `/liveboard/${room}`;
-  if (room === here) link.setAttribute("aria-current", "page");
-  const [name, about] = [document.createElement("span"), document.createElement("span")];
-  name.textContent = title;
-  name.dir = "auto";
-  about.textContent = `${operations} operations${clients ? `, ${clients} here` : ""}`;
-  link.append(name, about);
-  const item = document.createElement("li");
-  item.append(link);
-  return item;
+  const name = html("span", { dir: "auto" }, title);
+  const about = html("span", {}, `${operations} operations${clients ? `, ${clients} here` : ""}`);
+  return html("li", {}, html("a", { href: `/liveboard/${room}`, "aria-current": room === here && "page" }, name, about));
 }

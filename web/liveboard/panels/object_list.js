@@ -1,5 +1,6 @@
 // The board as a list, for reading aloud, for keyboards, and for finding things again.
 
+import { html } from "/assets/dom.js";
 import { keyOf } from "../core/operations.js";
 import { authorOf } from "../geometry/labels.js";
 import { counted, describe, short } from "../page/describe.js";
@@ -42,12 +43,9 @@ function fill({ editor, look }) {
   byId("listing-count").textContent = marks.length ? `${count} on the board${rest}. Press one to go there and select it.` : "Nothing is on the board.";
   const items = marks.map((mark) => {
     const { operation, features } = mark;
-    const [what, who] = [document.createElement("span"), document.createElement("span")];
-    what.textContent = features?.words ? `${describe(operation)} “${short(features.words)}”` : describe(operation);
-    who.textContent = board.isMine(operation.site) ? "you" : (board.others.names.get(operation.site) ?? authorOf(mark));
-    const button = document.createElement("button");
-    button.type = "button";
-    button.append(what, who);
+    const what = features?.words ? `${describe(operation)} “${short(features.words)}”` : describe(operation);
+    const who = board.isMine(operation.site) ? "you" : (board.others.names.get(operation.site) ?? authorOf(mark));
+    const button = html("button", { type: "button" }, html("span", {}, what), html("span", {}, who));
     button.addEventListener("click", () => {
       const key = keyOf(operation);
       const box = stage.scene.boxOf(key);
@@ -61,9 +59,7 @@ function fill({ editor, look }) {
       }
       look(true);
     });
-    const item = document.createElement("li");
-    item.append(button);
-    return item;
+    return html("li", {}, button);
   });
   const at = [...byId("listing-items").querySelectorAll("button")].indexOf(/** @type {HTMLButtonElement} */ (document.activeElement));
   byId("listing-items").replaceChildren(...items);

@@ -1,5 +1,6 @@
 // Lists the people on the board, and follows one person's view.
 
+import { html, svg } from "../../assets/dom.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { inkOf } from "../render/colours.js";
 import { ZOOM_MAX, ZOOM_MIN } from "../geometry/view.js";
@@ -7,7 +8,6 @@ import { ZOOM_MAX, ZOOM_MIN } from "../geometry/view.js";
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 
 const SHOWN_MAX = 5;
-const SVG = "http://www.w3.org/2000/svg";
 
 export class People {
   /** The number of the person one follows. @type {number | null} */
@@ -39,7 +39,7 @@ export class People {
     const items = people.slice(0, SHOWN_MAX).map((person) => this.#item(person));
     if (people.length > SHOWN_MAX) {
       const more = people.slice(SHOWN_MAX);
-      items.push(Object.assign(document.createElement("li"), { className: "people-more", textContent: `+${more.length}`, title: more.map(({ name }) => name).join(", ") }));
+      items.push(html("li", { class: "people-more", title: more.map(({ name }) => name).join(", ") }, `+${more.length}`));
     }
     const focused = this.#list.contains(document.activeElement) ? document.activeElement?.getAttribute("data-person") : null;
     this.#list.replaceChildren(...items);
@@ -79,31 +79,16 @@ export class People {
   /** @param {{number: number, name: string, color: number, role: number}} person */
   #item({ number, name, color, role }) {
     const isMe = number === this.#editor.board.me;
-    const button = document.createElement("button");
-    button.type = "button";
-    button.className = "person";
-    button.dataset.person = String(number);
+    const button = html("button", { type: "button", class: "person", "data-person": number });
     const what = isMe ? `${name} (you)` : `${name}: see what they see`;
     button.title = role === 0 ? `${what}; view only` : what;
     if (!isMe) button.setAttribute("aria-pressed", String(number === this.#followed));
-    const picture = document.createElementNS(SVG, "svg");
-    picture.setAttribute("viewBox", "0 0 32 32");
-    picture.setAttribute("aria-hidden", "true");
-    const circle = document.createElementNS(SVG, "circle");
-    for (const [attribute, value] of [["cx", "16"], ["cy", "16"], ["r", "15"], ["fill", inkOf(color, this.#editor.stage.theme.isDark)]]) circle.setAttribute(String(attribute), String(value));
-    const letters = document.createElementNS(SVG, "text");
-    letters.setAttribute("x", "16");
-    letters.setAttribute("y", "20.5");
-    letters.textContent = initials(name);
-    picture.append(circle, letters);
-    const words = document.createElement("span");
-    words.className = "visually-hidden";
-    words.textContent = button.title;
-    button.append(picture, words);
+    const circle = svg("circle", { cx: 16, cy: 16, r: 15, fill: inkOf(color, this.#editor.stage.theme.isDark) });
+    const letters = svg("text", { x: 16, y: 20.5 }, initials(name));
+    const picture = svg("svg", { viewBox: "0 0 32 32", "aria-hidden": "true" }, circle, letters);
+    button.append(picture, html("span", { class: "visually-hidden" }, button.title));
     button.addEventListener("click", () => (this.#followed === number ? this.stop() : this.follow(number)));
-    const item = document.createElement("li");
-    item.append(button);
-    return item;
+    return html("li", {}, button);
   }
 }
 

@@ -1,6 +1,7 @@
 // The proof drawer: this page's digest beside everybody's and the server's.
 
 import "/assets/components/verdict-mark.js";
+import { html } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { byId } from "../page/elements.js";
 import { headersOf } from "../page/address.js";
@@ -134,15 +135,12 @@ function words(mine, row) {
 
 /** @param {Row} row @param {string} kind @param {string} said */
 function rowOf({ who, rev, digest }, kind, said) {
-  const row = document.createElement("tr");
-  row.dataset.match = kind;
-  for (const [at, text] of [who, String(rev), `${digest.slice(0, 12)}…`, said].entries()) {
-    const cell = document.createElement("td");
-    cell.textContent = text;
-    if (at === 1) cell.className = "number";
-    if (at === 2) cell.title = digest;
-    row.append(cell);
-  }
-  row.dataset.digest = digest;
-  return row;
+  return html(
+    "tr",
+    { "data-match": kind, "data-digest": digest },
+    html("td", {}, who),
+    html("td", { class: "number" }, String(rev)),
+    html("td", { title: digest }, `${digest.slice(0, 12)}…`),
+    html("td", {}, said),
+  );
 }

@@ -112,10 +112,8 @@ export class Replay {
   #showHash() {
     const { hash, replayed_hash, verified, of } = this.#recording;
     const place = one("#replay-hash", HTMLElement);
-    const mark = document.createElement("verdict-mark");
-    mark.setAttribute("verdict", verified ? "holds" : "broke");
     place.replaceChildren(
-      mark,
+      html("verdict-mark", { verdict: verified ? "holds" : "broke" }),
       verified ? `${of === undefined ? "" : " A branch, which was never live."} Recorded = replayed: both have the hash ` : " The replay has a different hash: ",
       html("code", {}, `${(verified ? hash : replayed_hash).slice(0, 16)}…`),
       ` after ${count(this.#recording.steps)} steps.`,

@@ -1,6 +1,6 @@
 // The last half minute of the live ring, to be seen again: slower, in single steps, or standing still.
 
-import { one, write } from "/assets/dom.js";
+import { html, one, write } from "/assets/dom.js";
 import { Model } from "../model.js";
 
 /** @typedef {import("../model.js").Message} Message */
@@ -187,13 +187,7 @@ export class Rewind {
     const reached = this.model === null ? -1 : phaseOf(this.#shown.frames.slice(0, this.#at).flatMap(({ e }) => e ?? []), this.model);
     this.#phases.hidden = reached < 0;
     this.#phases.replaceChildren(
-      ...PHASES.map((name, place) => {
-        const item = document.createElement("li");
-        item.textContent = name;
-        if (place <= reached) item.dataset.reached = "";
-        if (place === reached) item.setAttribute("aria-current", "step");
-        return item;
-      }),
+      ...PHASES.map((name, place) => html("li", { "data-reached": place <= reached, "aria-current": place === reached && "step" }, name)),
     );
     this.#onFrame(messages, isJump);
   }
