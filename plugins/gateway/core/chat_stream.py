@@ -58,7 +58,6 @@ class ChatReader(ReaderState):
         self._broken_by: UpstreamError | None = None
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if self.is_done:
             return []
         if data.startswith(b"[DONE]"):

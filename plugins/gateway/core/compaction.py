@@ -63,11 +63,9 @@ class CompactCodec(WholeCodec):
     """OpenAI's own compaction."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         return Outgoing(f"/{COMPACT}", with_model(body, raw, model))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         raise_if_error(document)
         if not isinstance(document.get("output"), list):
@@ -102,7 +100,6 @@ class SummaryCodec:
         return self._inner.request(asked, b"", model, stream=stream)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         answer = self._inner.whole(content, seed)
         response = _compacted(parse_object(answer.body), seed, answer.usage)
         items = input_items((seed.body or {}).get("input")) if self._items is None else self._items
@@ -114,7 +111,6 @@ class SummaryCodec:
         return Whole(to_json(response), answer.usage, is_final=False)
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return SummaryReader(self._inner.reader(seed), seed)
 
 
@@ -146,11 +142,9 @@ class SummaryReader:
         return self._inner.output_bytes
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         return self._events(self._inner.feed(name, data))
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         return self._events(self._inner.end())
 
     def _events(self, frames: list[bytes]) -> list[bytes]:

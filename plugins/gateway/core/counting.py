@@ -55,7 +55,6 @@ class CountingCodec(WholeCodec):
         self._headers = headers
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         if self._endpoint == self._api:
             own = for_responses(body) if self._api == "responses" else for_claude(body) if "claude" in model else body
             request = own | {"model": model}

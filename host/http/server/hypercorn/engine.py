@@ -46,7 +46,6 @@ class HypercornEngine:
         balance: AcceptBalance | None = None,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
-        """See `Engine.serve`."""
         config = _ServerConfig(limits)
         server_state = self._server_state = ServerState(app, config, limits)
         self._gate = ConnectionGate(limits)
@@ -67,7 +66,6 @@ class HypercornEngine:
             guard.cancel_scope.cancel(reason="drained")
 
     def statistics(self) -> EngineStatistics:
-        """See `Engine.statistics`."""
         if self._gate is None or self._server_state is None:
             return EngineStatistics()
         counts = self._server_state.counts

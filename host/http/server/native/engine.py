@@ -53,7 +53,6 @@ class NativeEngine:
         balance: AcceptBalance | None = None,
         task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
-        """See `Engine.serve`."""
         self._gate = ConnectionGate(limits)
         self._balance = balance
         certificates = None if self._tls is None else Certificates(self._tls, PROTOCOLS)
@@ -87,7 +86,6 @@ class NativeEngine:
             nursery.cancel_scope.cancel(reason="drained")
 
     def statistics(self) -> EngineStatistics:
-        """See `Engine.statistics`."""
         if self._server_state is None:
             return EngineStatistics()
         gate = self._gate

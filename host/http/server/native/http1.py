@@ -85,15 +85,12 @@ class HttpConnection(Connection):
     # What a WebSocket asks of its carrier.
 
     def handshake_refusal(self, request: Request) -> Refusal | None:
-        """See `Carrier`."""
         return handshake.refusal_of(request)
 
     def accept_websocket(self, request: Request, headers: Iterable[tuple[bytes, bytes]]) -> None:
-        """See `Carrier`."""
         self.wire.send_now(handshake.acceptance(request, self.server_state.date_line, headers))
 
     def deny_websocket(self, request: Request) -> Http1Cycle:
-        """See `Carrier`."""
         cycle = Http1Cycle(self, request)
         cycle.keep_alive = False
         return cycle

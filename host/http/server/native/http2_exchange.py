@@ -70,18 +70,15 @@ class Http2Exchange:
     # What a WebSocket asks of its carrier, and an answer too.
 
     def handshake_refusal(self, request: Request) -> Refusal | None:
-        """See `Carrier`."""
         if request.values(b"sec-websocket-version") != [b"13"]:
             return Refusal(400, "only version 13 of WebSocket is spoken")
         return None
 
     def accept_websocket(self, request: Request, headers: Iterable[tuple[bytes, bytes]]) -> None:
-        """See `Carrier`."""
         self.wire.send_headers(self.checked_headers(200, headers))
         self.wire.send_now(b"")
 
     def deny_websocket(self, request: Request) -> RequestResponseCycle:
-        """See `Carrier`."""
         return Http2Cycle(self, request)
 
     async def refuse(self, refusal: Refusal) -> None:
@@ -93,11 +90,9 @@ class Http2Exchange:
         await self.wire.flush()
 
     def set_deadline(self, after_s: float) -> None:
-        """See `Carrier`."""
         self.deadline = trio.current_time() + after_s
 
     async def linger(self) -> None:
-        """See `Carrier`."""
         with trio.move_on_after(LINGER_S):
             while await self.wire.receive():
                 pass

@@ -106,11 +106,9 @@ class StreamWire:
 
     @property
     def holds_bytes(self) -> bool:
-        """See `Wire.holds_bytes`."""
         return bool(self.unsent or self._writer.wire.holds_bytes)
 
     async def receive(self) -> bytes:
-        """See `Wire.receive`."""
         while not self._received:
             if self._has_peer_ended or self.is_lost:
                 return b""

@@ -42,11 +42,9 @@ class TlsWire(Wire):
 
     @property
     def protocol(self) -> str:
-        """See `Wire.protocol`."""
         return self._tls.selected_alpn_protocol() or "http/1.1"
 
     async def shake_hands(self) -> bool:
-        """See `Wire.shake_hands`."""
         while True:
             try:
                 self._tls.do_handshake()
@@ -68,7 +66,6 @@ class TlsWire(Wire):
             self._incoming.write(data)
 
     async def receive(self) -> bytes:
-        """See `Wire.receive`."""
         # The first request may have come with the end of the handshake.
         data = self._decrypted() if self._incoming.pending else b""
         while not data:
@@ -82,7 +79,6 @@ class TlsWire(Wire):
         return data
 
     def send_eof(self) -> None:
-        """See `Wire.send_eof`."""
         self.say_end()
         super().send_eof()
 

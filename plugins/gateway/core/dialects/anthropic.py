@@ -41,7 +41,6 @@ class MessagesCodec:
     streams = True
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         own = for_claude(body) if "claude" in model else body
         left_out = left_out_of(body, own)
         if bool(body.get("stream")) != stream:
@@ -49,13 +48,11 @@ class MessagesCodec:
         return Outgoing("/messages", with_model(own, raw, model), (VERSION,), left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         check_message(document)
         return Whole(content, usage_of_anthropic(document.get("usage")), document.get("stop_reason") in _FINAL)
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return MessagesReader()
 
 
@@ -67,7 +64,6 @@ class MessagesReader(ReaderState):
         self._usage: dict[str, Any] = {}
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if self.is_done:
             return []
         event = parse_object(data)
@@ -91,7 +87,6 @@ class MessagesReader(ReaderState):
         return [frame(data if b"\n" not in data else to_json(event), kind.encode())]
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         if not self.is_done:
             raise Malformed("its stream ended before message_stop")
         return []

@@ -15,7 +15,6 @@ class EmbeddingsOverInvokeCodec(WholeCodec):
     """Embeddings to InvokeModel. Titan takes one text a request, Cohere many."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         texts = texts_to_embed(body, "Bedrock")
         dimensions = body.get("dimensions")
         request: dict[str, Any]
@@ -33,7 +32,6 @@ class EmbeddingsOverInvokeCodec(WholeCodec):
         return Outgoing(path_of(model, "invoke"), to_json(request))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         embeddings = document.get("embeddings")
         if isinstance(embeddings, dict):

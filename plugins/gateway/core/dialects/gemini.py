@@ -22,7 +22,6 @@ class EmbeddingsOverGeminiCodec(WholeCodec):
     """Embeddings to Gemini's batchEmbedContents."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         one: dict[str, Any] = {"model": f"models/{model}"}
         if body.get("dimensions"):
             one["outputDimensionality"] = body["dimensions"]
@@ -30,7 +29,6 @@ class EmbeddingsOverGeminiCodec(WholeCodec):
         return Outgoing(f"/models/{quote(model, safe='')}:batchEmbedContents", to_json({"requests": requests}))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         raise_if_error(document)
         embeddings = document.get("embeddings")

@@ -42,7 +42,6 @@ class ChatCodec:
     path = "/chat/completions"
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         if not stream:
             if body.get("stream"):
                 body = {name: value for name, value in body.items() if name not in ("stream", "stream_options")}
@@ -54,7 +53,6 @@ class ChatCodec:
         return Outgoing(self.path, with_model(body, raw, model))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         is_changed, is_final = regulate_whole(document, seed.id)
         if is_changed:
@@ -62,7 +60,6 @@ class ChatCodec:
         return Whole(content, usage_of_openai(document.get("usage")), is_final)
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return ChatReader(seed)
 
 
@@ -72,7 +69,6 @@ class CompletionsCodec(ChatCodec):
     path = "/completions"
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return CompletionsReader()
 
 
@@ -85,7 +81,6 @@ class CompletionsReader(ReaderState):
         self._finished: dict[int, str] = {}
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if self.is_done:
             return []
         if data.startswith(b"[DONE]"):
@@ -119,7 +114,6 @@ class CompletionsReader(ReaderState):
         return [frame(data if usage is None and b"\n" not in data else to_json(chunk))]
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         if not self.is_done:
             if not self._finished or not all(self._finished.values()):
                 raise Malformed("its stream ended without a finish_reason")
@@ -135,11 +129,9 @@ class EmbeddingsCodec(WholeCodec):
     member = "data"
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         return Outgoing(self.path, with_model(body, raw, model))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         raise_if_error(document)
         items = document.get(self.member)
@@ -168,7 +160,6 @@ class ResponsesCodec:
     streams = True
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         own = for_responses(body)
         left_out = () if own is body else ("input.reasoning",)
         if bool(body.get("stream")) != stream:
@@ -176,7 +167,6 @@ class ResponsesCodec:
         return Outgoing("/responses", with_model(own, raw, model), left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         raise_if_failed(document)
         if "output" not in document:
@@ -185,7 +175,6 @@ class ResponsesCodec:
         return Whole(content, usage_of_openai(document.get("usage")), is_final)
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return ResponsesReader()
 
 
@@ -193,7 +182,6 @@ class ResponsesReader(ReaderState):
     """Reads the events of a response up to the one that ends it."""
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if self.is_done or data.startswith(b"[DONE]"):
             return []
         event = parse_object(data)
@@ -216,7 +204,6 @@ class ResponsesReader(ReaderState):
         return [frame(data if b"\n" not in data else to_json(event), kind.encode())]
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         if not self.is_done:
             raise Malformed("its stream ended before response.completed")
         return []

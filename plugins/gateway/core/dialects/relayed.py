@@ -43,7 +43,6 @@ class RelayCodec(WholeCodec):
         self._path = path
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         content_type = body.get(CONTENT_TYPE)
         if content_type is None:
             return Outgoing(self._path, with_model(body, raw, model))
@@ -69,7 +68,6 @@ class RelayedEvents(ReaderState):
         self._has_completed = False
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if data.startswith(b"[DONE]"):
             return [DONE]
         event = parse_object(data)
@@ -84,7 +82,6 @@ class RelayedEvents(ReaderState):
         return [frame(data if b"\n" not in data else to_json(event), name.encode())]
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         if not self._has_completed:
             raise Malformed("its stream ended before anything was complete")
         self.is_done = True
@@ -104,7 +101,6 @@ class RelayedBytes(ReaderState):
         return [data]
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         self.is_done = True
         return []
 

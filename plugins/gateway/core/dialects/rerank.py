@@ -32,11 +32,9 @@ class RerankCodec(WholeCodec):
     """Reranking for providers with `/rerank`: Cohere, Jina, Together, vLLM and others."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         return Outgoing(PATH, to_json({"model": model} | _asked(body)))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         document = parse_object(content)
         raise_if_error(document)
         results = document.get("results")
@@ -62,7 +60,6 @@ class RerankOverInvokeCodec(RerankCodec):
     """Rerank by Bedrock's InvokeModel: Cohere's models and Amazon's."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         request = _asked(body)
         if "cohere." in model:
             request["api_version"] = 2

@@ -38,7 +38,6 @@ class MessagesAnswers:
         self._sequence: str | None = None
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         self.usage = usage_of_anthropic(document.get("usage"))
         check_message(document)
         writer.begin(document.get("id") or "", document.get("model") or "")
@@ -62,7 +61,6 @@ class MessagesAnswers:
         self._finish(writer)
 
     def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         event = parse_object(data)
         raise_if_message_error(event)
         kind = event.get("type") or name
@@ -83,7 +81,6 @@ class MessagesAnswers:
             self._finish(writer)
 
     def end(self, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         if not self.is_done:
             raise Malformed("its stream ended before message_stop")
 
