@@ -14,9 +14,9 @@ import trio.testing
 from host.api import HttpProblem, Scope
 from host.http.guards.client_limiter import GUESSES
 from host.testing import running_host
-from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.config.settings import SimulatedSettings
 from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import KEPT_S, Visit, Visits
