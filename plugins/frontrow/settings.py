@@ -9,7 +9,7 @@ from host.api import Duration, Secret
 
 
 class Settings(BaseModel):
-    """How long holds last, how much a stampede may take, and how patient the two layers are."""
+    """How long holds last, how much a stampede may take, and how long FrontRow waits for Redis and Postgres."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
