@@ -12,6 +12,7 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections import deque
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, Literal, Self
@@ -21,6 +22,8 @@ from quartet_raft.network.directory import Address
 START_TIMEOUT_S: Final = 30.0
 ELECTION_TIMEOUT_S: Final = 20.0
 _PORTS: Final = (12_000, 20_000)
+# A port that was handed out still looks free until its process has started.
+_handed_out: Final[deque[Address]] = deque(maxlen=1000)
 
 
 class LocalGroup:
@@ -169,6 +172,7 @@ def free_addresses(count: int) -> list[Address]:
     while len(found) < count:
         address = Address("127.0.0.1", random.randrange(*_PORTS))
         with contextlib.suppress(OSError), socket.create_server(address):
-            if address not in found:
+            if address not in found and address not in _handed_out:
                 found.append(address)
+    _handed_out.extend(found)
     return found
