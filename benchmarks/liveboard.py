@@ -17,9 +17,9 @@ each, and stores nothing. For each number of clients:
 - `rss_mb`: the host's, with all clients there. `generator_cpu`: how busy this process was while operations were
   counted, 1 is all; `generator_frames_per_s` is what it reads when a server does nothing but send.
 
-This checkout, the last release (`release`) and Node take turns, each with a new process. For the latencies both hosts
-stay up and take many short turns, so that one stall of the machine spoils few of them. A turn of half a second has
-about 50 operations, and its p99 is the slowest. Prints a line for each long turn, then the medians as JSON.
+This checkout, the last release (`release`) and Node take turns, each with a new process. For latencies and joins, both
+hosts stay up and take many short turns, so that one stall of the machine spoils few of them. A turn of half a second
+has about 50 operations, and its p99 is the slowest. Prints a line for each long turn, then the medians as JSON.
 """
 
 import argparse
@@ -62,6 +62,8 @@ LATENCY_TURN_S: Final = 0.5
 STROKES_JOINED: Final = 10_000
 POINTS: Final = 50
 JOINS: Final = 5
+JOIN_TURNS: Final = 6
+"""For each round. A turn of `JOINS` joins takes about 40 ms."""
 RELEASE_PROTOCOL_VERSION: Final = 2
 """The clients speak the protocol of each host's own page."""
 SETTINGS: Final = {"operations_per_s": 1e6, "operations_burst": 1_000_000, "operations_max": 2_000_000}
@@ -218,8 +220,8 @@ def move_and_draw(host: HostProcess, crowd: Crowd, writers: list[Writer], second
     }
 
 
-def join_ms(host: HostProcess, version: int = f.PROTOCOL_VERSION) -> float:
-    """A newcomer to a board of 10,000 strokes, the median of a few."""
+def filled_room(host: HostProcess, version: int = f.PROTOCOL_VERSION) -> str:
+    """Make a board of 10,000 strokes, and return its name."""
     room = f"joined-{secrets.token_hex(4)}"
     crowd, (writer,) = gathered(host, 1, room, version)
     assert writer.screen is not None
@@ -228,6 +230,12 @@ def join_ms(host: HostProcess, version: int = f.PROTOCOL_VERSION) -> float:
         crowd.turn(0)
     crowd.until(lambda: crowd.lowest == STROKES_JOINED)
     crowd.close()
+    return room
+
+
+def join_ms(host: HostProcess, version: int = f.PROTOCOL_VERSION, room: str | None = None) -> float:
+    """A newcomer to a board of 10,000 strokes, the median of a few."""
+    room = room or filled_room(host, version)
     times = []
     for _ in range(JOINS):
         start = time.perf_counter()
@@ -239,7 +247,7 @@ def join_ms(host: HostProcess, version: int = f.PROTOCOL_VERSION) -> float:
 
 
 def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_release: bool = False) -> dict[str, Any]:
-    """Measure throughput, joining and memory on a new host."""
+    """Measure throughput and memory on a new host."""
     version = RELEASE_PROTOCOL_VERSION if is_release else f.PROTOCOL_VERSION
     with board_host(urls, is_release=is_release) as host:
         # What is loaded and made with the first client is none's own.
@@ -250,8 +258,7 @@ def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_rele
         drawn = draw_fast(host, crowd, writers[:WRITERS], seconds)
         rss_mb = round(rss_kb(host.pid) / 1024, 1)
         crowd.close()
-        joined_ms = join_ms(host, version)
-        return {**drawn, "join_ms": joined_ms, "idle_kb_per_client": round(idle_kb, 1), "rss_mb": rss_mb}
+        return {**drawn, "idle_kb_per_client": round(idle_kb, 1), "rss_mb": rss_mb}
 
 
 def measure_latencies(
@@ -272,6 +279,10 @@ def measure_latencies(
             rounds.add_all(prefix, move_and_draw(host, crowd, writers[:MOVERS], turn_s))
         for _, crowd, _ in boards.values():
             crowd.close()
+        versions = {"": (ours, f.PROTOCOL_VERSION), "release.": (released, RELEASE_PROTOCOL_VERSION)}
+        rooms = {prefix: filled_room(*host_and_version) for prefix, host_and_version in versions.items()}
+        for prefix in rounds.turns(rooms, count * JOIN_TURNS):
+            rounds.add(f"{prefix}join_ms", join_ms(*versions[prefix], rooms[prefix]))
 
 
 def measure_node(clients: int, seconds: float) -> float:
