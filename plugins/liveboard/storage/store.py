@@ -61,8 +61,11 @@ class Store:
 
     async def room(self, room: str) -> RoomRow | None:
         """A room, marked as used now; None when there is none."""
+        # Every join comes here, so this one statement does not wait for the disk. A crash can lose only the mark.
         row = await self._postgres.fetch_one(
-            f"UPDATE liveboard.rooms SET used_at = now() WHERE id = %s RETURNING {_ROOM_COLUMNS}", (room,)
+            f"""UPDATE liveboard.rooms SET used_at = now() FROM set_config('synchronous_commit', 'off', true)
+                WHERE id = %s RETURNING {_ROOM_COLUMNS}""",
+            (room,),
         )
         return None if row is None else _room_of(row)
 
