@@ -147,7 +147,7 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
 def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.arena", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--buyers", type=int, default=100_000)
     parser.add_argument("--seats", type=int, default=20_000)
     arguments = parser.parse_args()

@@ -59,6 +59,8 @@ MOVERS: Final = 100
 MOVES_HZ: Final = 30
 LATENCY_TURN_S: Final = 0.5
 """A turn in a room of at most `MOVERS` clients. Larger rooms send presence too rarely for it, and take long turns."""
+LATENCY_REPEATS: Final = 4
+"""The slowest operation of a short turn varies widely, so these turns get this many times the time."""
 STROKES_JOINED: Final = 10_000
 POINTS: Final = 50
 JOINS: Final = 5
@@ -264,15 +266,15 @@ def measure_board(urls: dict[str, Any], clients: int, seconds: float, *, is_rele
 def measure_latencies(
     rounds: Rounds, urls: dict[str, Any], release_urls: dict[str, Any], clients: int, seconds: float, count: int
 ) -> None:
-    """Let this checkout and the release take turns, for `count` times `seconds` each, and add the figures."""
-    turn_s = LATENCY_TURN_S if clients <= MOVERS else seconds
+    """Let this checkout and the release take turns, for at least `count` times `seconds` each, and add the figures."""
+    turn_s, repeats = (LATENCY_TURN_S, LATENCY_REPEATS) if clients <= MOVERS else (seconds, 1)
     with board_host(urls) as ours, board_host(release_urls, is_release=True) as released:
         room = f"moved-{secrets.token_hex(4)}"
         boards = {
             "": (ours, *gathered(ours, clients, room)),
             "release.": (released, *gathered(released, clients, room, RELEASE_PROTOCOL_VERSION)),
         }
-        for prefix in rounds.turns(boards, max(1, round(count * seconds / turn_s))):
+        for prefix in rounds.turns(boards, max(1, round(count * seconds / turn_s)) * repeats):
             host, crowd, writers = boards[prefix]
             # The last frames of this crowd's previous turn are still unread, and must not count as late.
             crowd.turn(0)
