@@ -118,8 +118,7 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long a login lasts; default 3600")
     parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
     parser.add_argument("--heartbeat-ms", type=int, default=50, help="time between heartbeats; default 50")
-    # Each snapshot repeats the store's history, which holds about this many small changes.
-    parser.add_argument("--snapshot-every", type=int, default=200_000, help="log entries; default 200,000")
+    parser.add_argument("--snapshot-every", type=int, default=50_000, help="log entries; default 50,000")
     for name, text in (
         ("snapshot", "a log of this size starts a snapshot; default 64 MiB"),
         ("quota", "the store refuses to grow beyond this; default 2 GiB"),
