@@ -19,36 +19,37 @@ from host import testing
 
 COMMIT: Final = "b5ba134"
 _ROOT: Final = Path(__file__).parents[1]
-_FOLDER: Final = _ROOT / ".cache" / "release" / COMMIT
+_FOLDERS: Final = _ROOT / ".cache" / "release"
 
 
-def checkout() -> Path:
+def checkout(commit: str = COMMIT) -> Path:
     """The folder with the release's files. The first call exports them from git.
 
     Raises:
         SystemExit: this checkout lacks the commit.
     """
-    if _FOLDER.is_dir():
-        return _FOLDER
-    archived = subprocess.run(["git", "archive", COMMIT], cwd=_ROOT, capture_output=True, check=False)
+    folder = _FOLDERS / commit
+    if folder.is_dir():
+        return folder
+    archived = subprocess.run(["git", "archive", commit], cwd=_ROOT, capture_output=True, check=False)
     if archived.returncode:
-        raise SystemExit(f"This checkout lacks commit {COMMIT}, the release to compare with: git fetch --unshallow")
-    _FOLDER.parent.mkdir(parents=True, exist_ok=True)
+        raise SystemExit(f"This checkout lacks commit {commit}, the release to compare with: git fetch --unshallow")
+    folder.parent.mkdir(parents=True, exist_ok=True)
     # The folder appears whole or not at all, also if the export is interrupted or two run at once.
-    unfinished = Path(tempfile.mkdtemp(dir=_FOLDER.parent))
+    unfinished = Path(tempfile.mkdtemp(dir=folder.parent))
     try:
         with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
             archive.extractall(unfinished, filter="data")
         for package in ("host", "plugins", "quartet", "quartet_raft"):
             compileall.compile_dir(unfinished / package, quiet=1)
         unfinished.chmod(0o755)
-        unfinished.rename(_FOLDER)
+        unfinished.rename(folder)
     except OSError:
-        if not _FOLDER.is_dir():
+        if not folder.is_dir():
             raise
     finally:
         shutil.rmtree(unfinished, ignore_errors=True)
-    return _FOLDER
+    return folder
 
 
 def environment() -> dict[str, str]:

@@ -11,17 +11,16 @@ import sys
 _PACKAGES = (f"{__name__}.", f"{__name__.removesuffix('host')}plugins.", "quartet_raft.")
 
 
-class _LastFinder:
-    """Asks `quartet.aliases` for a module that has no file, and loads it only then: `host.cli` must import nothing."""
+class _FirstImport:
+    """Loads `quartet.aliases` with the first of our modules, unless that is `host.cli`, which must import nothing."""
 
-    def find_spec(self, fullname: str, path: object, target: object = None) -> object:
-        if not fullname.startswith(_PACKAGES):
+    def find_spec(self, fullname: str, path: "list[str] | None", target: object = None) -> object:
+        if "quartet.aliases" in sys.modules or not fullname.startswith(_PACKAGES) or fullname == f"{__name__}.cli":
             return None
-        from quartet import aliases
+        from quartet.aliases import Finder
 
-        aliases.install()
-        return aliases.find_second_name(fullname)
+        return Finder().find_spec(fullname, path)
 
 
 # The precise types would need imports.
-sys.meta_path.append(_LastFinder())  # type: ignore[arg-type]
+sys.meta_path.insert(0, _FirstImport())  # type: ignore[arg-type]

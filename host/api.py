@@ -45,6 +45,7 @@ from host.asgi.websocket import WebSocket as WebSocket
 from host.asgi.websocket import WebSocketClosed as WebSocketClosed
 from host.asgi.websocket import WebSocketFrame as WebSocketFrame
 from host.asgi.whole_app import mount_app as mount_app
+from host.base.crashes import first_error as first_error
 from host.base.durable import sync_file as sync_file
 from host.base.durable import sync_folder as sync_folder
 from host.base.errors import HostError as HostError
@@ -113,7 +114,7 @@ if TYPE_CHECKING:
     from host.services.redis.pubsub import Missed as Missed
     from host.services.redis.pubsub import PubSubMessage as PubSubMessage
 
-API_VERSION = "1.3"
+API_VERSION = "1.4"
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {

@@ -207,6 +207,7 @@ class Application:
             lender.lend,
             worker_dir=None if link is None else link.data_dir(data_dir),
             siblings_of=self._siblings_of,
+            is_postgres_embedded=settings.postgres.url.is_embedded,
         )
         self.supervisor = Supervisor(host_services, plugins, self._run_ended)
         self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.waits_for))

@@ -13,7 +13,10 @@ GC_THRESHOLD_OBJECTS = 50_000
 
 
 def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
-    """Carry out a command line and return the exit code. A usage error raises SystemExit(2)."""
+    """Carry out a command line and return the exit code. A usage error raises SystemExit(2).
+
+    Without `argv` the process is the command's own, and the command puts in order what the process has inherited.
+    """
     words = sys.argv[1:] if argv is None else argv
     try:
         from host.base.platforms import WINDOWS_REFUSAL, is_windows, raise_descriptor_limit
@@ -21,8 +24,16 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
         if is_windows():
             print(WINDOWS_REFUSAL, file=sys.stderr)
             return FAILURE
+        from host.base.hangup import HANGUP
+        from host.base.inheritance import normalise_process
+
+        if argv is None:
+            normalise_process()
         if "run" in words[:1]:
             _hold_back_signals()
+        if argv is None:
+            # Its thread inherits the blocked signals.
+            HANGUP.watch()
         _collect_rarely()
         raise_descriptor_limit()
         from host.commands.command_line import carry_out

@@ -45,6 +45,10 @@ class PluginInfo:
 
     `starts_without_postgres` gets the result of `quartet_setup` and says whether the tasks may start while Postgres is
     away. The plugin's pool then raises `ServiceUnavailable` until the host has applied the migrations.
+
+    `breaking_migrations` names the files that earlier versions of the plugin cannot run on. The host applies one only
+    when no such version is connected. All other files must only add, and earlier versions still start after them.
+    With None, the host waits for nobody, and an earlier version refuses to start after any new file.
     """
 
     summary: str
@@ -61,6 +65,7 @@ class PluginInfo:
     workers: Literal["one", "every"] = "one"
     workers_config: Mapping[str, Any] = field(default_factory=dict)
     starts_without_postgres: Callable[[Any], bool] | None = None
+    breaking_migrations: tuple[str, ...] | None = None
 
 
 AnyFunction = TypeVar("AnyFunction", bound=Callable[..., Any])

@@ -114,7 +114,7 @@ async def running_host(
             failure = error
         else:
             try:
-                async with httpx.AsyncClient(base_url=application.urls[0], timeout=30) as http:
+                async with httpx.AsyncClient(base_url=application.urls[0], timeout=30, trust_env=False) as http:
                     yield RunningHost(application.urls[0], http, application)
             finally:
                 application.stop()

@@ -89,6 +89,9 @@ def postgres_server_url() -> Iterator[str]:
     if url := os.environ.get("TEST_POSTGRES_URL"):
         yield url
         return
+    from host.services.embedded.postgres import drop_foreign_variables
+
+    drop_foreign_variables()
     with embedded_servers("--postgres", *(f"--set={setting}" for setting in _UNSAFE_BUT_FAST)) as servers:
         yield servers["postgres_url"]
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import HostError, OutcomeUnknown
+from host.api import HostError, OutcomeUnknown, first_error
 from quartet_raft.clock import Clock
 from quartet_raft.core.effects import Role
 from quartet_raft.core.identity import Wait
@@ -34,14 +34,13 @@ from quartet_raft.network.folder import open_folder
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.joining import begin, find_group_conflict, is_outdated
 from quartet_raft.network.members import Members
-from quartet_raft.network.options import PROCESS_SETTINGS as PROCESS_SETTINGS
 from quartet_raft.network.options import NodeOptions as NodeOptions
 from quartet_raft.network.peering import Peering
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.upgrade import Upgrade
 from quartet_raft.proposer import FIRST_ATTEMPT_S, RETRY_S, Proposer
 from quartet_raft.requests import NotTaken
-from quartet_raft.runner import NodeRunner, first_error
+from quartet_raft.runner import NodeRunner
 from quartet_raft.storage import Storage
 
 HAND_OVER_S: Final = 1.0

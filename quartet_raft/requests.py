@@ -28,10 +28,6 @@ class Outcome(IntEnum):
     UNKNOWN = 4
 
 
-Fate = Outcome
-"""The name of `Outcome` in the first release."""
-
-
 class NotTaken(HostError):
     """The node rejected the request with no effect. `leader` is a redirect hint, or 0 if unknown."""
 

@@ -11,8 +11,6 @@ from typing import Final, Protocol
 import trio
 
 from host.api import HostError
-from quartet_raft.callers import PROPOSALS_MAX as PROPOSALS_MAX
-from quartet_raft.callers import PROPOSE_ITEMS as PROPOSE_ITEMS
 from quartet_raft.callers import Callers
 from quartet_raft.clock import Clock
 from quartet_raft.core.configuration import number_of
@@ -35,7 +33,6 @@ from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
 from quartet_raft.disk_task import DiskWriter
-from quartet_raft.inbox import INBOX_MAX as INBOX_MAX
 from quartet_raft.inbox import Inbox
 from quartet_raft.requests import Applied, Call, Outcome, Sink, Timeouts, reading
 from quartet_raft.snapshot_task import Snapshotter
@@ -392,15 +389,3 @@ class NodeRunner:
             self._was_leader = is_leader
             for listener in self.on_status:
                 listener(status)
-
-
-def first_error(error: BaseException) -> BaseException:
-    """The first exception in nested exception groups, such as those that a node's tasks raise."""
-    while isinstance(error, BaseExceptionGroup):
-        error = error.exceptions[0]
-    return error
-
-
-Shell = NodeRunner
-ShellStopped = NodeStopped
-"""Their names in the first release."""

@@ -62,6 +62,11 @@ def leaves(error: BaseException) -> list[BaseException]:
     return [error]
 
 
+def first_error(error: BaseException) -> BaseException:
+    """The first exception in nested groups, such as those that nurseries raise; the exception itself if it is none."""
+    return leaves(error)[0]
+
+
 @contextmanager
 def unwrap_single_error() -> Iterator[None]:
     """Raise the only exception of a group by itself. A nursery wraps even a single error."""

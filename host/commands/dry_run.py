@@ -15,6 +15,7 @@ from host.base.errors import PluginError
 from host.context import Lent, PluginContext
 from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, Task
 from host.http.client.transport import open_client
+from host.http.event_sockets import event_sockets
 from host.loader.discovery import LoadedPlugin, commands_of
 from host.services.metrics import MetricsPage, plugin_metrics
 from host.services.postgres import Postgres
@@ -53,10 +54,15 @@ def offer_of(plugin: LoadedPlugin, config: Any) -> Offer:
 
 def host_offer() -> list[Mount | Page]:
     """The routes of the host itself."""
-    nothing: Any = None
-    routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), _WEB, lambda scope: None)
-    pages = [route for route in routes if isinstance(route, Page)]
+    pages = [route for route in host_routes(_WEB) if isinstance(route, Page)]
     return [described(), *pages]
+
+
+def host_routes(web: Path) -> list[Mount | Page]:
+    """All that the host mounts for itself, with its pages in `web`. Nothing of it can serve."""
+    nothing: Any = None
+    routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), web, lambda scope: None)
+    return [*routes, event_sockets(nothing)]
 
 
 async def _offer_of(plugin: LoadedPlugin, config: Any) -> Offer:

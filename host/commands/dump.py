@@ -55,7 +55,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
 
 def _dump(database: Database, handle: int) -> int:
     """Write the dump to an open file. Raises `HostError`; pg_dump itself says why on standard error."""
-    words, environment = database.command("pg_dump", "--format=custom", "--no-owner")
+    words, environment = database.command("pg_dump", "--format=custom", "--no-owner", "--encoding=UTF8")
     if subprocess.run(words, env=os.environ | environment, stdout=handle, check=False).returncode != 0:
         raise HostError("pg_dump failed, and no dump was written")
     return Exit.OK

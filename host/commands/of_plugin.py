@@ -1,8 +1,10 @@
 """`quartet NAME-OF-PLUGIN command …`: the commands that plugins bring, run with their services."""
 
+import signal
+import threading
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AsyncExitStack
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import AsyncExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,6 +29,7 @@ from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_po
 from host.services.logs import configure_logging
 from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
+from host.services.old_hosts import WATCH_S
 
 
 def run(candidate: Candidate, words: Sequence[str], terminal: Terminal) -> int:
@@ -49,8 +52,28 @@ def run(candidate: Candidate, words: Sequence[str], terminal: Terminal) -> int:
     inventory = take_valid_inventory(settings, problems, only=[plugin.name])
     configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
     command = commands[arguments.command]
-    with unwrap_single_error():
+    with unwrap_single_error(), _hangup_terminates():
         return trio.run(_run_command, settings, plugin, inventory.configured[plugin.name][1], command, arguments)
+
+
+@contextmanager
+def _hangup_terminates() -> Iterator[None]:
+    """Turn SIGHUP into SIGTERM, at which a command such as `raft node` ends in order. Under nohup it stays ignored."""
+
+    def terminate(*_: object) -> None:
+        # A closed terminal may send it several times.
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        signal.raise_signal(signal.SIGTERM)
+
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_DFL or threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    signal.signal(signal.SIGHUP, terminate)
+    try:
+        yield
+    finally:
+        if signal.getsignal(signal.SIGHUP) is terminate:
+            signal.signal(signal.SIGHUP, signal.SIG_DFL)
 
 
 def _parser(plugin: LoadedPlugin, commands: dict[str, Command]) -> ArgumentParser:
@@ -91,7 +114,8 @@ async def _run_command(
         lender = Lender.configured(settings, urls.__getitem__)
         lent = await stack.enter_async_context(lender.lend(plugin, RunSettings(services=services)))
         if lent.postgres is not None and plugin.info.migrations is not None:
-            await migrate(lent.postgres, plugin.name, plugin.info.migrations)
+            watch_s = 0 if settings.postgres.url.is_embedded else WATCH_S
+            await migrate(lent.postgres, plugin.name, plugin.info.migrations, plugin.info.breaking_migrations, watch_s)
         ctx = PluginContext(
             name=plugin.name,
             config=config,

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import warnings
 from argparse import ArgumentParser, Namespace
+from collections.abc import Iterable
 from dataclasses import dataclass
 from importlib.util import find_spec
 from pathlib import Path
@@ -15,10 +16,12 @@ from host.base.errors import PluginError
 from host.commands import Exit
 from host.commands.dry_run import Offer, offer_of
 from host.commands.options import add_config_options, add_json_option, settings_from
+from host.commands.rehearsal import migration_problems, not_callable, route_problems
 from host.commands.terminal import Style, Terminal
 from host.config.settings import Settings
-from host.loader.discovery import Candidate, find_candidates, suggestion
+from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, suggestion
 from host.loader.inventory import Inventory, take_inventory
+from host.runtime.external_servers import users_of
 
 EXAMPLE = "quartet plugins list\nquartet plugins check frontrow\nquartet plugins install ./weather"
 
@@ -46,7 +49,8 @@ def add_arguments(parser: ArgumentParser) -> None:
         "check",
         help="check a plugin without starting it",
         description="Import a plugin, enabled or not, check its configuration, and call each of its hooks once, with "
-        "warnings as errors. Nothing is started and nothing is written.",
+        "warnings as errors. Its routes, templates and migration files are checked too. "
+        "Nothing is started and nothing is written.",
         epilog="example: quartet plugins check frontrow",
     )
     check.add_argument("name", metavar="NAME")
@@ -191,31 +195,55 @@ def check_plugin(settings: Settings, name: str) -> list[Step]:
     if problems:
         return [*steps, Step("loads"), *(Step("configuration", problem=line) for line in problems)]
     plugin = next(plugin for plugin in inventory.loaded if plugin.name == name)
-    needs = [other for other in plugin.info.requires if other not in inventory.candidates]
+    with warnings.catch_warnings(action="ignore"):
+        enabled = take_inventory(settings)
     steps += [
         Step("loads", f"version {plugin.version}, plugin API {plugin.info.requires_api}"),
         Step("configuration", "fits its model" if plugin.info.config else "takes none"),
-        Step(
-            "requires", ", ".join(plugin.info.requires) or "nothing", f"not there: {', '.join(needs)}" if needs else ""
-        ),
+        Step("requires", ", ".join(plugin.info.requires) or "nothing", _order_problem(plugin, enabled)),
     ]
+    steps += [Step("migrations", problem=line) for line in migration_problems(plugin)]
     try:
         offer = offer_of(plugin, inventory.configured[name][1])
     except PluginError as raised:
         return [*steps, Step("hooks", problem=f"{raised.phase}: {raised.reason}")]
-    return [*steps, *_offered(offer)]
+    if plugin.info.breaking_migrations and plugin in users_of("postgres", inventory):
+        steps += _pending_stop(settings, plugin)
+    return [*steps, *_offered(offer, route_problems(name, offer, enabled))]
 
 
-def _offered(offer: Offer) -> list[Step]:
+def _order_problem(plugin: LoadedPlugin, enabled: Inventory) -> str:
+    """Why the plugin gets no place in the start. A disabled plugin only needs its requirements installed."""
+    if needs := [other for other in plugin.info.requires if other not in enabled.candidates]:
+        return f"not there: {', '.join(needs)}"
+    error = enabled.errors.get(plugin.name)
+    return "" if error is None else f"{error.reason}{f' — {error.hint}' if error.hint else ''}"
+
+
+def _pending_stop(settings: Settings, plugin: LoadedPlugin) -> list[Step]:
+    """Whether a Postgres that several hosts may share lacks a breaking migration."""
+    if settings.postgres.url.is_embedded:
+        return []
+    from host.commands.doctor.servers import migration_findings
+
+    for finding in migration_findings(settings, [plugin]):
+        if finding.subject == "Postgres":
+            return [Step("upgrade", f"not checked, for Postgres cannot be asked: {finding.found}")]
+        text = f"{finding.found} — {finding.mend}"
+        return [Step("upgrade", text, problem=text if finding.state == "failure" else "")]
+    return [Step("upgrade", "old hosts may keep running")]
+
+
+def _offered(offer: Offer, of_routes: Iterable[str]) -> list[Step]:
     def names(items: list[Any], of: str) -> str:
         return ", ".join(str(getattr(item, of)) for item in items) or "none"
 
     return [
         Step("metrics", names(offer.metrics, "name")),
-        Step("routes", names(offer.routes, "path")),
-        Step("tasks", names(offer.tasks, "name")),
-        Step("health checks", names(offer.checks, "name")),
-        Step("commands", names(offer.commands, "name")),
+        Step("routes", names(offer.routes, "path"), "; ".join(of_routes)),
+        Step("tasks", names(offer.tasks, "name"), "; ".join(not_callable(offer.tasks, "run"))),
+        Step("health checks", names(offer.checks, "name"), "; ".join(not_callable(offer.checks, "check"))),
+        Step("commands", names(offer.commands, "name"), "; ".join(not_callable(offer.commands, "run"))),
         Step("card", offer.card.title if offer.card else "none"),
         Step("service", "none" if offer.service is None else type(offer.service).__name__),
     ]

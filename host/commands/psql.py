@@ -26,12 +26,15 @@ def add_arguments(parser: ArgumentParser) -> None:
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:
+    # These are the user's wishes for this session, also on the embedded server.
+    own = {name: os.environ[name] for name in ("PGOPTIONS", "PGTZ", "PGDATESTYLE") if name in os.environ}
+
     def talk(database: Database) -> int:
         words, environment = database.command("psql", *(["--command", arguments.sql] if arguments.sql else []))
         if database.is_shared:
             # The user's start-up file may change settings.
             words.append("--no-psqlrc")
-        done = subprocess.run([*words, *arguments.options], env=os.environ | environment, check=False)
+        done = subprocess.run([*words, *arguments.options], env=os.environ | own | environment, check=False)
         return Exit.FAILURE if done.returncode else Exit.OK
 
     # Ctrl-C is for psql, which cancels a statement by it; a handler, unlike SIG_IGN, is not passed on to psql.

@@ -23,6 +23,11 @@ EXAMPLE = "quartet restore quartet.dump\nquartet restore quartet.dump --replace"
 
 # The host's own schema, and one of each plugin.
 _SCHEMAS: Final = "SELECT DISTINCT plugin FROM quartet.migrations UNION SELECT 'quartet' ORDER BY 1"
+# The role's limits are meant for short transactions. Servers before version 17 have no transaction_timeout.
+_NO_TIMEOUTS: Final = b"""
+    SET statement_timeout = 0; SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0;
+    SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout';
+"""
 _OTHER_SESSIONS: Final = """
     SELECT count(*) FROM pg_stat_activity
      WHERE datname = current_database() AND usename IS NOT NULL AND pid <> pg_backend_pid()"""
@@ -61,7 +66,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
 def _deletable(database: Database, *, replace: bool) -> list[str]:
     """The schemas that the restore deletes. Raises `HostError` when it may not, or when somebody uses them."""
     try:
-        with psycopg.connect(database.url) as connection:
+        with psycopg.connect(database.url, client_encoding="UTF8") as connection:
             has_data = connection.execute("SELECT to_regclass('quartet.migrations') IS NOT NULL").fetchone() == (True,)
             schemas = [str(row[0]) for row in connection.execute(_SCHEMAS)] if has_data else []
             sessions = connection.execute(_OTHER_SESSIONS).fetchone()
@@ -105,7 +110,7 @@ def _restore(database: Database, file: Path, schemas: list[str]) -> None:
 
 
 def _feed(reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes], schemas: list[str]) -> None:
-    psql.write(b"SET client_min_messages = error;\nBEGIN;\n")
+    psql.write(_NO_TIMEOUTS + b"SET client_min_messages = error;\nBEGIN;\n")
     for schema in schemas:
         psql.write(f"DROP SCHEMA IF EXISTS {sql.Identifier(schema).as_string(None)} CASCADE;\n".encode())
     psql.writelines(portable(script))

@@ -1,6 +1,7 @@
 """`quartet run`: run the host until shutdown is requested."""
 
 import os
+import signal
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
@@ -32,10 +33,14 @@ def add_arguments(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace, terminal: Terminal) -> int:
     from host.application import Application, Options
+    from host.system.listeners import warn_of_few_descriptors
     from host.workers.link import Assignment, WorkerLink
     from host.workers.manager import Manager
 
     assignment = Assignment.taken_from(os.environ)
+    if assignment is not None:
+        # A worker is in the terminal's background, where `stty tostop` would stop it at its first log line.
+        signal.signal(signal.SIGTTOU, signal.SIG_IGN)
     if assignment is not None and assignment.config:
         # What the manager has read: the file may be in the middle of a change.
         arguments.config = Path(assignment.config)
@@ -53,6 +58,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     )
     if assignment is None:
         say(f"Quartet reads {settings.path}")
+        warn_of_few_descriptors(settings)
     try:
         if assignment is None and settings.server.worker_count > 1:
             return trio.run(Manager(settings, options).run)

@@ -3,6 +3,7 @@
 import json
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, TextIO
 
@@ -24,8 +25,9 @@ class Terminal:
         self.out.write(f"{text}\n")
 
     def note(self, text: str) -> None:
-        """Write one line beside the result: an error, a remark, progress."""
-        self.err.write(f"{text}\n")
+        """Write one line beside the result: an error, a remark, progress. It is dropped if nobody reads any more."""
+        with suppress(OSError):
+            self.err.write(f"{text}\n")
 
     def json(self, document: Any) -> None:
         """Write a document as indented JSON."""

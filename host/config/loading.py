@@ -31,10 +31,8 @@ from host.config.settings import (
     Settings,
     reserved_in,
 )
-from host.config.sources import ENV_CONFIG as ENV_CONFIG
 from host.config.sources import ENV_SOURCE, RawConfig, read_sources
 from host.config.sources import find_config as find_config
-from host.config.sources import shipped_config as shipped_config
 from host.config.toml_text import dotted
 
 Models = Mapping[str, type[BaseModel] | None]

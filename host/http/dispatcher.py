@@ -36,6 +36,9 @@ OnCrash = Callable[[str, BaseException], None]
 
 # Kept when a proxy or client sends one, so that one request has one name in everybody's logs.
 _REQUEST_ID = re.compile(rb"[A-Za-z0-9._-]{1,64}")
+_HEALTH_PATHS = frozenset({"/livez", "/readyz", "/healthz"})
+# Not `verbose`: a foreign page whose name is rebound to this machine could read the plugins' errors.
+_VERDICT_QUERY = re.compile(rb"(host(=\w*)?|plugin=\w+)?")
 # A key in the scope of a request that another worker has passed on. That worker counts the request.
 RELAYED = "quartet.relayed"
 CLOSE_RESTART = 1012
@@ -184,7 +187,10 @@ class Dispatcher:
         try:
             check_size(scope, self._limits)
             check_framing(headers)
-            security.check_host(self._policy, headers.get(b"host"))
+            if scope["method"] == "OPTIONS" and scope["path"] in ("/", "*"):
+                self._lead_to_readiness(scope, headers)
+            if not self._policy.is_known_host(headers.get(b"host")) and not _is_health_check(scope):
+                security.check_host(self._policy, headers.get(b"host"))
             entry = self._table.find(normal_path(scope, headers))
             if entry is None:
                 raise HttpProblem(404, f"there is nothing at {scope['path']}")
@@ -202,6 +208,11 @@ class Dispatcher:
             return
         assert entry is not None
         await self._run_http(entry, scope, receive, exchange)
+
+    def _lead_to_readiness(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
+        """Answer HAProxy's default check, `OPTIONS /`, as `/readyz?host`. It must fail while the host drains."""
+        if b"origin" not in headers and "/readyz" in self._table.paths:
+            scope.update(path="/readyz", raw_path=b"/readyz", query_string=b"host")
 
     def _answer_before(
         self, scope: Scope, headers: Mapping[bytes, bytes], entry: Entry, exchange: Answer
@@ -372,6 +383,11 @@ class Dispatcher:
             return given
         name = scope["quartet.request_id"] = f"{self._id_prefix}-{next(self._ids):x}"
         return name.encode()
+
+
+def _is_health_check(scope: Scope) -> bool:
+    """Whether the answer is only a verdict. Balancers ask for it under names of their own, such as a cluster's."""
+    return scope["path"] in _HEALTH_PATHS and _VERDICT_QUERY.fullmatch(scope["query_string"]) is not None
 
 
 def _is_quiet(error: BaseException) -> bool:

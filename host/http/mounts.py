@@ -162,7 +162,6 @@ class Entry:
 
 
 async def await_answers(owners: Collection[Owner], timeout_s: float) -> None:
-    """See `Dispatcher.await_answers`."""
     pending = {owner: owner.unanswered() for owner in owners}
     if any(pending.values()):
         log.info("the restart waits for requests under way", requests=sum(map(len, pending.values())))
@@ -202,7 +201,6 @@ class MountTable:
         return self._owners.setdefault(name, Owner(name))
 
     def mount(self, name: str, routes: Sequence[Mount | Page]) -> None:
-        """See `Dispatcher.mount`."""
         owner = self.owner(name)
         entries: dict[str, Entry] = {}
         for route in routes:
@@ -229,11 +227,9 @@ class MountTable:
         return self._entries.keys()
 
     def entries_of(self, name: str) -> list[Entry]:
-        """See `Dispatcher.entries_of`."""
         return [entry for entry in self._entries.values() if entry.owner.name == name]
 
     def remove(self, name: str) -> None:
-        """See `Dispatcher.remove`."""
         owner = self.owner(name)
         owner.close(1.0)
         self._entries = {path: entry for path, entry in self._entries.items() if entry.owner is not owner}

@@ -173,6 +173,11 @@ def load(candidate: Candidate) -> LoadedPlugin:
             hint="return a host.api.PluginInfo",
         )
     _check_api(candidate, info.requires_api)
+    for name in info.breaking_migrations or ():
+        if info.migrations is None or name not in [path.name for path in info.migrations.glob("*.sql")]:
+            reason = f"breaking_migrations has {name!r}, which is no file of its migrations"
+            hint = 'give a tuple of file names, such as ("0002_rename.sql",)'
+            raise PluginError(candidate.name, "quartet_info", reason, origin=candidate.origin, hint=hint)
     return LoadedPlugin(candidate, info, manager)
 
 

@@ -30,6 +30,10 @@ START_EXAMINATION_TIMEOUT_S: Final = 3.0
 class _Examination(Protocol):
     @property
     def obstacles(self) -> tuple[Obstacle, ...]: ...
+    @property
+    def risks(self) -> tuple[Obstacle, ...]: ...
+    @property
+    def outage(self) -> Obstacle | None: ...
 
 
 def users_of(service: Literal["postgres", "redis"], inventory: Inventory) -> list[LoadedPlugin]:
@@ -50,7 +54,10 @@ async def examine_postgres(settings: Settings, users: Sequence[LoadedPlugin]) ->
     # A plugin that names Postgres only in `services_of` starts without its schema.
     schemas = [plugin.name for plugin in users if plugin.info.migrations and "postgres" in plugin.info.services]
     postgres = settings.postgres
-    return await examine(postgres.url.reveal(), schemas=schemas, session_url=postgres.reveal_session_url())
+    stores = any(plugin.info.migrations for plugin in users)
+    return await examine(
+        postgres.url.reveal(), schemas=schemas, session_url=postgres.reveal_session_url(), stores=stores
+    )
 
 
 async def examine_redis(settings: Settings, users: Sequence[LoadedPlugin]) -> "RedisExamination":
@@ -63,18 +70,25 @@ async def examine_redis(settings: Settings, users: Sequence[LoadedPlugin]) -> "R
 async def refuse_unusable_servers(settings: Settings, inventory: Inventory) -> None:
     """Examine the servers that required plugins use, and log the obstacles that the host can work with.
 
+    It also applies these plugins' breaking migrations, so that a host beside an old one ends before it serves.
+
     Raises:
-        HostError: a server cannot work as it is set up. The message has each cause and its remedy.
+        HostError: a server cannot work as it is set up, or an old host uses it. The message has causes and remedies.
     """
     refusals: list[str] = []
+    answered: set[str] = set()
 
     async def look(subject: str, examine: Callable[[], Awaitable[_Examination]]) -> None:
         with trio.move_on_after(START_EXAMINATION_TIMEOUT_S), suppress(HostError):
-            for obstacle in (await examine()).obstacles:
+            found = await examine()
+            if found.outage is not None:
+                log.error(f"{subject} takes no writes", cause=found.outage.cause, remedy=found.outage.remedy)
+            for obstacle in (*found.obstacles, *found.risks):
                 if obstacle.is_fatal:
                     refusals.append(f"{subject} cannot be used: {obstacle.cause} — {obstacle.remedy}")
                 else:
                     log.warning(f"{subject} works with a limit", cause=obstacle.cause, remedy=obstacle.remedy)
+            answered.add(subject)
 
     def required(service: Literal["postgres", "redis"]) -> list[LoadedPlugin]:
         return [plugin for plugin in users_of(service, inventory) if plugin.name in inventory.required]
@@ -86,3 +100,7 @@ async def refuse_unusable_servers(settings: Settings, inventory: Inventory) -> N
             nursery.start_soon(look, "Redis", partial(examine_redis, settings, users))
     if refusals:
         raise HostError("; ".join(sorted(refusals)))
+    if "Postgres" in answered:
+        from host.runtime.breaking_migrations import apply_breaking_migrations
+
+        await apply_breaking_migrations(settings, required("postgres"))

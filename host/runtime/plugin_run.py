@@ -51,7 +51,7 @@ class HostServices:
     """Host facilities for every run: registering routes and metrics, and opening services.
 
     `worker_dir` is for the files of plugins that run in every worker, where this is not the first: in `data_dir` they
-    would be in each other's way.
+    would be in each other's way. `is_postgres_embedded` means that no other host can use the database.
     """
 
     routes: Routes
@@ -61,6 +61,7 @@ class HostServices:
     lend: Callable[[LoadedPlugin, "RunSettings"], AbstractAsyncContextManager[Lent]]
     worker_dir: Path | None = None
     siblings_of: Callable[[str], Siblings] = lambda plugin: Siblings()
+    is_postgres_embedded: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -208,11 +209,22 @@ class PluginRun:
 
     async def _migrate(self, lent: Lent, folder: Path) -> None:
         from host.services.migrations import migrate
+        from host.services.old_hosts import SESSION_NAME, WATCH_S
+        from host.services.postgres.client import renamed
+        from host.services.postgres.session_settings import encoding_obstacle
 
         if lent.postgres is None:
             reason, hint = "it has migrations, but no database", 'add "postgres" to PluginInfo.services'
             raise PluginError(self.plugin.name, "migrations", reason, origin=self.plugin.candidate.origin, hint=hint)
-        for applied in await migrate(lent.postgres, self.plugin.name, folder):
+        # A session of the plugin's own pool would look like an old host's.
+        async with renamed(lent.postgres, SESSION_NAME) as own:
+            encoding = await own.fetch_value("SHOW server_encoding")
+        # The host's start has not examined a server that was away, or one that only optional plugins use.
+        if unusable := encoding_obstacle(encoding):
+            origin = self.plugin.candidate.origin
+            raise PluginError(self.plugin.name, "migrations", unusable.cause, origin=origin, hint=unusable.remedy)
+        breaking, watch_s = self.plugin.info.breaking_migrations, 0 if self._services.is_postgres_embedded else WATCH_S
+        for applied in await migrate(lent.postgres, self.plugin.name, folder, breaking, watch_s):
             self._log.info("migrated", migration=applied)
 
     async def _migrate_now_or_later(self, nursery: trio.Nursery, folder: Path, state: Any) -> None:
@@ -262,9 +274,13 @@ class PluginRun:
                     await self._migrate_now_or_later(nursery, self.plugin.info.migrations, state)
                 for task in tasks:
                     await self._start(nursery, task)
-            for check in with_services(checks, self.lent, needs_postgres="postgres" in self.plugin.info.services):
-                self.checks[check.name] = CheckResult(check.required)
-                nursery.start_soon(self._watch, check)
+                for check in with_services(checks, self.lent, needs_postgres="postgres" in self.plugin.info.services):
+                    self.checks[check.name] = CheckResult(check.required)
+                    if check.required:
+                        # Without its first result, /readyz would take it for passed.
+                        await nursery.start(self._watch, check)
+                    else:
+                        nursery.start_soon(self._watch, check)
             if not self._stop.is_set():
                 # A start that was given up lets nobody in: its migrations or tasks may not be there.
                 self._mount(routes)
@@ -349,8 +365,10 @@ class PluginRun:
         self._log.error("task still cleans up after being cancelled", task=running.task.name)
         await running.ended.wait()
 
-    async def _watch(self, check: HealthCheck) -> None:
-        """Run a health check for ever and keep its newest result."""
+    async def _watch(
+        self, check: HealthCheck, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
+    ) -> None:
+        """Run a health check for ever and keep its newest result. `started()` comes with the first."""
         result = self.checks[check.name]
         while True:
             before = result.error
@@ -366,6 +384,8 @@ class PluginRun:
             else:
                 result.error = ""
             result.checked_at_s = trio.current_time()
+            task_status.started()
+            task_status = trio.TASK_STATUS_IGNORED
             if result.error != before:
                 log = self._log.warning if result.error else self._log.info
                 log("health check changed", check=check.name, error=result.error or None)

@@ -5,6 +5,11 @@ recorded, or neither. Every such transaction holds an advisory lock of the plugi
 turns, and the late ones find the work done. A file that was applied never changes afterwards: what the database records
 is compared with the folder before anything runs.
 
+A host refuses a database that has a row in `quartet.migrations` which it does not know. A plugin may list its
+*breaking* files, which earlier versions cannot run on. These wait until such hosts are gone (`old_hosts`). The files
+after the last of them only add, and are recorded in `quartet.additive_migrations`. Release 0.1.2 does not read that
+table, and later ones ignore the rows that are newer than their files.
+
 The SQL names its tables in full (`frontrow.seats`); the schema with the plugin's name exists when the first file runs.
 What cannot run inside a transaction (CREATE INDEX CONCURRENTLY) cannot be a migration.
 """
@@ -12,17 +17,21 @@ What cannot run inside a transaction (CREATE INDEX CONCURRENTLY) cannot be a mig
 import hashlib
 import re
 import zlib
-from collections.abc import Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import psycopg
+import structlog
 import trio
 from psycopg import pq, sql
 
 from host.base.errors import HostError
+from host.services.old_hosts import SESSION_NAME, WATCH_S, Stop, refuse_old_hosts
 from host.services.postgres import Postgres, TrioConnection
+from host.services.postgres.client import renamed
 from host.services.postgres.queries import Statement
 from host.services.postgres.session_needs import session_need
 from host.services.postgres.unavailable import means_unavailable
@@ -32,6 +41,10 @@ MIGRATION_TIMEOUT_S = 600.0
 
 # Lock space of the house ("QRTT"), with the CRC of the plugin's name as second key; 0 is for its own table.
 _LOCK_SPACE = 0x51525454
+# All statements on a table queue behind a migration that waits for it. This also ends most deadlocks before Postgres
+# looks for them, which could fail a request of a running host.
+_GIVE_WAY = "SET LOCAL lock_timeout = '200ms'"
+_LOCK_PAUSE_S = 1.0
 _FILE_NAME = re.compile(r"(?P<number>\d{4})_(?P<name>[a-z0-9][a-z0-9_]*)\.sql")
 _PLUGIN_NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _OWN_TABLE = """
@@ -44,6 +57,26 @@ _OWN_TABLE = """
         PRIMARY KEY (plugin, number)
     )
 """
+# Deleting a plugin's rows of `quartet.migrations` deletes these too.
+_ADDITIVE_TABLE = """
+    CREATE TABLE IF NOT EXISTS quartet.additive_migrations (
+        LIKE quartet.migrations INCLUDING ALL,
+        follows integer NOT NULL,
+        FOREIGN KEY (plugin, follows) REFERENCES quartet.migrations ON DELETE CASCADE
+    )
+"""
+_RECORD = "INSERT INTO quartet.migrations (plugin, number, name, sha256) VALUES (%s, %s, %s, %s)"
+_RECORD_ADDITIVE = """
+    INSERT INTO quartet.additive_migrations (plugin, number, name, sha256, follows)
+    SELECT plugin, %s, %s, %s, max(number) FROM quartet.migrations WHERE plugin = %s GROUP BY plugin
+"""
+
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.migrations")
+
+
+class _GaveWay(HostError):
+    """A file did not get a lock in time, and was rolled back."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,19 +91,24 @@ class MigrationFile:
 
 @dataclass(frozen=True, slots=True)
 class AppliedMigration:
-    """One row of `quartet.migrations`."""
+    """One row of `quartet.migrations`, or of `quartet.additive_migrations`."""
 
     number: int
     name: str
     sha256: str
+    is_additive: bool = False
 
 
-async def migrate(postgres: Postgres, plugin: str, folder: Path) -> list[str]:
+async def migrate(
+    postgres: Postgres, plugin: str, folder: Path, breaking: Collection[str] | None = None, watch_s: float = WATCH_S
+) -> list[str]:
     """Apply the files of `folder` that are not applied yet; returns their names, in order.
 
     Any number of hosts may do so at once. Cancelled, it leaves whole files applied and the one it was in undone.
+    `breaking` is `PluginInfo.breaking_migrations`, and `watch_s` is how long it looks for old hosts before one of them.
 
     Raises:
+        OldHostConnected: a breaking file is pending, and an earlier version uses the plugin. No file was applied.
         HostError: a file is misnamed, has another's number, fails, ends the transaction, or does not fit what was
             applied before (changed, missing, or numbered below it).
         ServiceUnavailable, OutcomeUnknown: the connection failed; calling again goes on where it stopped.
@@ -78,14 +116,28 @@ async def migrate(postgres: Postgres, plugin: str, folder: Path) -> list[str]:
     if not _PLUGIN_NAME.fullmatch(plugin) or plugin == "quartet":
         raise HostError(f"plugin {plugin!r} cannot have a schema: a name is [a-z][a-z0-9_]* and not 'quartet'")
     files = await trio.to_thread.run_sync(read_migrations, folder)
-    async with postgres.transaction() as connection:
-        await _lock(connection, 0)
-        await _create_schema(connection, "quartet")
-        await connection.execute(_OWN_TABLE, prepare=False)
+    if breaking:
+        await refuse_old_hosts(postgres, partial(pending_stops, {plugin: breaking}), watch_s)
     done: list[str] = []
-    while (name := await _apply_next(postgres, plugin, files)) is not None:
-        done.append(name)
+    async with renamed(postgres, SESSION_NAME) as own:
+        async with own.transaction() as connection:
+            await _lock(connection, 0)
+            await _create_schema(connection, "quartet")
+            await connection.execute(_OWN_TABLE, prepare=False)
+            await connection.execute(_ADDITIVE_TABLE, prepare=False)
+        while (name := await _apply_patiently(own, plugin, files, breaking)) is not None:
+            done.append(name)
     return done
+
+
+async def pending_stops(breaking: Mapping[str, Collection[str]], connection: TrioConnection[Any]) -> list[Stop]:
+    """The first breaking file that is not applied, for each plugin that has a schema already."""
+    stops = []
+    for plugin, names in breaking.items():
+        applied = {row.name for row in await _applied(connection, plugin)}
+        if applied and (pending := set(names) - applied):
+            stops.append(Stop(plugin, min(pending), len(applied)))
+    return stops
 
 
 def read_migrations(folder: Path) -> list[MigrationFile]:
@@ -114,12 +166,15 @@ def read_migrations(folder: Path) -> list[MigrationFile]:
 def next_migration(
     plugin: str, files: Sequence[MigrationFile], applied: Sequence[AppliedMigration]
 ) -> MigrationFile | None:
-    """The first file that is not applied yet, None when all are.
+    """The first file that is not applied yet, None when all are. A later version may have added to the last file.
 
     Raises:
         HostError: an applied file was changed, renamed or removed, or a new one is numbered below an applied one.
     """
     by_number = {file.number: file for file in files}
+    if by_number and by_number.keys() <= {row.number for row in applied}:
+        newest = max(by_number)
+        applied = [row for row in applied if row.number <= newest or not row.is_additive]
     for row in applied:
         what = f"migration {row.name} of plugin {plugin!r}"
         file = by_number.pop(row.number, None)
@@ -140,24 +195,54 @@ def next_migration(
     return first
 
 
-async def _apply_next(postgres: Postgres, plugin: str, files: Sequence[MigrationFile]) -> str | None:
+async def _apply_patiently(
+    postgres: Postgres, plugin: str, files: Sequence[MigrationFile], breaking: Collection[str] | None
+) -> str | None:
+    """Apply the next file. It gives way to the locks of running hosts, and tries again."""
+    until_s, is_told = trio.current_time() + MIGRATION_TIMEOUT_S, False
+    while True:
+        try:
+            return await _apply_next(postgres, plugin, files, breaking)
+        except _GaveWay as error:
+            if trio.current_time() >= until_s:
+                raise
+            if not is_told:
+                log.warning("a migration waits for a lock", reason=str(error))
+            is_told = True
+        await trio.sleep(_LOCK_PAUSE_S)
+
+
+async def _apply_next(
+    postgres: Postgres, plugin: str, files: Sequence[MigrationFile], breaking: Collection[str] | None
+) -> str | None:
     """Apply one file, or nothing when all are applied."""
     async with postgres.transaction() as connection:
         await _lock(connection, zlib.crc32(plugin.encode()) or 1)
-        cursor = await connection.execute(
-            "SELECT number, name, sha256 FROM quartet.migrations WHERE plugin = %s ORDER BY number", (plugin,)
-        )
-        file = next_migration(plugin, files, [AppliedMigration(*row) for row in await cursor.fetchall()])
+        file = next_migration(plugin, files, await _applied(connection, plugin))
         if file is None:
             return None
         # Under the plugin's lock: IF NOT EXISTS alone does not survive two at once.
         await _create_schema(connection, plugin)
+        await connection.execute(_GIVE_WAY)
         await _run_file(connection, plugin, file)
-        await connection.execute(
-            "INSERT INTO quartet.migrations (plugin, number, name, sha256) VALUES (%s, %s, %s, %s)",
-            (plugin, file.number, file.name, file.sha256),
-        )
+        # The files on the way to a breaking one keep earlier versions from starting meanwhile.
+        if breaking is None or file.name <= max([files[0].name, *breaking]):
+            await connection.execute(_RECORD, (plugin, file.number, file.name, file.sha256))
+        else:
+            await connection.execute(_RECORD_ADDITIVE, (file.number, file.name, file.sha256, plugin))
     return file.name
+
+
+async def _applied(connection: TrioConnection[Any], plugin: str) -> list[AppliedMigration]:
+    """The plugin's rows of both tables, by number. A database of an earlier release lacks the second table."""
+    applied = []
+    for table in ("quartet.migrations", "quartet.additive_migrations"):
+        if await (await connection.execute("SELECT to_regclass(%s) IS NOT NULL", (table,))).fetchone() == (True,):
+            cursor = await connection.execute(f"SELECT number, name, sha256 FROM {table} WHERE plugin = %s", (plugin,))
+            is_additive = table != "quartet.migrations"
+            for number, name, sha256 in await cursor.fetchall():
+                applied.append(AppliedMigration(number, name, sha256, is_additive))
+    return sorted(applied, key=lambda row: row.number)
 
 
 async def _create_schema(connection: TrioConnection[Any], name: str) -> None:
@@ -177,6 +262,8 @@ async def _run_file(connection: TrioConnection[Any], plugin: str, file: Migratio
         if connection.pgconn.transaction_status == pq.TransactionStatus.INTRANS:
             await connection.execute("SET CONSTRAINTS ALL IMMEDIATE")
     except psycopg.Error as error:
+        if isinstance(error, psycopg.errors.LockNotAvailable | psycopg.errors.DeadlockDetected):
+            raise _GaveWay(f"{what} needs a lock that another session holds, such as a backup") from error
         if connection.closed or means_unavailable(error):
             raise
         raise HostError(f"{what} failed{_line_of(error, file.sql)}: {error.diag.message_primary or error}") from error

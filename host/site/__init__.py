@@ -3,7 +3,3 @@
 `routes` serves the documents that `host.runtime.status` builds. `start_proofs` runs each plugin's proof once, so that
 the overview shows measured results. The site learns of plugins only through their hooks.
 """
-
-from quartet.aliases import former_names
-
-__getattr__ = former_names(__name__)

@@ -6,7 +6,7 @@ from typing import Any
 
 import trio
 
-from host.asgi import EventStream, Handler, Request, Response, Router, json_response, text_response
+from host.asgi import EventStream, Handler, Request, Response, Router, empty_response, json_response, text_response
 from host.asgi.router import operations_of
 from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, Page, Scope
@@ -68,6 +68,11 @@ class _SystemRoutes:
         body = "\n".join([*lines, verdict]) if "verbose" in request.query else verdict
         return text_response(body + "\n", status=200 if is_ready else 503)
 
+    async def readyz_options(self, request: Request) -> Response:
+        """HAProxy asks with OPTIONS unless it is told otherwise."""
+        answer = await self.readyz(request)
+        return empty_response(204, {"Allow": "GET, HEAD, OPTIONS"}) if answer.status == 200 else answer
+
     @Operation("GET", "/metrics", "Prometheus metrics of the host and its plugins", responses={200: "metrics"})
     async def metrics(self, request: Request) -> Response:
         return Response(200, await self._whole.metrics(), [(b"content-type", CONTENT_TYPE.encode())])
@@ -118,6 +123,8 @@ def system_routes(
     undocumented: dict[str, Handler] = {"/healthz": routes.readyz, "/openapi.json": routes.openapi}
     for path, handler in undocumented.items():
         router.add("GET", path, handler)
+    for path in ("/readyz", "/healthz"):
+        router.add("OPTIONS", path, routes.readyz_options)
     return [
         *(Mount(path, router) for path in (*(each.path for each in operations_of(routes)), *undocumented)),
         Mount("/assets", StaticFolder(web / "assets", "/assets")),

@@ -1,5 +1,6 @@
 """Binds the configured sockets, and builds the middleware between the engine and the dispatcher."""
 
+import resource
 import socket
 from collections.abc import Sequence
 
@@ -28,6 +29,14 @@ def bind_configured(settings: Settings) -> list[socket.socket]:
     server = settings.server
     mode = None if server.socket_mode is None else int(server.socket_mode, 8)
     return bind(server.host, server.port, backlog_connections=server.limits.backlog_connections, socket_mode=mode)
+
+
+def warn_of_few_descriptors(settings: Settings) -> None:
+    """Warn if the process may open fewer files than it may have connections."""
+    allowed, wanted = resource.getrlimit(resource.RLIMIT_NOFILE)[0], settings.server.limits.connections_max
+    if allowed != resource.RLIM_INFINITY and allowed < wanted:
+        remedy = "raise the hard limit (ulimit -Hn, LimitNOFILE), or lower server.limits.connections_max"
+        log.warning("the limit of open files is below connections_max", limit=allowed, remedy=remedy)
 
 
 def with_middleware(app: ASGIApp, dispatcher: Dispatcher, settings: Settings) -> ASGIApp:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 import structlog
 import trio
 
+from host.base.hangup import HANGUP
 from host.services.crash_log import reopen_files
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
@@ -43,18 +44,26 @@ async def handle_signals(
 ) -> None:
     """Hear SIGINT and SIGTERM (the first stops, the second aborts, the third ends the process), SIGHUP (reloads),
     SIGUSR1 (opens the log files again, and calls `reopen`) and SIGUSR2 (replaces the workers, where there are several).
+
+    The SIGHUP of a closed terminal stops. It may come several times, and never counts as a second signal.
     """
     for harmless in HARMLESS:
         # What the receiver leaves behind: the last moments of the process are no time to die of a reload.
         signal.signal(harmless, lambda *_: None)
     with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM, *HARMLESS) as received:
+        if signal.SIGHUP in signal.sigpending():
+            HANGUP.explains_signal(was_held_back=True)
         # `host.cli` has held them back until now.
         signal.pthread_sigmask(signal.SIG_UNBLOCK, HARMLESS)
         task_status.started()
         asked = 0
         async for number in received:
             if number == signal.SIGHUP:
-                reload()
+                if HANGUP.explains_signal():
+                    log.info("draining", reason="the terminal was closed")
+                    stop()
+                else:
+                    reload()
                 continue
             if number == signal.SIGUSR1:
                 reopen_files()

@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Literal
 
-import structlog
 import trio
 
 from host.base.errors import ServiceUnavailable
@@ -21,8 +20,6 @@ from host.http.server.accept_balance import AcceptBalance
 from host.services.embedded import Endpoint
 from host.workers.frames import ChannelClosed, Frames
 from host.workers.relay import ask
-
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
 
 VARIABLE: Final = "QUARTET_WORKER"
 BEAT_S: Final = 2.0

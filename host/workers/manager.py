@@ -7,7 +7,6 @@ import fcntl
 import os
 import signal
 import socket
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
@@ -24,6 +23,7 @@ from host.loader.config_reload import changed_by, read_again
 from host.loader.inventory import Inventory, take_valid_inventory
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
+from host.services.embedded.directories import socket_folder
 from host.system.listeners import bind_configured, trusts_machine
 from host.system.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, handle_signals
 from host.system.start_report import TRUSTED, plugin_lines, ready_line
@@ -201,7 +201,7 @@ class Manager:
 @contextmanager
 def _runtime_folder() -> Iterator[str]:
     """A private folder for the workers' sockets. The lock keeps systemd-tmpfiles from cleaning it (tmpfiles.d(5))."""
-    with tempfile.TemporaryDirectory(prefix="quartet-") as folder:
+    with socket_folder("quartet-") as folder:
         descriptor = os.open(folder, os.O_RDONLY)
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX)

@@ -10,7 +10,7 @@ from host.api import Figure, PluginContext, Receive, Router, Scope, Send
 from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.lab.api.routes import API, LabRoutes
-from plugins.raft.lab.api.rule_routes import RuleRoutes
+from plugins.raft.lab.api.rule_routes import RuleSearch
 from plugins.raft.lab.live.clients import LabStore
 from plugins.raft.lab.live.cluster import Cluster
 from plugins.raft.lab.live.idle import Rest
@@ -41,9 +41,9 @@ class RaftLab:
         self.routes = LabRoutes(ctx, self.cluster, self.operator, self.store, self.player, archive)
         self.visitors = self.routes.visitors
         self.router = Router()
-        self.routes.add_to(self.router)
+        self.router.include(self.routes)
         KvRoutes(self.store, f"{API}/kv", self.routes.admit, self.routes.shares.take).add_to(self.router)
-        RuleRoutes(f"{API}/rules", service=self.routes.recording_service).add_to(self.router)
+        self.router.include(RuleSearch(self.routes.recording_service), prefix=f"{API}/rules")
         self.router.include(FigureRoutes(ctx.is_admin))
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:

@@ -1327,6 +1327,3 @@ Node._handlers = {
     ForgetLeader: Node._on_forget_leader,
     Unreachable: Node._on_unreachable,
 }
-
-# Earlier releases built `Node` from these classes. `quartet.moved` leads their modules here.
-Base = Elections = Follower = Leader = Membership = Reads = Replication = Snapshots = Node

@@ -13,7 +13,6 @@ import trio
 from host.api import HostError, OutcomeUnknown
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Role
-from quartet_raft.core.refill import CAUGHT_UP as CAUGHT_UP
 from quartet_raft.core.refill import next_change, with_learner, without
 from quartet_raft.network.directory import Address, Directory, numbers_in
 from quartet_raft.network.transport import TcpTransport

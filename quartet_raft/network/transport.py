@@ -17,7 +17,6 @@ import trio
 from quartet_raft.core.codec import encode
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.messages import AppendEntries, Message
-from quartet_raft.network.directory import Address as Address
 from quartet_raft.network.directory import parse_address
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call
 from quartet_raft.network.wire import PEER, Hello, WireError, encode_hello, framed

@@ -10,7 +10,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from contextlib import redirect_stdout
 from dataclasses import asdict
-from typing import Any, Final
+from typing import Final
 
 from host.commands import Exit
 from host.commands.doctor import installation, packages
@@ -26,8 +26,6 @@ _MARKS: Final[dict[str, tuple[str, Style]]] = {
     "warning": ("!", "yellow"),
     "failure": ("✗", "red"),
 }
-# Releases up to 0.1.1 had all checks and their limits in this module.
-_MOVED_PREFIXES: Final = ("check_", "judge_", "pool_")
 
 
 def add_arguments(parser: ArgumentParser) -> None:
@@ -73,14 +71,3 @@ def examine(arguments: Namespace) -> Iterator[Finding]:
             Check("installation", examine_host),
         ]
     )
-
-
-def __getattr__(name: str) -> Any:
-    """A check or limit that has moved to one of the modules of this package."""
-    if name.startswith(_MOVED_PREFIXES) or name.isupper():
-        from host.commands.doctor import access, enabled_plugins, machine, servers
-
-        for module in (installation, access, enabled_plugins, machine, servers):
-            if hasattr(module, name):
-                return getattr(module, name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

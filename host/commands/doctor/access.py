@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from host.base.errors import HostError
-from host.commands.doctor import front_door
+from host.commands.doctor import enabled_plugins, front_door
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
 from host.http.guards.administrator import UNGUESSABLE_CHARS
@@ -18,6 +18,7 @@ from host.http.server.engine import bind
 # Those who renew certificates do so a month before the end: what is left with less was forgotten.
 CERTIFICATE_DAYS_MIN: Final = 14
 UNPRIVILEGED_PORT_MIN: Final = 1024
+RUNNING: Final = Finding("listener", "ok", "a host runs there")
 
 
 def check_listener(settings: Settings) -> Iterator[Finding]:
@@ -26,8 +27,9 @@ def check_listener(settings: Settings) -> Iterator[Finding]:
     if answers is None or front_door.is_foreign(answers):
         yield check_port(settings)
     else:
-        yield Finding("listener", "ok", "a host runs there")
+        yield RUNNING
         yield check_front_door(settings, answers)
+        yield from enabled_plugins.check_health(settings)
 
 
 def check_public_url(settings: Settings, url: str) -> Finding:

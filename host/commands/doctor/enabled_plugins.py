@@ -1,10 +1,15 @@
-"""Checks of the enabled plugins: whether they load, and whether they get ready."""
+"""Checks of the enabled plugins: whether they load, whether they get ready, and what the running ones report."""
 
 from collections.abc import Iterator
+
+import httpx
+import trio
 
 from host.base.errors import HostError
 from host.commands.doctor import trial
 from host.commands.doctor.findings import Finding
+from host.commands.doctor.front_door import TIMEOUT_S
+from host.commands.running_host import open_host_client
 from host.config.settings import Settings
 from host.loader.inventory import Inventory
 
@@ -23,6 +28,31 @@ def check_start(settings: Settings, *, safe_mode: bool) -> Iterator[Finding]:
         yield Finding("trial start", "failure", f"{name}: {reason}", f"see quartet plugins check {name}")
     if not failed:
         yield Finding("trial start", "ok", "every enabled plugin gets ready on empty servers of its own")
+
+
+def check_health(settings: Settings) -> Iterator[Finding]:
+    """The failing health checks of the host that runs with these settings."""
+
+    async def ask() -> httpx.Response:
+        with trio.fail_after(TIMEOUT_S):
+            async with open_host_client(settings, headers={}) as client:
+                return await client.get("/-/plugins.json")
+
+    try:
+        plugins = trio.run(ask).json()["host"]["plugins"]
+        troubles = [f"{each['name']}: {each['reason']}" for each in plugins if each["state"] == "degraded"]
+    except (httpx.HTTPError, OSError, trio.TooSlowError, ValueError, LookupError, TypeError):
+        troubles = ["the running host did not report the state of its plugins"]
+    for trouble in troubles:
+        yield Finding("health", "warning", trouble)
+
+
+def check_notes(inventory: Inventory) -> Iterator[Finding]:
+    """What the plugins remark about their configuration. A running host knows more, and is asked instead."""
+    for plugin in inventory.ordered:
+        if plugin.info.notes_of is not None:
+            for note in plugin.info.notes_of(inventory.configured[plugin.name][1]):
+                yield Finding("plugin", "warning", f"{plugin.name}: {note}")
 
 
 def check_plugins(inventory: Inventory) -> Iterator[Finding]:

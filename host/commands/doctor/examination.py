@@ -28,12 +28,14 @@ class Examination:
         self._problems: list[str] = []
         self._inventory = Inventory({})
         self._failed: set[str] = set()
+        self._is_running = False
 
     def findings(self) -> Iterator[Finding]:
         """Run the checks, and yield each finding as it comes."""
         for finding in findings_of(self._checks()):
             if finding.state == "failure":
                 self._failed.add(finding.subject)
+            self._is_running |= finding == access.RUNNING
             yield finding
 
     def _checks(self) -> Iterator[Check]:
@@ -46,6 +48,8 @@ class Examination:
         # A section with a mistake has its defaults, and another program may listen at the default address.
         if not any(re.match(r"server\b", line) for line in self._problems):
             yield from self._access_checks(settings)
+        if not self._is_running and "configuration" not in self._failed:
+            yield Check("plugin", partial(enabled_plugins.check_notes, self._inventory))
         yield from self._storage_checks(settings)
         wanted = settings.server.limits.connections_max
         yield Check(

@@ -4,7 +4,7 @@ Each check imports its client library itself, so that a damaged library fails on
 """
 
 import os
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final, TypeVar
@@ -15,12 +15,12 @@ from host.base.errors import HostError
 from host.base.secret import ServiceUrl
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
+from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory
 from host.runtime.external_servers import examine_postgres, examine_redis, users_of
 from host.services.embedded import cluster
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
-from host.services.obstacles import Obstacle
 
 if TYPE_CHECKING:
     from host.services.postgres.examination import Examination as PostgresExamination
@@ -42,10 +42,22 @@ def postgres_findings(settings: Settings, inventory: Inventory) -> list[Finding]
     found = _examined("Postgres", partial(examine_postgres, settings, users_of("postgres", inventory)))
     if isinstance(found, Finding):
         return [found]
-    findings = _judge_set_up("Postgres", found.description, found.obstacles)
+    findings = _judge_set_up("Postgres", found)
     if findings[0].state == "ok":
         findings += _judge_postgres_server(found, pool_connections(inventory, settings))
+        findings += [Finding("database", "warning", risk.cause, risk.remedy) for risk in found.risks]
+        findings += migration_findings(settings, users_of("postgres", inventory))
     return findings
+
+
+def migration_findings(settings: Settings, plugins: Sequence[LoadedPlugin]) -> list[Finding]:
+    """The pending migrations that need all old hosts gone. Each is a failure while one is connected."""
+    from host.runtime.breaking_migrations import examine_stops
+
+    found = _examined("Postgres", partial(examine_stops, settings, plugins))
+    if isinstance(found, Finding):
+        return [found]
+    return [Finding("migrations", "failure" if each.is_fatal else "warning", each.cause, each.remedy) for each in found]
 
 
 def redis_findings(settings: Settings, inventory: Inventory) -> list[Finding]:
@@ -55,7 +67,7 @@ def redis_findings(settings: Settings, inventory: Inventory) -> list[Finding]:
     found = _examined("Redis", partial(examine_redis, settings, users_of("redis", inventory)))
     if isinstance(found, Finding):
         return [found]
-    findings = _judge_set_up("Redis", found.description, found.obstacles)
+    findings = _judge_set_up("Redis", found)
     if findings[0].state == "ok":
         findings.append(_judge_eviction(found))
     return findings
@@ -90,7 +102,7 @@ def check_postgres(url: ServiceUrl) -> Finding:
     if url.is_embedded:
         return _check_embedded("Postgres", lambda: f"version {find_postgres(server_user(), None).version}")
     found = _examined_postgres(url)
-    return found if isinstance(found, Finding) else _judge_set_up("Postgres", found.description, found.obstacles)[0]
+    return found if isinstance(found, Finding) else _judge_set_up("Postgres", found)[0]
 
 
 def pool_connections(inventory: Inventory, settings: Settings) -> int:
@@ -114,7 +126,9 @@ def judge_room(needed: int, room: int) -> Finding:
     found = f"room for {room} more connections, and this host may open {needed}"
     if needed <= room:
         return Finding("connections", "ok", found)
-    mend = "raise max_connections in postgresql.conf, or lower connections_max under [postgres]"
+    mend = (
+        "raise max_connections in postgresql.conf and any CONNECTION LIMIT, or lower connections_max under [postgres]"
+    )
     return Finding("connections", "warning", found, mend)
 
 
@@ -147,7 +161,7 @@ def check_redis(url: ServiceUrl) -> Finding:
     if url.is_embedded:
         return _check_embedded("Redis", lambda: f"version {find_redis(server_user()).version}")
     found = _examined_redis(url)
-    return found if isinstance(found, Finding) else _judge_set_up("Redis", found.description, found.obstacles)[0]
+    return found if isinstance(found, Finding) else _judge_set_up("Redis", found)[0]
 
 
 def _check_embedded(subject: str, look: Callable[[], str]) -> Finding:
@@ -185,15 +199,15 @@ def _examined(subject: str, examine: Callable[[], Awaitable[T]]) -> T | Finding:
     return Finding(subject, "failure", reason, f'check [{subject.lower()}] url, or set it to "embedded"')
 
 
-def _judge_set_up(subject: str, description: str, obstacles: Iterable[Obstacle]) -> list[Finding]:
+def _judge_set_up(subject: str, found: "PostgresExamination | RedisExamination") -> list[Finding]:
     """First the failures, or the description if there are none; then the warnings."""
     failures, warnings = list[Finding](), list[Finding]()
-    for obstacle in obstacles:
-        if obstacle.is_fatal:
+    for obstacle in (*found.obstacles, *filter(None, [found.outage])):
+        if obstacle.is_fatal or obstacle is found.outage:
             failures.append(Finding(subject, "failure", obstacle.cause, obstacle.remedy))
         else:
             warnings.append(Finding(subject, "warning", obstacle.cause, obstacle.remedy))
-    return [*(failures or [Finding(subject, "ok", f"it answers: {description}")]), *warnings]
+    return [*(failures or [Finding(subject, "ok", f"it answers: {found.description}")]), *warnings]
 
 
 def _judge_postgres_server(found: "PostgresExamination", needed: int) -> Iterator[Finding]:

@@ -4,7 +4,6 @@ It finds what no list of packages shows: a release of somebody else's that a plu
 """
 
 import io
-import tempfile
 from pathlib import Path
 from typing import Final
 
@@ -17,9 +16,12 @@ from host.base.errors import HostError
 from host.base.secret import ServiceUrl
 from host.config.settings import Settings
 from host.runtime.supervisor import UP
+from host.services.embedded.directories import socket_folder
 from host.services.logs import configure_logging
 
 START_TIMEOUT_S: Final = 90.0
+_CHECKS_TIMEOUT_S: Final = 10.0
+"""How long the required health checks may fail after the start."""
 
 
 def failed_plugins(settings: Settings, *, safe_mode: bool) -> dict[str, str]:
@@ -30,7 +32,7 @@ def failed_plugins(settings: Settings, *, safe_mode: bool) -> dict[str, str]:
     """
     configure_logging("json", "error", stream=io.StringIO())
     try:
-        temporary = tempfile.TemporaryDirectory(prefix="quartet-doctor-")
+        temporary = socket_folder("quartet-doctor-")
     except OSError as error:
         mend = "set TMPDIR to a folder that this user may write to"
         raise HostError(f"a temporary folder cannot be made: {reason(error)} — {mend}") from error
@@ -48,8 +50,11 @@ async def _start(application: Application) -> dict[str, str]:
                 await nursery.start(application.run)
         except trio.TooSlowError:
             raise HostError(f"the plugins were not ready within {START_TIMEOUT_S:g} s") from None
-        for unit in application.supervisor.units.values():
-            if unit.state not in UP:
+        units = application.supervisor.units.values()
+        with trio.move_on_after(_CHECKS_TIMEOUT_S):
+            await application.supervisor.wait_for(lambda: not any(unit.fails_a_check for unit in units))
+        for unit in units:
+            if unit.state not in UP or unit.fails_a_check:
                 failed[unit.name] = unit.last_failure or unit.reason or str(unit.state)
         application.stop()
     return failed

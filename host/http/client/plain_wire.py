@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Protocol, cast
 import outcome
 import trio
 
+from host.base.crashes import first_error
 from host.http.watched_socket import SocketWatch, WatchedSocket
 
 # One read; also what a response may hold in memory before its reader takes it.
@@ -23,9 +24,7 @@ LOST = (OSError, trio.BrokenResourceError, trio.ClosedResourceError)
 
 def reason_of(error: BaseException) -> str:
     """The cause of an error of a wire in words: Trio itself says no more than that something failed."""
-    cause = error.__cause__ or error
-    while isinstance(cause, BaseExceptionGroup):
-        cause = cause.exceptions[0]
+    cause = first_error(error.__cause__ or error)
     return str(cause) or type(cause).__name__
 
 

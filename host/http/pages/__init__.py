@@ -3,7 +3,3 @@
 `Pages` renders the Jinja templates of a folder within the common layout, and serves the files beside them.
 `CachedDocument` holds an answer that is built once and sent often. Nothing here decides who may see a page.
 """
-
-from quartet.aliases import former_names
-
-__getattr__ = former_names(__name__)

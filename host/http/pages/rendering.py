@@ -11,12 +11,12 @@ from time import monotonic
 from typing import Any
 from urllib.parse import quote
 
-from jinja2 import ChoiceLoader, Environment, FileSystemLoader
-from jinja2.exceptions import TemplateNotFound
+from jinja2 import ChoiceLoader, Environment, FileSystemLoader, nodes
+from jinja2.exceptions import TemplateError, TemplateNotFound
 
 from host.asgi import Handler, Request, Response, Router, empty_response, html_response, json_response
 from host.base.errors import HostError
-from host.descriptors import ASGIApp, Page
+from host.descriptors import ASGIApp, Page, Receive, Scope, Send
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.compression import VARY, compressed
 from host.http.pages.static import StaticFolder
@@ -48,23 +48,43 @@ class Pages:
     def apps(self, pages: Iterable[Page]) -> dict[str, ASGIApp]:
         """One app for each literal path prefix of the pages.
 
-        A page without parameters has its folder's other files beside it: `/frontrow` serves `/frontrow/seats.js`.
+        A page has its folder's other files beside it: `/frontrow` serves `/frontrow/seats.js`, and `/runs/{run_id}`
+        serves `/runs/chart.js`. Such a file wins over a page's parameter.
 
         Raises:
             HostError: a template is missing or does not parse, or two pages have one path.
         """
-        routers: dict[str, Router] = {}
+        app = _PagesApp()
         for page in pages:
-            prefix = literal_prefix(page.path)
-            router = routers.setdefault(prefix, Router())
             try:
-                router.add("GET", page.path, self._handler(page))
-                if prefix == page.path:
-                    router.add("GET", f"{prefix.rstrip('/')}/{{file:path}}", _beside(page))
+                app.add(page, self._handler(page))
             except ValueError as error:
                 raise HostError(f"page {page.path}: {error}") from error
             self._problem_pages |= dict.fromkeys(page.problem_paths, page)
-        return dict(routers)
+        return dict.fromkeys(app.prefixes, app)
+
+    def check_templates(self, page: Page) -> None:
+        """Load the templates that a page names, and those that they extend, include or import.
+
+        Raises:
+            HostError: one is missing or does not parse.
+        """
+        environment = self._environment(page.folder)
+        assert environment.loader is not None
+        names = [page.template, *([page.problem_template] if page.problem_paths else [])]
+        for name in names:
+            try:
+                environment.get_template(name)
+                tree = environment.parse(environment.loader.get_source(environment, name)[0])
+            except TemplateNotFound as error:
+                raise HostError(f"page {page.path}: there is no template {error.name} in {page.folder}") from error
+            except TemplateError as error:
+                raise HostError(f"page {page.path}: template {name} does not parse: {error}") from error
+            for node in tree.find_all((nodes.Extends, nodes.Include, nodes.Import, nodes.FromImport)):
+                other = getattr(node, "template", None)
+                is_needed = not getattr(node, "ignore_missing", False)
+                if is_needed and isinstance(other, nodes.Const) and other.value not in names:
+                    names.append(other.value)
 
     def problem(self, document: Mapping[str, Any], path: str) -> str | None:
         """The page that tells a person at `path` of a problem (RFC 9457); None when the site has no template for it."""
@@ -127,6 +147,51 @@ class Pages:
         return show
 
 
+class _PagesApp:
+    """The pages of one owner. A request gets the page with exactly its path, else a file, else a page with parameters.
+
+    Among files, and among pages with parameters, the longer literal prefix wins.
+    """
+
+    def __init__(self) -> None:
+        self.prefixes: list[str] = []
+        self._pages: dict[str, Router] = {}
+        self._files: dict[str, list[tuple[StaticFolder, Router]]] = {}
+        self._literal: set[str] = set()
+
+    def add(self, page: Page, handler: Handler) -> None:
+        """Raises ValueError if the page's path is malformed or taken."""
+        prefix = literal_prefix(page.path)
+        self._pages.setdefault(prefix, Router()).add("GET", page.path, handler)
+        self.prefixes = sorted(self._pages, key=len, reverse=True)
+        files, router = StaticFolder(page.folder, prefix), Router()
+        router.add("GET", f"{prefix.rstrip('/')}/{{file:path}}", _beside(files, page))
+        beside = self._files.setdefault(prefix, [])
+        if prefix == page.path:
+            self._literal.add(prefix)
+            beside.insert(0, (files, router))
+        elif all(known.folder != files.folder for known, _ in beside):
+            beside.append((files, router))
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        await self._router_of(scope["path"])(scope, receive, send)
+
+    def _router_of(self, path: str) -> Router:
+        if path in self._literal:
+            return self._pages[path]
+        above = [prefix for prefix in self.prefixes if prefix == "/" or f"{path}/".startswith(f"{prefix}/")]
+        # Only a name with a suffix can be a file.
+        for prefix in above if "." in path else ():
+            for files, router in self._files[prefix]:
+                if files.has(path):
+                    return router
+        for prefix in above:
+            if self._pages[prefix].match("GET", path)[0] is not None:
+                return self._pages[prefix]
+        # It answers 404, or redirects from a slash at the end.
+        return self._files[(above or self.prefixes)[0]][0][1]
+
+
 class _Renderings:
     """The latest renderings of a shared page, by the identity of their context."""
 
@@ -152,11 +217,9 @@ def literal_prefix(path: str) -> str:
     return path.partition("/{")[0] or "/"
 
 
-def _beside(page: Page) -> Handler:
-    files = StaticFolder(page.folder, page.path)
-
+def _beside(files: StaticFolder, page: Page) -> Handler:
     async def serve(request: Request) -> Response | None:
-        if not request.params["file"]:
+        if not request.params["file"] and "{" not in page.path:
             return empty_response(308, {"Location": page.path})
         return await files.serve(request, request.params["file"])
 

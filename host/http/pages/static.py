@@ -129,6 +129,10 @@ class StaticFolder:
         await self._stream(request, file)
         return None
 
+    def has(self, path: str) -> bool:
+        """Whether a request for `path` gets a file."""
+        return path.startswith(self._prefix) and self._find(path.removeprefix(self._prefix)) is not None
+
     def _find(self, relative: str) -> _File | None:
         kept = self._kept.get(relative)
         # Looked at on the loop: the kernel has it in memory, and a thread would cost fifty times as much.

@@ -32,6 +32,7 @@ log = logging.getLogger("quartet.embedded")
 SYSTEM_HOME = Path("/var/lib/quartet")
 # sizeof(sun_path) less the final NUL: 108 on Linux (unix(7)), 104 on macOS and the BSDs (sys/un.h).
 SOCKET_PATH_BYTES_MAX = 107 if sys.platform == "linux" else 103
+_SOCKET_NAME_BYTES_MAX = 16
 _LOG_TAIL_BYTES = 2000
 _LOG_TAIL_LINES = 4
 # A pid, and a URL that quotes a socket's path: a byte becomes three at most.
@@ -195,6 +196,15 @@ def _choose_run_dir(home: Path, service: str, socket_name: str, token: str, owne
         f"no directory gives {service} a unix socket path of at most {SOCKET_PATH_BYTES_MAX} bytes: "
         f"set a shorter data.dir"
     )
+
+
+def socket_folder(prefix: str) -> "tempfile.TemporaryDirectory[str]":
+    """A temporary folder for unix sockets with short names. It is in /tmp if TMPDIR is too long for them."""
+    folder = tempfile.TemporaryDirectory(prefix=prefix)
+    if len(os.fsencode(folder.name)) + _SOCKET_NAME_BYTES_MAX <= SOCKET_PATH_BYTES_MAX:
+        return folder
+    folder.cleanup()
+    return tempfile.TemporaryDirectory(prefix=prefix, dir="/tmp")
 
 
 def make_public(directory: Path) -> None:

@@ -1,5 +1,6 @@
 """The embedded Postgres: made once, upgraded when need be, started in a fraction of a second, stopped with the host."""
 
+import os
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from urllib.parse import quote
@@ -21,6 +22,18 @@ from host.services.embedded.postgres_server import (
 from host.services.embedded.supervise import Endpoint, Restart, Supervisor
 from host.services.embedded.upgrade import upgrade
 
+# libpq applies these to every connection whose URL is silent on them. PGHOST, PGSSLMODE and the like do no harm.
+_FOREIGN_VARIABLES = (
+    "PGCHANNELBINDING", "PGDATESTYLE", "PGGSSENCMODE", "PGHOSTADDR", "PGOPTIONS", "PGPORT", "PGREQUIREAUTH",
+    "PGREQUIREPEER", "PGSERVICE", "PGSSLCERTMODE", "PGTARGETSESSIONATTRS", "PGTZ",
+)  # fmt: skip
+
+
+def drop_foreign_variables() -> None:
+    """Remove the PG* variables that would lead this process and its children away from the embedded server."""
+    if dropped := [name for name in _FOREIGN_VARIABLES if os.environ.pop(name, None) is not None]:
+        log.info("the embedded Postgres is used without %s", ", ".join(dropped))
+
 
 async def run_embedded_postgres(
     data_dir: Path,
@@ -40,6 +53,7 @@ async def run_embedded_postgres(
         TakenByAnotherHost: the directory belongs to a host that runs.
         HostError: no Postgres is found, or the first start fails.
     """
+    drop_foreign_variables()
     with claim_directories(data_dir, "postgres", SOCKET_NAME, marker=f"{cluster.DATA}*/PG_VERSION") as directories:
         all_settings = {**SETTINGS, **(settings or {})}
         binaries = await _prepared(directories, all_settings, upgrades)

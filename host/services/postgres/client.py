@@ -4,6 +4,7 @@ What it raises says what became of the statement: `ServiceUnavailable` when it c
 when that cannot be known, psycopg's own errors when the server refused it.
 """
 
+import os
 import re
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -14,7 +15,7 @@ from typing import Any, Self, TypeVar
 import psycopg
 import trio
 from psycopg.abc import Params, Query
-from psycopg.conninfo import conninfo_to_dict
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.rows import TupleRow
 
 from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
@@ -99,9 +100,9 @@ class Postgres:
         self._pool = self._session_pool = make_pool(defaults | parse_url(conninfo, name))
         if session_conninfo is not None:
             self._session_pool = make_pool(defaults | parse_url(session_conninfo, name))
+        self._conninfo = conninfo
         self._make_apart = partial(
             Postgres,
-            conninfo,
             name=name,
             acquire_timeout_s=acquire_timeout_s,
             response_timeout_s=response_timeout_s,
@@ -111,7 +112,7 @@ class Postgres:
 
     def apart(self, connections_max: int) -> "Postgres":
         """A new pool to the same server, for work that must not take this pool's connections. The caller closes it."""
-        return self._make_apart(connections_max=connections_max)
+        return self._make_apart(self._conninfo, connections_max=connections_max)
 
     async def __aenter__(self) -> Self:
         return self
@@ -235,6 +236,16 @@ def withhold(postgres: Postgres, reason: str) -> None:
     for pool in (postgres._pool, postgres._session_pool):
         pool.refusal = reason
         pool.replace_all()
+
+
+def renamed(postgres: Postgres, name: str) -> Postgres:
+    """A new pool of one connection, which the server lists as `name` whatever the URL says. The caller closes it."""
+    return postgres._make_apart(make_conninfo(postgres._conninfo, application_name=name), connections_max=1)
+
+
+def has_operators_name(postgres: Postgres) -> bool:
+    """Whether the operator has chosen the name under which the server lists the pool's sessions."""
+    return bool(parse_url(postgres._conninfo, postgres.name).get("application_name") or os.environ.get("PGAPPNAME"))
 
 
 def parse_url(conninfo: str, name: str) -> dict[str, Any]:

@@ -15,15 +15,25 @@ from host.services.postgres.connection import TrioConnection
 from host.services.postgres.pool import one_line
 from host.services.postgres.pooler import Pooler
 from host.services.postgres.session_needs import SESSION_URL_REMEDY
-from host.services.postgres.session_state import adapt_to_server
+from host.services.postgres.session_settings import encoding_obstacle
+from host.services.postgres.session_state import adapt_and_judge
 
 VERSION_MIN: Final = 14
 """The oldest major version of Postgres that Quartet supports."""
 
-# What the superuser's reserve and the open connections leave, without this one.
+# What the limits of the server, the role and the database leave beside the open connections, without this one.
 _ROOM: Final = """
-    SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
-        - (SELECT count(*)::int FROM pg_stat_activity WHERE datname IS NOT NULL AND usename IS NOT NULL) + 1"""
+    WITH used AS (SELECT datname, usename FROM pg_stat_activity WHERE datname IS NOT NULL AND usename IS NOT NULL)
+    SELECT 1 + least(
+        current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
+            - (SELECT count(*) FROM used),
+        (SELECT nullif(rolconnlimit, -1) - (SELECT count(*) FROM used WHERE usename = rolname)
+         FROM pg_roles WHERE rolname = session_user AND NOT rolsuper),
+        (SELECT nullif(datconnlimit, -1) - (SELECT count(*) FROM used WHERE datname = current_database())
+         FROM pg_database WHERE datname = current_database() AND current_setting('is_superuser') = 'off'))"""
+_READ_ONLY: Final = """
+    SELECT pg_is_in_recovery(), setting = 'on', source FROM pg_settings WHERE name = 'default_transaction_read_only'"""
+_RISKS: Final = "SELECT current_setting('fsync'), current_setting('synchronous_commit'), lower(%s::text)"
 _CLOCK: Final = "SELECT extract(epoch FROM clock_timestamp())::float8"
 _IDENTITY: Final = "SELECT current_database() || ' ' || extract(epoch FROM pg_postmaster_start_time())"
 _CANNOT_CREATE: Final = """
@@ -51,6 +61,8 @@ class Examination:
         clock_skew_s: how far this machine's clock is from the server's, at least.
         pooler: what stands before the server.
         identity: the same for all URLs that lead to one database of one running server; empty if unknown.
+        outage: why the server takes no writes now. That may pass, so the start waits.
+        risks: what the operator has chosen, and may not know the price of. None of them is fatal.
     """
 
     description: str
@@ -59,22 +71,27 @@ class Examination:
     clock_skew_s: float = 0.0
     pooler: Pooler = Pooler.NONE
     identity: str = ""
+    outage: Obstacle | None = None
+    risks: tuple[Obstacle, ...] = ()
 
 
-async def examine(url: str, *, schemas: Sequence[str] = (), session_url: str | None = None) -> Examination:
+async def examine(
+    url: str, *, schemas: Sequence[str] = (), session_url: str | None = None, stores: bool = True
+) -> Examination:
     """Look at the server. The caller limits the time.
 
     Args:
         url: a libpq URL or key/value string.
         schemas: the plugins that have migrations, and without which the host cannot work.
         session_url: the value of `[postgres] session_url`. Its faults are never fatal.
+        stores: whether a plugin keeps its data there. Otherwise any encoding and a read-only role will do.
 
     Raises:
         HostError: `url` is malformed.
         ServiceUnavailable: nobody answers at `url`, or the server does not let us in.
     """
     try:
-        found = await _examine(url, schemas)
+        found = await _examine(url, schemas, stores)
     except psycopg.Error as error:
         if _REFUSED_PARAMETER not in str(error):
             raise ServiceUnavailable(one_line(error)) from error
@@ -88,28 +105,65 @@ async def examine(url: str, *, schemas: Sequence[str] = (), session_url: str | N
     return found
 
 
-async def _examine(url: str, schemas: Sequence[str]) -> Examination:
+async def _examine(url: str, schemas: Sequence[str], stores: bool) -> Examination:
     async with _connected(url) as connection:
         version = connection.info.server_version // 10_000
-        pooler, obstacle = await adapt_to_server(connection)
+        pooler, obstacles = await adapt_and_judge(connection)
         description = f"version {version} {pooler.value}".strip()
-        obstacles = [] if obstacle is None else [obstacle]
-        if pooler is Pooler.STATEMENT:
+        if unusable := encoding_obstacle(connection.info.parameter_status("server_encoding") or "UTF8"):
+            obstacles.append(replace(unusable, is_fatal=stores))
+        # The further questions could fail for the same reason.
+        if any(obstacle.is_fatal for obstacle in obstacles):
             return Examination(description, tuple(obstacles), pooler=pooler)
         if version < VERSION_MIN:
             cause = f"version {version} is older than Quartet supports, and the plugins' SQL may fail on it"
             obstacles.append(Obstacle(cause, f"upgrade to PostgreSQL {VERSION_MIN} or later", is_fatal=False))
         obstacles += await _examine_rights(connection, schemas)
         obstacles += await _examine_standbys(connection)
+        outage = await _examine_writes(connection)
+        if outage is not None and outage.is_fatal:
+            obstacles, outage = [*obstacles, replace(outage, is_fatal=stores)], None
+        risks = await _examine_risks(connection)
         room = None if pooler.is_shared else await _ask(connection, _ROOM)
         identity = await _ask(connection, _IDENTITY)
         before_s = time.time()
         clock = await _ask(connection, _CLOCK)
         # The server read its clock somewhere between the two moments.
         skew_s = max(before_s - clock[0], clock[0] - time.time(), 0.0) if clock else 0.0
-    return Examination(
-        description, tuple(obstacles), room[0] if room else None, skew_s, pooler, identity[0] if identity else ""
-    )
+    found = Examination(description, tuple(obstacles), room[0] if room else None, skew_s, pooler)
+    return replace(found, identity=identity[0] if identity else "", outage=outage, risks=tuple(risks))
+
+
+async def _examine_writes(connection: TrioConnection[Any]) -> Obstacle | None:
+    """Why the server takes no writes. Operators make a server or a database read-only for a while, but not a role."""
+    is_standby, is_read_only, source = await _ask(connection, _READ_ONLY) or (False, False, "")
+    if is_standby:
+        return Obstacle("the server is a standby, which takes no writes", "name the primary in [postgres] url", False)
+    if not is_read_only:
+        return None
+    is_own = source in ("client", "user", "database user")
+    where = {
+        "client": "in [postgres] url and PGOPTIONS",
+        "user": "with ALTER ROLE",
+        "database user": "with ALTER ROLE … IN DATABASE",
+        "database": "with ALTER DATABASE",
+    }.get(source, "in the server's configuration")
+    return Obstacle("default_transaction_read_only is on, so nothing can be written", f"turn it off {where}", is_own)
+
+
+async def _examine_risks(connection: TrioConnection[Any]) -> list[Obstacle]:
+    fsync, commit_level, lowered = await _ask(connection, _RISKS, ["ÉI"]) or ("", "", "éi")
+    risks = []
+    if fsync == "off":
+        risks.append(Obstacle("fsync is off, so a power cut can destroy the database", "set fsync to on", False))
+    if commit_level == "off":
+        cause = "synchronous_commit is off, so a crash of Postgres can lose the last sales"
+        risks.append(Obstacle(cause, "set synchronous_commit to on", False))
+    if lowered != "éi":
+        cause = f"its locale makes {lowered} of ÉI, so searches and account names tell some capitals from small letters"
+        remedy = "move the data to a database made with createdb --template=template0 --locale=C.UTF-8"
+        risks.append(Obstacle(cause, remedy, False))
+    return risks
 
 
 async def _examine_rights(connection: TrioConnection[Any], schemas: Sequence[str]) -> list[Obstacle]:
@@ -158,7 +212,7 @@ async def _examine_session_url(url: str, main: Examination) -> Obstacle | None:
 
 @asynccontextmanager
 async def _connected(url: str) -> AsyncIterator[TrioConnection[Any]]:
-    parameters = {"fallback_application_name": "quartet examination"} | parse_url(url, "Quartet")
+    parameters = parse_url(url, "Quartet") | {"application_name": "quartet examination"}
     try:
         connection: TrioConnection[Any] = await TrioConnection.connect(
             autocommit=True, prepare_threshold=None, **parameters

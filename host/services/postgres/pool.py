@@ -198,6 +198,8 @@ class ConnectionPool:
         Raises:
             ServiceUnavailable: the server does not answer, or refuses a connection for another reason.
         """
+        if self.refusal:
+            raise ServiceUnavailable(self.refusal)
         recently_s = trio.current_time() - HEARD_S
         if self._heard_at_s > recently_s:
             return

@@ -41,12 +41,14 @@ class Session(Exchange):
         prepared: the statements that the server has prepared.
         pipeline_block: the pipeline that the connection is in.
         is_shared: a pooler gives the server connection to other clients between two transactions.
+        set_up_sql: the statements that gave the session the host's settings.
         is_lent_for_transaction: the borrower gives the connection back when its transaction ends.
         has_changed_session: the transaction has changed a shared session, which no other client may get afterwards.
         has_streamed: libpq may still be in the single-row mode of `stream`.
     """
 
     is_shared: bool = False
+    set_up_sql: str = ""
     is_lent_for_transaction: bool = False
     has_changed_session: bool = False
     has_streamed: bool = False

@@ -35,7 +35,6 @@ from host.services.redis.commands import Commands
 from host.services.redis.connection import BACKOFF_FIRST_S, Connection, open_connection
 from host.services.redis.counters import Counters
 from host.services.redis.dedicated import Dedicated
-from host.services.redis.link import STABLE_S as STABLE_S
 from host.services.redis.link import Link, LinkSettings
 from host.services.redis.link import RedisState as RedisState
 from host.services.redis.pipeline import Pipeline

@@ -16,10 +16,6 @@ from host.services.redis.sentinel import Sentinels, monitored_names
 from host.services.redis.server import Connection as Connection
 from host.services.redis.server import open_server
 from host.services.redis.transport import BROKEN as BROKEN
-from host.services.redis.transport import RECEIVE_BYTES as RECEIVE_BYTES
-from host.services.redis.transport import SocketTransport as SocketTransport
-from host.services.redis.transport import TLSTransport as TLSTransport
-from host.services.redis.transport import Transport as Transport
 from host.services.redis.transport import describe as describe
 from host.services.redis.turns import ask_in_turn
 from host.services.redis.url import RedisAddress

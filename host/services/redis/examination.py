@@ -1,5 +1,6 @@
 """Examines the Redis behind a URL for the start and for `quartet doctor`: what it is, and what stands in the way."""
 
+import re
 from collections.abc import Collection
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
@@ -13,7 +14,7 @@ from host.services.redis import faults
 from host.services.redis.cluster.topology import QUESTIONS, SLOTS, Topology, read_topology
 from host.services.redis.connection import BROKEN, Connection, describe, open_connection
 from host.services.redis.faults import Obstructed
-from host.services.redis.rights import rights_missing
+from host.services.redis.rights import HOST, rights_missing
 from host.services.redis.server import fields_of
 from host.services.redis.url import RedisAddress, parse_redis_url
 
@@ -21,6 +22,13 @@ CONNECT_TIMEOUT_S: Final = 2.0
 # For all questions to a server that has let us in.
 ANSWER_TIMEOUT_S: Final = 10.0
 _CLIENT_NAME: Final = "quartet:examination"
+_VERSION_MIN: Final = (6, 2)
+_WRITE_REMEDIES: Final = {
+    "OOM": "raise maxmemory, or delete the keys of other programs",
+    "READONLY": "name the primary in [redis] url, or its Sentinels with redis+sentinel://",
+    "MISCONF": "let the server write its snapshots, or turn them off with CONFIG SET save ''",
+    "NOREPLICAS": "start its replicas, or lower min-replicas-to-write",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,12 +40,22 @@ class Examination:
         obstacles: the faults of the set-up. The eviction policy is left to the caller's judgement.
         eviction_policy: the server's `maxmemory-policy`, or None if the user may not read it.
         memory_bytes_max: the server's `maxmemory`; 0 for no limit, and where the policy is None.
+        outage: why the server takes no writes now. That may pass, so the start waits.
     """
 
     description: str
     obstacles: tuple[Obstacle, ...] = ()
     eviction_policy: str | None = None
     memory_bytes_max: int = 0
+    outage: Obstacle | None = None
+
+    @property
+    def risks(self) -> tuple[Obstacle, ...]:
+        """The eviction policy, if the server evicts under it."""
+        if self.eviction_policy in (None, "noeviction") or not self.memory_bytes_max:
+            return ()
+        cause = f"maxmemory-policy is {self.eviction_policy}, so a full server drops seat holds and limits"
+        return (Obstacle(cause, "CONFIG SET maxmemory-policy noeviction", False),)
 
 
 async def examine(url: str, plugins: Collection[str] | None = None) -> Examination:
@@ -76,12 +94,28 @@ async def _examine(connection: Connection, address: RedisAddress, plugins: Colle
         kind = f"the primary {address.primary_name!r} of {count} {'Sentinel' if count == 1 else 'Sentinels'}"
     elif connection.is_replica:
         # Not fatal: a failover may be about to promote it, or to point its name at another server.
-        remedy = "name the primary in [redis] url, or its Sentinels with redis+sentinel://"
+        remedy = _WRITE_REMEDIES["READONLY"]
         kind, obstacles = "a replica", [Obstacle("the server is a replica, which takes no writes", remedy, False)]
     policy, bytes_max = await _memory(connection)
     obstacles += await rights_missing(connection, address.username, plugins)
     version = f"version {connection.server_version}" if connection.server_version else "an unknown version"
-    return Examination(f"{version}, {kind}", tuple(obstacles), policy, bytes_max)
+    if (numbers := re.match(r"(\d+)\.(\d+)", connection.server_version)) and (
+        tuple(map(int, numbers.groups())) < _VERSION_MIN
+    ):
+        cause = f"{version} is older than Quartet supports, and the plugins' commands may fail on it"
+        obstacles.append(Obstacle(cause, "upgrade to Redis 6.2 or later, or to Valkey", False))
+    return Examination(f"{version}, {kind}", tuple(obstacles), policy, bytes_max, await _outage(connection))
+
+
+async def _outage(connection: Connection) -> Obstacle | None:
+    """Try a write that changes nothing, as the health check does."""
+    (reply,) = await connection.ask(("SETRANGE", HOST.sample, 0, ""))
+    # The nodes of a cluster answer for their own slots only.
+    if connection.mode != "cluster" and isinstance(reply, Exception):
+        for code, remedy in _WRITE_REMEDIES.items():
+            if code in str(reply):
+                return Obstacle(f"the server takes no writes ({code})", remedy, False)
+    return None
 
 
 async def _memory(connection: Connection) -> tuple[str | None, int]:

@@ -11,38 +11,14 @@ import json
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
-from plugins.raft.process.judge import faults, registers, requests, trial
 from plugins.raft.process.judge.verdict import judge_group
 from plugins.raft.process.local import LocalGroup
-from plugins.raft.sim.history import Seen
-from plugins.raft.sim.linearizability import judge
 
 NODE_OPTIONS: Final = ("--snapshot-every", "200")
 """With frequent snapshots, a node that was away often has to catch up from one."""
-
-# These released names show the judge's settings.
-ANSWER_TIMEOUT_S: Final = requests.REQUEST_TIMEOUT_S
-KEYS: Final = registers.KEYS
-THINK_S: Final = registers.THINK_S
-WRITES_PER_KILL_MIN: Final = faults.WRITES_PER_FAULT_MIN
-STALL_TIMEOUT_S: Final = trial.STALL_TIMEOUT_S
-
-
-@dataclass(slots=True)
-class Run:
-    """A record of appends to shared keys, for `verdict_of`."""
-
-    history: list[Seen] = field(default_factory=list)
-    acknowledged: list[tuple[bytes, bytes]] = field(default_factory=list)
-    """Key and token of each append that was acknowledged."""
-    unknown: int = 0
-    kills: int = 0
-    kills_of_all: int = 0
-    clients: int = 0
 
 
 def run_chaos(
@@ -51,28 +27,6 @@ def run_chaos(
     """Break a group in `folder` for at least so long, and judge it. `options` go to every node. Blocks."""
     with LocalGroup(folder, 3, (*NODE_OPTIONS, *options), spare=2, first_port=first_port) as group:
         return judge_group(group, seconds, clients, seed)
-
-
-def verdict_of(run: Run, values: dict[bytes, bytes]) -> dict[str, Any]:
-    """Check that each acknowledged token appears once in its key and that the history is linearizable.
-
-    This released function is for programs that record a run themselves.
-    """
-    lost = [token for key, token in run.acknowledged if values.get(key, b"").count(token) != 1]
-    judged = judge(run.history)
-    wrong = sorted(key.decode() for key, verdict in judged.items() if verdict == "illegal")
-    undecided = sorted(key.decode() for key, verdict in judged.items() if verdict == "unknown")
-    return {
-        "verdict": "broke" if lost or wrong else "unknown" if undecided else "holds",
-        "acknowledged": len(run.acknowledged),
-        "lost": len(lost),
-        "unknown": run.unknown,
-        "operations": len(run.history),
-        "kills": run.kills,
-        "kills_of_all": run.kills_of_all,
-        "not_linearizable": wrong,
-        "undecided": undecided,
-    }
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from host.api import Command, HostError, PluginContext
+from host.api import Command, HostError, PluginContext, first_error
 
 SECRET_BYTES_MIN: Final = 16
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
@@ -212,7 +212,6 @@ async def run_node(
 ) -> int:
     """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1."""
     from plugins.raft.process.node import NodeProcess  # as above
-    from quartet_raft.runner import first_error
 
     process = NodeProcess(options, ctx.log.warning, port, limits)
     gc.set_threshold(*GC_THRESHOLDS)

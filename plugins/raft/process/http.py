@@ -13,9 +13,7 @@ from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.process.backup import send_backup
-from plugins.raft.process.probes import READY_TIMEOUT_S as READY_TIMEOUT_S
 from plugins.raft.process.probes import add_probes
-from plugins.raft.process.probes import status_of as status_of
 from plugins.raft.process.store_routes import StoreRoutes
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.kv import Operation, encode_operation

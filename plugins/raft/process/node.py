@@ -18,9 +18,7 @@ from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Limits, Store
 from quartet_raft.network.directory import Address
 from quartet_raft.network.members import Members
-from quartet_raft.network.options import PROCESS_SETTINGS as PROCESS_SETTINGS
 from quartet_raft.network.options import NodeOptions as NodeOptions
-from quartet_raft.replica import NotThisGroup as NotThisGroup
 from quartet_raft.replica import Replica
 from quartet_raft.runner import NodeRunner
 

@@ -19,8 +19,6 @@ from host.api import EventStream, HttpProblem, Request, Response, Router, json_r
 from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes, answer_of, check_key, session_of
-from plugins.raft.process.upkeep import EXPIRY_S as EXPIRY_S
-from plugins.raft.process.upkeep import run_expiry as run_expiry
 from plugins.raft.process.upkeep import wait_for_upgrade, wall_clock_ms
 from plugins.raft.process.watch import STEPS_MAX, Change, Feed
 from quartet_raft.core import kv

@@ -6,12 +6,10 @@ from typing import Final, NamedTuple
 import trio
 
 from quartet_raft.core.store import Limits, Store, history
-from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP, History
-from quartet_raft.core.store.history import PASS_MAX as PASS_MAX
+from quartet_raft.core.store.history import STAMP, History
 from quartet_raft.core.store.keyspace import OLD_STAMP
 
 KEPT_BYTES_MAX: Final = Limits().history_bytes
-KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
 STEPS_MAX: Final = 200
 """The changes that a watcher looks at in one turn, which takes about 1 ms."""
 TURNS_MAX: Final = 16

@@ -162,11 +162,6 @@ class Client(Caller):
 
     operation = Operation("get", b"")
 
-    @property
-    def reads_from_log(self) -> bool:
-        """Whether the present operation is a read that goes through the log."""
-        return self.operation.kind == "get" and self.command is not None
-
     def _begin(self) -> bytes | None:
         prng = self.prng
         key = b"k%d" % prng.below(self.world.plan.keys)

@@ -13,7 +13,6 @@ from ssl import SSLContext
 from typing import Any
 from wsgiref.handlers import format_date_time
 
-import structlog
 import trio
 from hypercorn.config import Config
 
@@ -25,12 +24,8 @@ from host.http.server.hypercorn.connection import AnyStream, Connection, ServerS
 from host.http.server.limits import ConnectionGate, Limits
 from host.http.server.stalls import LOOKS
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
-
 
 class HypercornEngine:
-    """See `host.http.server.engine.Engine`."""
-
     def __init__(self, *, tls: TLS | None = None) -> None:
         self._tls = tls
         self._gate: ConnectionGate | None = None

@@ -33,8 +33,6 @@ _LAST_REQUEST_S = 1.0
 
 
 class NativeEngine:
-    """See `host.http.server.engine.Engine`."""
-
     def __init__(self, *, tls: TLS | None = None) -> None:
         self._tls = tls
         self._gate: ConnectionGate

@@ -15,25 +15,22 @@ from host.api import (
     RateLimit,
     Request,
     Response,
-    Router,
     json_response,
     operations_of,
 )
 from plugins.raft.lab import actions
 from plugins.raft.lab.api import jobs
-from plugins.raft.lab.api.recording_service import REPLAYS_OF_A_CLIENT as REPLAYS_OF_A_CLIENT
 from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.lab.branch.request import BranchRequest
 from plugins.raft.lab.live.clients import LabStore
 from plugins.raft.lab.live.cluster import Cluster
 from plugins.raft.lab.live.operator import Operator
 from plugins.raft.lab.live.scenarios import TOPOLOGIES, Player
-from plugins.raft.lab.rate_limit import Bucket
 from plugins.raft.lab.recording.archive import Archive, parsed
 from plugins.raft.lab.recording.lessons import LESSONS
 from plugins.raft.lab.recording.replay_documents import block_of, steps_between
 from plugins.raft.lab.recording.simulation_runs import recording_of
-from plugins.raft.lab.visitors.limits import Shares
+from plugins.raft.lab.visitors.limits import Bucket, Shares
 from plugins.raft.lab.visitors.permissions import VISITORS_ACTIONS, Permissions, permissions_of
 from plugins.raft.lab.visitors.visitors import Visitors
 from plugins.raft.sim.link import LinkError, decode_link
@@ -134,10 +131,6 @@ class LabRoutes:
             archive, ctx.data_dir / "recordings" / "visitors", self.shares, self.computing
         )
         self.nursery: trio.Nursery | None = None
-
-    def add_to(self, router: Router) -> None:
-        """Add the lab's routes to a router."""
-        router.include(self)
 
     def admit(self, request: Request) -> None:
         """Let an administrator's request in that changes the lab. Raises HttpProblem 401, 403 or 429."""

@@ -5,13 +5,11 @@ sees the progress and can stop.
 """
 
 import time
-from collections.abc import Callable
 from typing import Any, Final
 
-import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
+from host.api import HttpProblem, Operation, Request, Response, json_response, operations_of
 from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.sim.link import SEED_MAX, encode_link
 from plugins.raft.sim.rules import RULES, Rule, rule_named
@@ -46,30 +44,14 @@ class SearchResult(BaseModel):
 
 def operations(prefix: str) -> tuple[Operation, ...]:
     """The descriptions for the API document."""
-    return operations_of(RuleRoutes, prefix=prefix)
+    return operations_of(RuleSearch, prefix=prefix)
 
 
-class RuleRoutes:
-    """The handlers. `take` is called before each round, and raises HttpProblem 429 when there were too many.
+class RuleSearch:
+    """The handlers. A round computes in the `service`, within the caller's share."""
 
-    A round computes in the `service`, within the caller's share. Without one, it computes in a thread of `limiter`.
-    """
-
-    def __init__(
-        self,
-        prefix: str,
-        take: Callable[[], None] | None = None,
-        limiter: trio.CapacityLimiter | None = None,
-        service: RecordingService | None = None,
-    ) -> None:
-        self._prefix = prefix
-        self._take = take
-        self._limiter = limiter
+    def __init__(self, service: RecordingService) -> None:
         self._service = service
-
-    def add_to(self, router: Router) -> None:
-        """Add the rules' routes to a router."""
-        router.include(self, prefix=self._prefix)
 
     @Operation("GET", "", "The rules that can be left out", responses={200: "Rules"})
     async def rules(self, request: Request) -> Response:
@@ -92,13 +74,8 @@ class RuleRoutes:
             rule = rule_named(request.params["name"])
         except ValueError as error:
             raise HttpProblem(404, str(error)) from None
-        if self._take is not None:
-            self._take()
-        if self._service is not None:
-            self._service.shares.take(request.scope)
+        self._service.shares.take(request.scope)
         wish = await request.json(SearchRequest)
-        if self._service is None:
-            return json_response(await trio.to_thread.run_sync(bout, rule, wish.first, limiter=self._limiter))
         return json_response(await self._service.compute(request.scope, bout, rule, wish.first))
 
 

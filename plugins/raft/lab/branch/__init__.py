@@ -4,7 +4,3 @@
 result is a new recording. The same `BranchRequest` must give the same bytes, so this package uses no real clock, disk
 or network, and takes all randomness from the request's seed.
 """
-
-from quartet.aliases import former_names
-
-__getattr__ = former_names(__name__)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import trio
 
+from host.api import first_error
 from plugins.raft.lab.view.sentences import Before
 from plugins.raft.sim.plan import NODE_VERSION
 from plugins.raft.sim.rules import NODES
@@ -16,7 +17,7 @@ from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
-from quartet_raft.runner import NodeRunner, Observer, Transport, first_error
+from quartet_raft.runner import NodeRunner, Observer, Transport
 from quartet_raft.storage import Files, Storage, StorageDamaged, StorageError, StorageFailed
 from quartet_raft.storage.frames import FRAME_HEAD, SEGMENT_HEAD
 from quartet_raft.storage.recovery import recover

@@ -6,7 +6,3 @@ nodes again and compares the hash, and `ReplayScene` turns a replay into the pag
 
 Files of earlier releases must keep replaying to their hash. Reading a file must never run code from it.
 """
-
-from quartet.aliases import former_names
-
-__getattr__ = former_names(__name__)

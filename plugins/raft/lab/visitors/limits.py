@@ -2,13 +2,16 @@
 
 import hmac
 import secrets
-from typing import Final
+from typing import Final, Protocol
 
 from host.api import ClientLimiter, PluginContext, RateLimit, Scope, client_in
-from plugins.raft.lab.rate_limit import Bucket
 
 PLACES: Final = 9
 """A visitor's requests in one line. The page fetches three blocks of a recording at once."""
+
+
+class Bucket(Protocol):
+    def take(self, count: int) -> None: ...
 
 
 class Shares:

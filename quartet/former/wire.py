@@ -1,4 +1,8 @@
-"""The module `wire` of release 0.1.1, for programs that import it. The client uses none of the classes here."""
+"""The client's module `wire` of release 0.1.1.
+
+`TlsWire` takes a `trio.SSLStream` after its handshake. Trio cannot hand that session to today's `WatchedTlsWire`, so
+the class forwards to the stream.
+"""
 
 import math
 import ssl
@@ -15,39 +19,20 @@ _TLS_WRITE_BYTES = 65536
 
 
 class Wire(Protocol):
-    """A connected byte stream. One task may send while another receives."""
+    """A connected byte stream. `PlainWire` describes the methods."""
 
     is_tls: ClassVar[bool]
 
-    def send_now(self, data: bytes | memoryview) -> int:
-        """Hand over what goes without waiting; the number of bytes taken, 0 for none. Raises `LOST`."""
-
-    async def send_some(self, data: bytes | memoryview) -> int:
-        """Wait until some bytes are taken; how many. Raises `LOST`. Cancelled: unknown how many, close the wire."""
-
+    def send_now(self, data: bytes | memoryview) -> int: ...
+    async def send_some(self, data: bytes | memoryview) -> int: ...
     @property
-    def may_have_bytes(self) -> bool:
-        """Whether `receive_now` is worth its call."""
-
-    def receive_now(self) -> bytes | None:
-        """Bytes that are there already; None when there are none; b"" at the end. Raises `LOST`."""
-
-    async def receive(self, deadline: float = math.inf) -> bytes:
-        """Wait for bytes; b"" at the end. Raises `LOST`, `RaggedEof`, and `trio.TooSlowError` when the deadline came
-        first. A cancellation loses nothing.
-        """
-
-    def is_readable(self) -> bool:
-        """Whether something has come, or the end: an idle connection on which it has is of no more use."""
-
-    async def has_surplus(self) -> bool:
-        """Whether decrypted bytes, or the end, wait inside the wire where `is_readable` cannot see them."""
-
-    def close(self) -> None:
-        """Close immediately; tasks waiting on the wire get one of `LOST`. Idempotent."""
-
-    def extra_info(self, name: str) -> Any:
-        """httpx's `network_stream.get_extra_info`: client_addr, server_addr, socket, ssl_object; else None."""
+    def may_have_bytes(self) -> bool: ...
+    def receive_now(self) -> bytes | None: ...
+    async def receive(self, deadline: float = math.inf) -> bytes: ...
+    def is_readable(self) -> bool: ...
+    async def has_surplus(self) -> bool: ...
+    def close(self) -> None: ...
+    def extra_info(self, name: str) -> Any: ...
 
 
 class TlsWire:

@@ -1,0 +1,23 @@
+"""The gateway's former names."""
+
+from collections.abc import Sequence
+from typing import Final
+
+from host.api import operations_of
+from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.request_log.routes import RequestLogRoutes
+from plugins.gateway.responses import store
+
+ADMIN_OPERATIONS: Final = operations_of(AdminRoutes)
+REQUEST_LOG_OPERATIONS: Final = operations_of(RequestLogRoutes)
+FINISH_REASONS: Final = frozenset({"stop", "length", "tool_calls", "content_filter", "function_call"})
+PATH: Final = "/v1/realtime"
+KEPT_DAYS: Final = 30
+"""The default of `stored_responses.kept`."""
+
+is_filtered: Final = property(lambda self: self.stop == "filter")
+
+
+async def belong_to_others(self: store.ResponseStore, tenant: str, ids: Sequence[str]) -> bool:
+    """Whether another tenant owns a response or an item with one of these ids."""
+    return any(owner != tenant for owner in (await self.owners.of([*filter(store.is_id, ids)])).values())

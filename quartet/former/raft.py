@@ -1,0 +1,95 @@
+"""The Raft lab's former names."""
+
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from types import SimpleNamespace
+from typing import Any, Final, cast
+
+import trio
+
+from host.api import HttpProblem, Router, Scope, TokenBucket
+from plugins.raft.lab.api.recording_service import RecordingService
+from plugins.raft.lab.api.rule_routes import RuleSearch
+from plugins.raft.process.watch import KEPT_BYTES_MAX
+from plugins.raft.sim.history import Seen
+from plugins.raft.sim.linearizability import judge
+from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES
+
+KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
+MESSAGE, TICK, SYNCED, CLIENT, FAULT, END = range(6)
+
+reads_from_log: Final = property(lambda self: self.operation.kind == "get" and self.command is not None)
+
+
+class Bucket:
+    """A rate limit for all callers together: `per_s` on average, `burst` at once."""
+
+    def __init__(self, per_s: float, burst: int) -> None:
+        self._burst = burst
+        self._tokens = TokenBucket(per_s, burst, time.monotonic())
+
+    def take(self, count: int = 1) -> None:
+        """Take `count` tokens, but at most `burst`. Raises HttpProblem 429."""
+        if wait_s := self._tokens.take_or_wait_s(min(count, self._burst), time.monotonic()):
+            headers = {"Retry-After": str(max(1, round(wait_s)))}
+            raise HttpProblem(429, "the lab is shared, and too much is asked of it", headers=headers)
+
+
+class RuleRoutes(RuleSearch):
+    """`take` is called before each round. Without a `service`, a round computes in a thread of `limiter`."""
+
+    def __init__(
+        self,
+        prefix: str,
+        take: Callable[[], None] | None = None,
+        limiter: trio.CapacityLimiter | None = None,
+        service: RecordingService | None = None,
+    ) -> None:
+        def count(scope: Scope) -> None:
+            if take is not None:
+                take()
+            if service is not None:
+                service.shares.take(scope)
+
+        async def in_thread(scope: Scope, *call: Any) -> Any:
+            return await trio.to_thread.run_sync(*call, limiter=limiter)
+
+        parts = SimpleNamespace(shares=SimpleNamespace(take=count), compute=service.compute if service else in_thread)
+        super().__init__(cast(RecordingService, parts))
+        self._prefix = prefix
+
+    def add_to(self, router: Router) -> None:
+        router.include(self, prefix=self._prefix)
+
+
+@dataclass(slots=True)
+class Run:
+    """A record of appends to shared keys, for `verdict_of`."""
+
+    history: list[Seen] = field(default_factory=list)
+    acknowledged: list[tuple[bytes, bytes]] = field(default_factory=list)
+    """Key and token of each append that was acknowledged."""
+    unknown: int = 0
+    kills: int = 0
+    kills_of_all: int = 0
+    clients: int = 0
+
+
+def verdict_of(run: Run, values: dict[bytes, bytes]) -> dict[str, Any]:
+    """Check that each acknowledged token appears once in its key and that the history is linearizable."""
+    lost = [token for key, token in run.acknowledged if values.get(key, b"").count(token) != 1]
+    judged = judge(run.history)
+    wrong = sorted(key.decode() for key, verdict in judged.items() if verdict == "illegal")
+    undecided = sorted(key.decode() for key, verdict in judged.items() if verdict == "unknown")
+    return {
+        "verdict": "broke" if lost or wrong else "unknown" if undecided else "holds",
+        "acknowledged": len(run.acknowledged),
+        "lost": len(lost),
+        "unknown": run.unknown,
+        "operations": len(run.history),
+        "kills": run.kills,
+        "kills_of_all": run.kills_of_all,
+        "not_linearizable": wrong,
+        "undecided": undecided,
+    }
