@@ -62,6 +62,15 @@ def quartet_info() -> PluginInfo:
         services=frozenset({"postgres", "redis", "http"}),
         config=Settings,
         migrations=Path(__file__).parent / "migrations",
+        breaking_migrations=(
+            "0027_refunds.sql",
+            "0029_reductions.sql",
+            "0032_admissions.sql",
+            "0034_end_of_sale.sql",
+            "0037_relay_turn.sql",
+            "0038_demos.sql",
+            "0039_real_events_are_no_samples.sql",
+        ),
         workers="every",
     )
 

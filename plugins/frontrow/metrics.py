@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 from dataclasses import asdict, fields
-from typing import Final
 
 from host.api import Metric, PluginContext
 from plugins.frontrow.office.service import Office
@@ -10,9 +9,6 @@ from plugins.frontrow.orders.tally import CheckoutTally
 from plugins.frontrow.outbox.service import Outbox
 from plugins.frontrow.seats.box_office import Tally
 from plugins.frontrow.seats.holds import HoldTally
-
-INTERVAL_S: Final = 1.0
-"""Unused. Release 0.1.1 has this name."""
 
 
 def metrics() -> Iterable[Metric]:

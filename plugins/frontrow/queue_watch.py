@@ -7,14 +7,11 @@ due within the next second, and what a command or a dead process has left.
 
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
 import trio
 
-from host.api import ServiceError, next_tick
-
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import Postgres, ServiceError, next_tick
 
 TICK_S: Final = 0.2
 QUIET_TICKS: Final = 5
@@ -57,7 +54,7 @@ class QueueWatch:
             await self._woken[queue].wait()
             self._woken[queue] = trio.Event()
 
-    async def run(self, postgres: "Postgres") -> None:
+    async def run(self, postgres: Postgres) -> None:
         """Look at the queues until cancelled."""
         self._woken = {queue: trio.Event() for queue in _HAS_WORK}
         earlier: set[Queue] = set()
@@ -74,7 +71,7 @@ class QueueWatch:
                 if before.in_use or postgres.statistics().acquired_total > before.acquired_total + 1:
                     break
 
-    async def _look(self, postgres: "Postgres") -> set[Queue]:
+    async def _look(self, postgres: Postgres) -> set[Queue]:
         """The queues that have work. Without an answer these are all, so that their tasks report the outage."""
         try:
             row = await postgres.fetch_one(_LOOK)

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final, Literal, cast
 
 from babel.core import negotiate_locale
-from babel.dates import format_date, format_datetime, format_time
+from babel.dates import format_date, format_time
 from babel.numbers import format_currency
 
 from host.api import Request
@@ -73,11 +73,6 @@ def money(amount: int, currency: str | None, language: Language) -> str:
 def date_and_time(time: datetime, language: Language) -> str:
     """A date with its weekday, and the time that clocks show there: "Friday, January 15, 2027, 8:00 PM"."""
     return f"{format_date(time, 'full', language)}, {format_time(time, 'short', locale=language)}"
-
-
-def short_time(time: datetime, language: Language) -> str:
-    """A date and a time in few letters."""
-    return format_datetime(time, "short", locale=language)
 
 
 def time_of_day(time: datetime, language: Language) -> str:

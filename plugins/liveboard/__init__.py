@@ -68,6 +68,7 @@ def quartet_info() -> PluginInfo:
         services=frozenset({"postgres", "redis"}),
         config=Settings,
         migrations=Path(__file__).parent / "migrations",
+        breaking_migrations=("0003_owners.sql", "0004_shares.sql", "0005_pseudonyms.sql"),
         workers="every",
     )
 

@@ -18,7 +18,7 @@ from host.api import (
     run_polling,
 )
 from plugins.liveboard.access.demo_boards import LIFE_TTLS
-from plugins.liveboard.access.passwords import Passwords
+from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.fault_routes import BoardFaults, Faults
@@ -42,7 +42,6 @@ TOTALS: Final = {
     "checks_failed": "checks_failed",
 }
 """Counts that are kept in the database across restarts, and their names there."""
-DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
 
 
 class Liveboard:
@@ -54,7 +53,7 @@ class Liveboard:
         self.store = Store(ctx.postgres)
         self.rooms = Rooms(self.store, ctx.redis, self.settings, ctx.log, Visitors(ctx.is_admin))
         self.storage = self.rooms.storage
-        passwords = Passwords(ctx.postgres, self.rooms.visitors)
+        passwords = BoardPasswords(ctx.postgres, self.rooms.visitors)
         self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
         routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document)
         self._simulator = routes.simulator

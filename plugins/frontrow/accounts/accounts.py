@@ -8,16 +8,13 @@ import hashlib
 import secrets
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Final, Literal, cast
+from typing import Final, Literal, cast
 
 from psycopg import errors as sql_error
 
-from host.api import GuessLimiter, HostError
+from host.api import GuessLimiter, HostError, Postgres, Scope
 from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX, PasswordHasher
 from plugins.frontrow.core.cookies import read_cookie
-
-if TYPE_CHECKING:
-    from host.api import Postgres, Scope
 
 COOKIE: Final = "frontrow_session"
 COOKIE_PATH: Final = "/frontrow"
@@ -86,7 +83,7 @@ class Account:
 class Accounts:
     """Any number of tasks may use it at once. Raises `ServiceUnavailable` when the database is away."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self._passwords = PasswordHasher(waiting_max=HASHES_WAITING_MAX)
         self._guesses = GuessLimiter(postgres, "frontrow.guesses")
@@ -108,7 +105,7 @@ class Accounts:
         digest = await self._passwords.hash(password)
         return await self._postgres.fetch_value(_ADD_FIRST, [name, digest]) is not None
 
-    async def sign_in(self, scope: "Scope", name: str, password: str) -> str | None:
+    async def sign_in(self, scope: Scope, name: str, password: str) -> str | None:
         """Begin a session; the value of its cookie, None when name or password are wrong.
 
         Raises:
@@ -123,7 +120,7 @@ class Accounts:
         # The account may have been removed while the password was checked.
         return cookie if await self._postgres.execute(_BEGIN, [_digest(cookie), SESSION_S, account_id]) else None
 
-    async def signed_in(self, scope: "Scope") -> Account | None:
+    async def signed_in(self, scope: Scope) -> Account | None:
         """The account identified by the request's cookie, or None if not signed in."""
         cookie = cookie_of(scope)
         row = await self._postgres.fetch_one(_SIGNED_IN, [_digest(cookie)]) if cookie else None
@@ -133,7 +130,7 @@ class Accounts:
             await self._postgres.execute(_RENEW, [SESSION_S, _digest(cookie)])
         return Account(*row[:3])
 
-    async def sign_out(self, scope: "Scope") -> None:
+    async def sign_out(self, scope: Scope) -> None:
         """End the session of a request."""
         await self._postgres.execute(_END, [_digest(cookie_of(scope))])
 
@@ -162,7 +159,7 @@ class Accounts:
             await connection.execute(_REMOVE, [account_id])
 
 
-def cookie_of(scope: "Scope", name: str = COOKIE) -> str:
+def cookie_of(scope: Scope, name: str = COOKIE) -> str:
     """A cookie of a request, by default the session's, or an empty text."""
     return read_cookie(scope["headers"], name)
 

@@ -9,21 +9,16 @@ import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
+from host.api import Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.tickets import check_in
 from plugins.frontrow.tickets.check_in import Decision as Decision
-from plugins.frontrow.tickets.check_in import Verdict as Verdict
 from plugins.frontrow.tickets.used_places import lock_admissions
 
-if TYPE_CHECKING:
-    from host.api import Postgres
-
-KEEPER_ANSWERS_S: Final = 0.0
-"""How long a scan waits for the keeper. Programs written for release 0.1.1 may read this name."""
 CHANGES_WAIT_S: Final = 10.0
 """How long a phone's request stays open when there is no news."""
 SILENT_S: Final = 2 * CHANGES_WAIT_S
@@ -83,7 +78,7 @@ class SyncResult:
 class Admissions:
     """Any number of tasks may use it at once. Raises `ServiceUnavailable` or `OutcomeUnknown` without the database."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def admit(

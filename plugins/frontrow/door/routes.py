@@ -3,12 +3,12 @@
 import uuid
 from dataclasses import asdict
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import Annotated, Any, Final
 
 import trio
 from pydantic import BaseModel, Field
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
+from host.api import HttpProblem, Operation, Postgres, Request, Response, json_response, operations_of
 from plugins.frontrow import problems
 from plugins.frontrow.accounts.accounts import Accounts
 from plugins.frontrow.core.name_search import sort_key
@@ -20,9 +20,6 @@ from plugins.frontrow.sale.shop import read_shop
 from plugins.frontrow.texts import Language, date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.check_in import Decision, Reason, Verdict
 from plugins.frontrow.tickets.tickets import Ticket, Tickets
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 API: Final = "/frontrow/door/api"
 """Below /frontrow, where the cookie of an account is sent."""
@@ -115,17 +112,13 @@ class DoorRoutes:
     """The handlers, and the context of the door's pages."""
 
     def __init__(
-        self, postgres: "Postgres", accounts: Accounts, tickets: Tickets, admissions: Admissions, secret: bytes
+        self, postgres: Postgres, accounts: Accounts, tickets: Tickets, admissions: Admissions, secret: bytes
     ) -> None:
         self._postgres = postgres
         self._accounts = accounts
         self._tickets = tickets
         self._admissions = admissions
         self._secret = secret
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "GET",

@@ -1,17 +1,14 @@
 """Ada claims a seat over a network that loses what the reader chose, and tries again until she has an answer."""
 
 import uuid
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final, cast
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, Postgres, ServiceUnavailable
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.figures.models import ClaimMove, ClaimMoves, FigureOutcome, FigureStep, Verdict, Who
 from plugins.frontrow.figures.scratch import SETTINGS, Scratch
 from plugins.frontrow.seats.box_office import BOOKED, SOLD, UNKNOWN, BoxOffice, new_nonce
 from plugins.frontrow.seats.claims import SeatClaims
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 LOSSES_MAX: Final = 3
 _STATES: Final = {"": "wants the seat", BOOKED: "told “booked”", SOLD: "told “sold out”", UNKNOWN: "has no answer"}
@@ -21,7 +18,7 @@ _LOSSES: Final = {"request_lost": "Lose the claim", "answer_lost": "Lose the ans
 class _Network:
     """Stands between the box office and Postgres. The box office sees the same error for either loss."""
 
-    def __init__(self, postgres: "Postgres", move: ClaimMove) -> None:
+    def __init__(self, postgres: Postgres, move: ClaimMove) -> None:
         self._postgres = postgres
         self._move = move
         self.fetch_value = postgres.fetch_value
@@ -47,7 +44,7 @@ async def claim(scratch: Scratch, wanted: ClaimMoves) -> FigureOutcome:
         who: Who = "ben" if move == "ben" else "ada"
         keeps_id = who == "ada" and wanted.strategy == "same_id"
         network = _Network(scratch.postgres, move)
-        office = BoxOffice(scratch.holds, SeatClaims(cast("Postgres", network)), SETTINGS)
+        office = BoxOffice(scratch.holds, SeatClaims(cast(Postgres, network)), SETTINGS)
         told[who] = await office.book(
             Hold(scratch.id, (scratch.id,), new_nonce()),
             f"buyer-{int(who == 'ben')}",

@@ -8,18 +8,15 @@ import secrets
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, cast
+from typing import Any, Final, cast
 
 import trio
 from psycopg import Rollback
 from redis.exceptions import RedisError
 
-from host.api import ServiceError
+from host.api import Postgres, Redis, ServiceError
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
-
-if TYPE_CHECKING:
-    from host.api import Postgres, Redis
 
 SETTINGS: Final = Settings.model_construct(hold_ttl=60.0, sold_mark_ttl=60.0, claim_patience=0.0)
 """The same on every host. Keys outlast any run, and the reader decides when a claim is repeated."""
@@ -51,8 +48,8 @@ _NAMES: Final = {"buyer-0": "Ada", "buyer-1": "Ben"}
 class Scratch:
     """`id` is that of both the event and its seat. The unguarded strategies sell position 0 of the trial instead."""
 
-    postgres: "Postgres"
-    redis: "Redis"
+    postgres: Postgres
+    redis: Redis
     holds: SeatHolds
     trial_id: str
     id: int
@@ -77,7 +74,7 @@ class Scratch:
         await self.redis.delete(*self.keys)
 
 
-async def create_scratch(postgres: "Postgres", redis: "Redis", namespace: str) -> Scratch:
+async def create_scratch(postgres: Postgres, redis: Redis, namespace: str) -> Scratch:
     """Insert a free seat."""
     trial_id, number = f"figure-{secrets.token_hex(8)}", -1 - secrets.randbits(62)
     await postgres.execute(_CREATE, {"trial": trial_id, "strategy": STRATEGY, "id": number})
@@ -85,10 +82,10 @@ async def create_scratch(postgres: "Postgres", redis: "Redis", namespace: str) -
 
 
 @asynccontextmanager
-async def open_scratch(postgres: "Postgres", redis: "Redis", namespace: str) -> AsyncIterator[Scratch]:
+async def open_scratch(postgres: Postgres, redis: Redis, namespace: str) -> AsyncIterator[Scratch]:
     """A free seat that exists until the end of the block."""
     async with postgres.transaction() as connection:
-        scratch = await create_scratch(cast("Postgres", _InTransaction(connection)), redis, namespace)
+        scratch = await create_scratch(cast(Postgres, _InTransaction(connection)), redis, namespace)
         try:
             yield scratch
         finally:

@@ -4,18 +4,15 @@ Hosts that share a database share the work: an audit is due when the newest one 
 """
 
 import time
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import ServiceError
+from host.api import Postgres, ServiceError
 from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS, judge_sale
 from plugins.frontrow.seats.wall_clock import WallClock
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 AUDITS_KEPT: Final = 1000
 VISITOR: Final = "visitor"
@@ -42,7 +39,7 @@ class Auditor:
     """Counts, judges and keeps. Any number of tasks may ask at once."""
 
     def __init__(
-        self, postgres: "Postgres", log: "structlog.stdlib.BoundLogger", interval_s: float, clock: WallClock
+        self, postgres: Postgres, log: "structlog.stdlib.BoundLogger", interval_s: float, clock: WallClock
     ) -> None:
         self._postgres = postgres
         self._log = log

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, PluginContext, Request, Response, Router, Turns, json_response, operations_of
+from host.api import Operation, PluginContext, Request, Response, Turns, json_response
 from plugins.frontrow import problems
 from plugins.frontrow.office.audit import VISITOR, Auditor
 
@@ -30,10 +30,6 @@ class AuditRoutes:
         self._ctx = ctx
         self._turns = Turns("audits", lambda scope: False)
         self._auditor = auditor
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "GET",
@@ -60,6 +56,3 @@ class AuditRoutes:
         async with self._turns.take(request.scope):
             fresh = [each for each in await self._auditor.latest(1) if time.time() - each["checked_at"] < FRESH_S]
             return json_response(fresh[0] if fresh else await self._auditor.check(VISITOR))
-
-
-OPERATIONS: Final = operations_of(AuditRoutes)

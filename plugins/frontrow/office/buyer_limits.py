@@ -4,12 +4,11 @@ Purchases are counted for each buyer only while there is a limit. So when one is
 anew: once the claims that began under the old limit have ended, and with the rows locked that claims count on.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import Postgres
 
 CLAIMS_END_S: Final = 1.0
 """Longer than a claim takes."""
@@ -36,7 +35,7 @@ UPDATE frontrow.buyer_counts AS known SET places = (
 _FORGET: Final = "DELETE FROM frontrow.buyer_counts WHERE event_id = %(event)s"
 
 
-async def recount_buyers(postgres: "Postgres", event_id: int, *, has_limit: bool) -> None:
+async def recount_buyers(postgres: Postgres, event_id: int, *, has_limit: bool) -> None:
     """Count what each buyer of an event has, or forget the counts when it has no limit any more."""
     await trio.sleep(CLAIMS_END_S)
     async with postgres.transaction() as connection:

@@ -1,18 +1,15 @@
 """Ends every order and free booking of a cancelled performance."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import structlog
 import trio
 
-from host.api import OutageLog, run_polling
+from host.api import OutageLog, Postgres, run_polling
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.queue_watch import WaitForWork
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 LOOK_INTERVAL_S: Final = 2.0
 REFUNDS_AT_ONCE: Final = 50
@@ -42,7 +39,7 @@ class Cancellations:
 
     def __init__(
         self,
-        postgres: "Postgres",
+        postgres: Postgres,
         checkout: Checkout,
         free_bookings: FreeBookings,
         log: "structlog.stdlib.BoundLogger",

@@ -3,12 +3,12 @@
 import uuid
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import HostError, HttpProblem, ServiceError
+from host.api import HostError, HttpProblem, Postgres, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.core.desk import BUYER, DeskMethod, desk_payment
 from plugins.frontrow.office.operators import Operators
@@ -19,9 +19,6 @@ from plugins.frontrow.orders.store import NewOrder, Order
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.texts import Language
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 CLAIM_S: Final = 30.0
 """How long an order of the desk may take; it is paid at once."""
@@ -65,7 +62,7 @@ class Desk:
     """Any number of people may sell at once, beside the public sale."""
 
     def __init__(
-        self, postgres: "Postgres", venues: Venues, hold_service: HoldService, checkout: Checkout, operators: Operators
+        self, postgres: Postgres, venues: Venues, hold_service: HoldService, checkout: Checkout, operators: Operators
     ) -> None:
         self._postgres = postgres
         self._venues = venues

@@ -1,14 +1,11 @@
 """Erases a buyer's personal data from orders. Issued invoices keep their name and address, as tax law demands."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from psycopg.types.json import Jsonb
 
-from host.api import HostError
+from host.api import HostError, Postgres
 from plugins.frontrow.orders.invoices import prepare_change
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _OF_BUYER: Final = """
 SELECT id::text, state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured', 'voiding', 'refunding')
@@ -48,12 +45,12 @@ class StillOpen(HostError):
     """A payment, refund or dispute of the buyer is open, so the office may have to reach the buyer."""
 
 
-async def count_orders(postgres: "Postgres", order_id: str) -> int:
+async def count_orders(postgres: Postgres, order_id: str) -> int:
     """How many orders `erase_buyer` would change."""
     return len(await postgres.fetch_all(_OF_BUYER, {"order": order_id}))
 
 
-async def erase_buyer(postgres: "Postgres", order_id: str, actor: str) -> int:
+async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
     """Erase the buyer from an order and from all orders with its e-mail address. Returns their number.
 
     Tickets stay valid, without names. Raises `StillOpen`.

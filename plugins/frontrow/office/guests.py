@@ -2,13 +2,11 @@
 
 import uuid
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.core.name_search import Search, sort_key
 from plugins.frontrow.core.ticket_code import TicketPlace, number_of
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 # Who booked without an order has only the name that the program gave.
 _GUESTS: Final = """
@@ -73,7 +71,7 @@ class Guest:
 
 
 async def guests(
-    postgres: "Postgres", event_id: int, *, by_place: bool = False, booking_id: str | None = None
+    postgres: Postgres, event_id: int, *, by_place: bool = False, booking_id: str | None = None
 ) -> list[Guest]:
     """All guests of an event or of one of its bookings, sorted by name or in seating plan order."""
     found = [Guest(*row) for row in await postgres.fetch_all(_GUESTS, {"event": event_id, "booking": booking_id})]

@@ -3,19 +3,17 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import astuple
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from babel.dates import format_datetime
 
+from host.api import Postgres
 from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.office.journal import Entry, Part, by_tax
 from plugins.frontrow.office.order_search import FoundOrder
 from plugins.frontrow.orders.invoices import Invoice, Invoices, newest_invoice
 from plugins.frontrow.sale.performances import Organiser
 from plugins.frontrow.texts import texts_in
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _MARGIN_MM: Final = 20.0
 _WHEN: Final = "EEE d MMM y, HH:mm"
@@ -25,7 +23,7 @@ WORDS: Final = (
 )  # fmt: skip
 
 
-async def invoice_of(postgres: "Postgres", order: FoundOrder, organiser: Organiser | None = None) -> Invoice | None:
+async def invoice_of(postgres: Postgres, order: FoundOrder, organiser: Organiser | None = None) -> Invoice | None:
     """The newest invoice of an order, or None. It names the organiser of its day, whatever `organiser` is."""
     return newest_invoice(await Invoices(postgres).of_order(order.id))
 

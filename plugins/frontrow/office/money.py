@@ -8,17 +8,15 @@ from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from decimal import Decimal
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.core.desk import DESK_METHODS
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of, parts_of
 from plugins.frontrow.orders.refund_ledger import refunds_of
 from plugins.frontrow.sale.order_lines import lines_of
 from plugins.frontrow.sale.performances import zone_of
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PAGE: Final = 500
 
@@ -108,7 +106,7 @@ class Category:
 
 
 async def journal(
-    postgres: "Postgres", *, event_id: int | None = None, first: date | None = None, last: date | None = None
+    postgres: Postgres, *, event_id: int | None = None, first: date | None = None, last: date | None = None
 ) -> AsyncIterator[list[JournalRow]]:
     """All entries of an event, or of the days from `first` to `last` as the calendars of the places have them.
 
@@ -168,7 +166,7 @@ def add_to(found: dict[str, Summary], booked: Iterable[JournalRow]) -> None:
             one.add(each.entry)
 
 
-async def categories(postgres: "Postgres", event_id: int) -> list[Category]:
+async def categories(postgres: Postgres, event_id: int) -> list[Category]:
     """An event's current sales, including free tickets, highest price first."""
     sold: dict[tuple[str, int], int] = defaultdict(int)
     after = _BEFORE_ALL
@@ -183,7 +181,7 @@ async def categories(postgres: "Postgres", event_id: int) -> list[Category]:
 
 
 async def _page(
-    postgres: "Postgres", event_id: int | None, first: date | None, last: date | None, after: str
+    postgres: Postgres, event_id: int | None, first: date | None, last: date | None, after: str
 ) -> list[tuple[str, int, str, str, datetime | None, str, str, str, int, int, str, str]]:
     values = {"event": event_id, "first": first, "last": last, "after": after, "limit": PAGE}
     return await postgres.fetch_all(_ORDERS, values)

@@ -1,13 +1,11 @@
 """Lists and counts the refunds that are not done, and money that went back twice."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.orders.refund_ledger import COLUMNS, refund_of
 from plugins.frontrow.orders.refund_states import Refund
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PAGE: Final = 100
 
@@ -71,19 +69,19 @@ class RefundCounts:
     orders_left: int
 
 
-async def open_refunds(postgres: "Postgres", event_id: int | None, page: int) -> tuple[list[OpenRefund], bool]:
+async def open_refunds(postgres: Postgres, event_id: int | None, page: int) -> tuple[list[OpenRefund], bool]:
     """A page of open refunds, those that need the office first, and whether there are more."""
     rows = await postgres.fetch_all(_LIST, {"event": event_id, "limit": PAGE + 1, "offset": page * PAGE})
     return [OpenRefund(*row[:5], refund=refund_of(row[5:])) for row in rows[:PAGE]], len(rows) > PAGE  # type: ignore[misc]
 
 
-async def count_refunds(postgres: "Postgres", event_id: int | None = None) -> RefundCounts:
+async def count_refunds(postgres: Postgres, event_id: int | None = None) -> RefundCounts:
     """The open refunds of one event, or of all."""
     return RefundCounts(*await postgres.fetch_one(_COUNT, {"event": event_id}) or (0, 0, 0, 0))
 
 
 async def overpayments(
-    postgres: "Postgres", *, event_id: int | None = None, order_id: str | None = None
+    postgres: Postgres, *, event_id: int | None = None, order_id: str | None = None
 ) -> list[Overpayment]:
     """The newest overpayments of an order, of an event, or of all."""
     return [Overpayment(*row) for row in await postgres.fetch_all(_OVERPAID, [event_id, order_id, PAGE])]

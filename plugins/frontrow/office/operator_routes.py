@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response, operations_of
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
 from plugins.frontrow import problems
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.office.operators import SEATS_MAX, Operators
@@ -75,10 +75,6 @@ class OperatorRoutes:
     def __init__(self, ctx: PluginContext, operators: Operators) -> None:
         self._ctx = ctx
         self._operators = operators
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "PUT",
@@ -185,6 +181,3 @@ class OperatorRoutes:
         query = request.query_as(TrailQuery)
         found = await self._operators.trail(query.event_id, query.before, query.limit)
         return json_response({"operations": found}, 200, {"cache-control": "no-store"})
-
-
-OPERATIONS: Final = operations_of(OperatorRoutes)

@@ -7,11 +7,11 @@ moves, so that no refund is without one.
 import csv
 import io
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from psycopg.types.json import Jsonb
 
-from host.api import HttpProblem
+from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.seating import BLOCKED, FREE
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
@@ -19,9 +19,6 @@ from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.live_seats import LiveSeatsCache
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 SALE_STATES: Final = ("draft", "open", "paused", "closed")
 SEATS_MAX: Final = 1000
@@ -74,7 +71,7 @@ class Operators:
 
     def __init__(
         self,
-        postgres: "Postgres",
+        postgres: Postgres,
         checkout: Checkout,
         free_bookings: FreeBookings,
         live: LiveSeatsCache,

@@ -6,12 +6,12 @@ transaction records the refund and issues its credit note.
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 from psycopg.types.json import Jsonb
 
-from host.api import HostError, OutageLog, run_polling
+from host.api import HostError, OutageLog, Postgres, run_polling
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.invoices import item_of, items_of, prepare_change
 from plugins.frontrow.orders.payments import PaymentProvider
@@ -21,9 +21,6 @@ from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.tickets.used_places import carry_admissions, used_places
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 LOOK_INTERVAL_S: Final = 2.0
 REFUNDS_AT_ONCE: Final = AT_ONCE_MAX
@@ -106,7 +103,7 @@ class OrderChanges:
 
     def __init__(
         self,
-        postgres: "Postgres",
+        postgres: Postgres,
         provider: PaymentProvider,
         hold_service: HoldService,
         log: "structlog.stdlib.BoundLogger",

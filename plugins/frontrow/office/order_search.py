@@ -5,17 +5,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
+from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, TicketPlace, decode
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import zone_of
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PAGE: Final = 50
 
@@ -108,7 +106,7 @@ class FoundOrder:
 
 
 async def find_orders(
-    postgres: "Postgres", words: str, *, event_id: int | None = None, page: int = 0, limit: int = PAGE
+    postgres: Postgres, words: str, *, event_id: int | None = None, page: int = 0, limit: int = PAGE
 ) -> tuple[list[FoundOrder], bool]:
     """The newest orders with these words, in any state, and whether there are more. Without words, the paid ones."""
     words = " ".join(words.split())
@@ -127,18 +125,18 @@ async def find_orders(
     return await _with_lines(postgres, rows[:limit]), len(rows) > limit
 
 
-async def find_order(postgres: "Postgres", order_id: str) -> FoundOrder | None:
+async def find_order(postgres: Postgres, order_id: str) -> FoundOrder | None:
     """One order, in whatever state."""
     found = await _with_lines(postgres, await postgres.fetch_all(_FIND, [order_id]))
     return found[0] if found else None
 
 
-async def seats_named(postgres: "Postgres", event_id: int, names: list[str]) -> list[int | None]:
+async def seats_named(postgres: Postgres, event_id: int, names: list[str]) -> list[int | None]:
     """The seats that somebody names as "B 12", "B12", "B-12" or "Parterre B 12"; None for what names no one seat."""
     return [row[0] for row in await postgres.fetch_all(_NAMED, {"event": event_id, "names": names})]
 
 
-async def ticket_with_code(postgres: "Postgres", code: str) -> TicketPlace | None:
+async def ticket_with_code(postgres: Postgres, code: str) -> TicketPlace | None:
     """The ticket whose code was pasted or scanned into a search field. None for any other text."""
     if len(code) != CHARS:
         return None
@@ -148,7 +146,7 @@ async def ticket_with_code(postgres: "Postgres", code: str) -> TicketPlace | Non
         return None
 
 
-async def _order_named(postgres: "Postgres", words: str) -> str | None:
+async def _order_named(postgres: Postgres, words: str) -> str | None:
     """The order that the words name by its id or by a ticket's code."""
     ticket = await ticket_with_code(postgres, words)
     try:
@@ -162,7 +160,7 @@ def _matching(search: Search, candidates: Sequence[Any], skipped: int, count: in
     return list(islice(found, skipped, skipped + count))
 
 
-async def _with_lines(postgres: "Postgres", rows: list[tuple[object, ...]]) -> list[FoundOrder]:
+async def _with_lines(postgres: Postgres, rows: list[tuple[object, ...]]) -> list[FoundOrder]:
     lines = await lines_of(postgres, [str(row[0]) for row in rows])
     found = []
     for row in rows:

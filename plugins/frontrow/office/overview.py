@@ -2,12 +2,10 @@
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from host.api import Postgres
 from plugins.frontrow.sale.performances import zone_of
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PAGE: Final = 50
 
@@ -66,7 +64,7 @@ class Listed:
 
 
 async def list_performances(
-    postgres: "Postgres", *, words: str = "", page: int = 0, is_archived: bool = False
+    postgres: Postgres, *, words: str = "", page: int = 0, is_archived: bool = False
 ) -> tuple[list[Listed], bool]:
     """The performances whose name, series or place has these words, and whether there are more.
 

@@ -2,14 +2,12 @@
 
 from dataclasses import dataclass
 from datetime import date
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from psycopg.types.json import Jsonb
 
+from host.api import Postgres
 from plugins.frontrow.core.desk import DESK_METHODS
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 SHOWN_MAX: Final = 100
 
@@ -47,7 +45,7 @@ class Payout:
 class Payouts:
     """Any number of organisers may use it at once."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def latest(self) -> list[Payout]:

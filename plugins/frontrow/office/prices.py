@@ -8,17 +8,14 @@ import unicodedata
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from psycopg.types.json import Jsonb
 
-from host.api import HostError
+from host.api import HostError, Postgres
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.sale.order_lines import KEEP_LINES_OF_EVENT
 from plugins.frontrow.sale.venues import Venues
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 TIERS_MAX: Final = 100
 REDUCTIONS_MAX: Final = 20
@@ -105,7 +102,7 @@ class Tier:
 class Prices:
     """Any number of organisers may work at once. The last correction counts."""
 
-    def __init__(self, postgres: "Postgres", venues: Venues) -> None:
+    def __init__(self, postgres: Postgres, venues: Venues) -> None:
         self._postgres = postgres
         self._venues = venues
 

@@ -7,12 +7,12 @@ or called off, the same transaction leaves an event for each booking in the outb
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import HostError
+from host.api import HostError, Postgres
 from plugins.frontrow.office.buyer_limits import HAS_BOOKINGS, recount_buyers
 from plugins.frontrow.office.pictures import to_webp
 from plugins.frontrow.office.prices import Prices
@@ -20,9 +20,6 @@ from plugins.frontrow.office.schedule import follow
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.performances import Performance, Performances
 from plugins.frontrow.sale.venues import Venues
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 LATE_MONEY_S: Final = 3600
 """How long after a cancellation payments may still arrive for the performance."""
@@ -108,7 +105,7 @@ class Programme:
     """Any number of organisers may work at once. The last correction counts."""
 
     def __init__(
-        self, postgres: "Postgres", venues: Venues, prices: Prices, performances: Performances, drafts: Drafts
+        self, postgres: Postgres, venues: Venues, prices: Prices, performances: Performances, drafts: Drafts
     ) -> None:
         self._postgres = postgres
         self._venues = venues

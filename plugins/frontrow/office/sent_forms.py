@@ -1,12 +1,11 @@
 """Records the office's forms in Postgres, so that a form that is sent twice acts once, on any number of hosts."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import Postgres
 
 KEPT_S: Final = 45 * 86_400
 """How long a form is remembered. A browser keeps the cookie that the form needs for a much shorter time."""
@@ -48,7 +47,7 @@ class Outcome:
 class SentForms:
     """Safe for any number of tasks and hosts. A digest stands for one form with its action and content."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def begin(self, digest: bytes) -> Outcome | None:

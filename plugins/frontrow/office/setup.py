@@ -1,16 +1,14 @@
 """Finds out which steps of a shop's set-up are done."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.sale.performances import Organiser
 from plugins.frontrow.sale.samples import EVENT_NAMES, FIRST_EVENT_NAME, VENUE_NAMES
 from plugins.frontrow.sale.shop import DOCUMENTS, read_shop
 from plugins.frontrow.settings import Settings
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 # Samples do not count: their venues have known names, and their events have no date.
 _PROGRAMME: Final = """
@@ -50,7 +48,7 @@ class Setup:
         return all(self.steps.values())
 
 
-async def read_setup(postgres: "Postgres", settings: Settings, office: Office) -> Setup:
+async def read_setup(postgres: Postgres, settings: Settings, office: Office) -> Setup:
     """The present state. Asks the database only. Payments count as done once real money moves."""
     payments = office.orders.payment_status
     payment_problem, mail_problem = await payments.problem(), await office.mails.last_problem()
@@ -72,6 +70,6 @@ async def read_setup(postgres: "Postgres", settings: Settings, office: Office) -
     return Setup(steps, payment_problem, mail_problem, organiser, missing, samples)
 
 
-async def listed_samples(postgres: "Postgres") -> dict[int, str]:
+async def listed_samples(postgres: Postgres) -> dict[int, str]:
     """The names of the sample events that buyers still see in the programme, by their ids."""
     return dict(await postgres.fetch_all(_SAMPLES, [[FIRST_EVENT_NAME, *EVENT_NAMES.values()], list(VENUE_NAMES)]))

@@ -4,18 +4,15 @@ Each change leaves a line in the audit trail, without the names of guests.
 """
 
 import uuid
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from psycopg.types.json import Jsonb
 
-from host.api import HostError
+from host.api import HostError, Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.sale.order_lines import places_in
 from plugins.frontrow.tickets import check_in
 from plugins.frontrow.tickets.used_places import lock_admissions
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _LOCK: Final = """
 SELECT seats, holders, buyer_name FROM frontrow.orders WHERE id = %s AND state = 'confirmed' FOR NO KEY UPDATE
@@ -38,7 +35,7 @@ class CheckInChanged(HostError):
 class TicketChanges:
     """Any number of people may use it at once. `seen` is the position of the admission on the clerk's page, or 0."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def admit(

@@ -4,15 +4,12 @@ import secrets
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from datetime import date
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from psycopg import errors as sql_error
 from psycopg.types.json import Jsonb
 
-from host.api import HostError
-
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import HostError, Postgres
 
 PAGE: Final = 200
 _ALPHABET: Final = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
@@ -72,7 +69,7 @@ def random_code() -> str:
     return "".join(secrets.choice(_ALPHABET) for _ in range(_RANDOM_CHARS))
 
 
-async def create_vouchers(postgres: "Postgres", codes: Sequence[str], terms: Terms, actor: str) -> None:
+async def create_vouchers(postgres: Postgres, codes: Sequence[str], terms: Terms, actor: str) -> None:
     """Create one voucher per code, all or none. Raises `CodeExists`."""
     try:
         async with postgres.transaction() as connection:
@@ -83,7 +80,7 @@ async def create_vouchers(postgres: "Postgres", codes: Sequence[str], terms: Ter
         raise CodeExists("another voucher has this code") from None
 
 
-async def list_vouchers(postgres: "Postgres", page: int) -> tuple[list[Voucher], bool]:
+async def list_vouchers(postgres: Postgres, page: int) -> tuple[list[Voucher], bool]:
     """One page of vouchers, newest first, and whether there are more."""
     rows = await postgres.fetch_all(_PAGE, [PAGE + 1, page * PAGE])
     found = [
@@ -92,7 +89,7 @@ async def list_vouchers(postgres: "Postgres", page: int) -> tuple[list[Voucher],
     return found[:PAGE], len(found) > PAGE
 
 
-async def set_active(postgres: "Postgres", voucher_id: int, actor: str, *, is_active: bool) -> None:
+async def set_active(postgres: Postgres, voucher_id: int, actor: str, *, is_active: bool) -> None:
     """Switch a voucher on or off. Existing orders keep their price."""
     async with postgres.transaction() as connection:
         if (await connection.execute(_SET_ACTIVE, [is_active, voucher_id])).rowcount:

@@ -8,13 +8,13 @@ repeated later: a timeout never fails an order.
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import structlog
 import trio
 from cachetools import LRUCache
 
-from host.api import HttpProblem, OutageLog, OutcomeUnknown, ServiceError, ServiceUnavailable
+from host.api import HttpProblem, OutageLog, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_of_loss, event_of_money, next_action
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
@@ -27,7 +27,6 @@ from plugins.frontrow.orders.payments import KeyRefused, NotStarted, PaymentProv
 from plugins.frontrow.orders.pricing import Pricing
 from plugins.frontrow.orders.refunds import Refunds
 from plugins.frontrow.orders.sale_ends import SaleEnds
-from plugins.frontrow.orders.statements import LOOKS_MAX as LOOKS_MAX
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.orders.tally import CheckoutTally
 from plugins.frontrow.sale.hold_service import HoldService
@@ -35,9 +34,6 @@ from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.holds import TAKEN
 from plugins.frontrow.settings import Settings
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 LOOK_INTERVAL_S: Final = 0.5
 """The polling interval for orders that need processing."""
@@ -69,7 +65,7 @@ class Checkout:
         store: OrderStore,
         provider: PaymentProvider,
         venues: Venues,
-        postgres: "Postgres",
+        postgres: Postgres,
         settings: Settings,
         log: "structlog.stdlib.BoundLogger",
     ) -> None:

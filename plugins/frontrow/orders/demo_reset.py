@@ -8,19 +8,17 @@ sale that was deleted meanwhile missing, and does not violate a foreign key.
 """
 
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from psycopg import errors as sql_error
 
+from host.api import Postgres
 from plugins.frontrow.core.checkout import FINAL
 from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.sale.hold_service import HoldService
 from plugins.frontrow.sale.sample_shares import DEMO_SALE_S
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 AT_ONCE_MAX: Final = 100
 INTERVAL_S: Final = 10.0
@@ -66,7 +64,7 @@ DELETE FROM frontrow.demo_sales WHERE id = %(id)s
 class DemoReset:
     """Any number of tasks and hosts may use it at once."""
 
-    def __init__(self, postgres: "Postgres", hold_service: HoldService) -> None:
+    def __init__(self, postgres: Postgres, hold_service: HoldService) -> None:
         self._postgres = postgres
         self._hold_service = hold_service
 

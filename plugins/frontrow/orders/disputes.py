@@ -2,10 +2,9 @@
 
 from dataclasses import astuple, dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import Postgres
 
 LISTED_MAX: Final = 100
 
@@ -31,17 +30,17 @@ class Dispute:
     due_by: datetime | None
 
 
-async def save_dispute(postgres: "Postgres", dispute: Dispute) -> None:
+async def save_dispute(postgres: Postgres, dispute: Dispute) -> None:
     """Insert or update a dispute. A late webhook cannot reopen a closed one."""
     await postgres.execute(_SAVE, astuple(dispute))
 
 
-async def open_disputes(postgres: "Postgres") -> list[Dispute]:
+async def open_disputes(postgres: Postgres) -> list[Dispute]:
     """The undecided disputes, most urgent first."""
     rows = await postgres.fetch_all(f"{_SELECT} WHERE state = 'open' ORDER BY due_by LIMIT %s", [LISTED_MAX])
     return [Dispute(*row) for row in rows]
 
 
-async def disputes_of(postgres: "Postgres", order_id: str) -> list[Dispute]:
+async def disputes_of(postgres: Postgres, order_id: str) -> list[Dispute]:
     """All disputes of an order."""
     return [Dispute(*row) for row in await postgres.fetch_all(f"{_SELECT} WHERE order_id = %s", [order_id])]

@@ -4,16 +4,14 @@
 """
 
 from collections.abc import AsyncIterator, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from psycopg.types.json import Jsonb
 
+from host.api import Postgres
 from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.hold_service import HoldService
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 METHOD: Final = "free"
 """The payment method of a booking without a price."""
@@ -47,7 +45,7 @@ INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s
 class FreeBookings:
     """Finds and cancels them. Any number of tasks may use it at once."""
 
-    def __init__(self, postgres: "Postgres", hold_service: HoldService) -> None:
+    def __init__(self, postgres: Postgres, hold_service: HoldService) -> None:
         self._postgres = postgres
         self._hold_service = hold_service
 

@@ -8,15 +8,13 @@ moment later, and so does everything that reads or changes the order first.
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import Any, Final, Literal
 
+from host.api import Postgres
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.seats.batcher import records
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 Kind = Literal["invoice", "credit_note"]
 AT_ONCE_MAX: Final = 200
@@ -103,7 +101,7 @@ class Invoice:
 class Invoices:
     """Any number of tasks and hosts may use it at once."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def issue_due(self, order_id: str | None = None) -> int:

@@ -4,16 +4,13 @@ import uuid
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
 import structlog
 import trio
 
-from host.api import OutcomeUnknown, ServiceError
+from host.api import OutcomeUnknown, Postgres, ServiceError
 from plugins.frontrow.orders.payments import KeyRefused, PaymentProvider, Refused
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 LOOK_INTERVAL_S: Final = 5.0
 """How often a refused key is tried again."""
@@ -35,7 +32,7 @@ class PaymentStatus:
 
     def __init__(
         self,
-        postgres: "Postgres",
+        postgres: Postgres,
         provider: Literal["simulated", "stripe", "other"],
         log: "structlog.stdlib.BoundLogger",
         *,

@@ -4,19 +4,15 @@ A provider keeps one payment for each order, and every call may be repeated: it 
 does nothing twice. A call without an answer is `OutcomeUnknown`: ask `find`, or call again.
 """
 
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import aclosing
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
 import httpx
 from pydantic_core import from_json, to_json
 
-from host.api import Clocks, HostError, OutcomeUnknown, RequestTemplate, Timer
+from host.api import Clocks, HostError, OutcomeUnknown, Reply, RequestTemplate, Timer, TrioTransport
 from plugins.frontrow.core.payment import Payment
-
-if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping
-
-    from host.api import Reply, TrioTransport
 
 PATH: Final = "/v1/payments"
 ANSWER_BYTES_MAX: Final = 64 * 1024
@@ -88,7 +84,7 @@ class PaymentProvider(Protocol):
 class HttpPaymentProvider:
     """A provider behind HTTP. It uses the transport below httpx, for it is asked twice for every seat that is sold."""
 
-    def __init__(self, transport: "TrioTransport", url: str, timeout_s: float, notify_url: str = "") -> None:
+    def __init__(self, transport: TrioTransport, url: str, timeout_s: float, notify_url: str = "") -> None:
         self.on_refused_key: Callable[[KeyRefused], Awaitable[None]] | None = None
         self._transport = transport
         self._url = url.rstrip("/") + PATH
@@ -132,7 +128,7 @@ class HttpPaymentProvider:
     def _template(self, method: str, path: str) -> RequestTemplate:
         return RequestTemplate(method, httpx.URL(self._url + path), [(b"content-type", b"application/json")])
 
-    async def _call(self, template: RequestTemplate, document: "Mapping[str, Any] | None" = None) -> dict[str, Any]:
+    async def _call(self, template: RequestTemplate, document: Mapping[str, Any] | None = None) -> dict[str, Any]:
         body = b"" if document is None else to_json(document)
         try:
             reply = await self._transport.call(template, body, Timer(self._clocks))
@@ -155,7 +151,7 @@ class HttpPaymentProvider:
         return found
 
 
-async def _content_of(reply: "Reply") -> bytes:
+async def _content_of(reply: Reply) -> bytes:
     """Read the whole response body. Raises `OutcomeUnknown` if it is too large to be valid."""
     content = b""
     async with aclosing(reply):
@@ -166,6 +162,6 @@ async def _content_of(reply: "Reply") -> bytes:
     return content
 
 
-def _payment(document: "Mapping[str, Any]") -> Payment:
+def _payment(document: Mapping[str, Any]) -> Payment:
     names = ("id", "order_id", "amount", "state", "authorised", "captured", "refunded")
     return Payment(*(document[name] for name in names))

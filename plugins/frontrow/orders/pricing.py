@@ -5,9 +5,9 @@ Reductions apply first, then the voucher, then the provider's smallest unit.
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from host.api import HttpProblem
+from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.models import OrderRequest, QuoteRequest
@@ -18,14 +18,11 @@ from plugins.frontrow.sale.hold_service import price_of
 from plugins.frontrow.sale.reductions import PricedPlace, keep_places, priced_places
 from plugins.frontrow.sale.venues import SeatMap, Venues
 
-if TYPE_CHECKING:
-    from host.api import Postgres
-
 
 class Pricing:
     """Any number of tasks may use it at once."""
 
-    def __init__(self, postgres: "Postgres", venues: Venues, store: OrderStore, provider: PaymentProvider) -> None:
+    def __init__(self, postgres: Postgres, venues: Venues, store: OrderStore, provider: PaymentProvider) -> None:
         self.vouchers = Vouchers(postgres)
         self._postgres = postgres
         self._venues = venues

@@ -8,10 +8,11 @@ from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, fields, replace
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from psycopg.types.json import Jsonb
 
+from host.api import Postgres
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, difference, items_from_json, items_to_json, scaled
@@ -20,9 +21,6 @@ from plugins.frontrow.orders.invoices import issue_credit_note, items_of, prepar
 from plugins.frontrow.orders.refund_states import Refund, match, moved, sum_of
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _NAMES: Final = [each.name for each in fields(Refund)]
 COLUMNS: Final = ", ".join(f"refund.{name}{'::text' * name.endswith('id')}" for name in _NAMES)
@@ -130,7 +128,7 @@ async def open_books(connection: Any, order_id: str) -> AsyncIterator[Books]:
     await _save(books, {each.id: each for each in before})
 
 
-async def refunds_of(postgres: "Postgres", order_ids: Collection[str]) -> list[Refund]:
+async def refunds_of(postgres: Postgres, order_ids: Collection[str]) -> list[Refund]:
     """The refunds of orders, the oldest first. Replaced ones are included."""
     return [refund_of(row) for row in await postgres.fetch_all(_OF_ORDERS, [list(order_ids)])]
 

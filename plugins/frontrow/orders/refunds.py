@@ -8,13 +8,13 @@ import uuid
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import HostError, OutcomeUnknown, ServiceError, ServiceUnavailable
+from host.api import HostError, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.items import Item, scaled, total_of
 from plugins.frontrow.core.payment import Payment, ProviderRefund
@@ -23,9 +23,6 @@ from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, ref
 from plugins.frontrow.orders.refund_states import Refund, moved, renewed, sum_of
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.sale.hold_service import HoldService
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 AT_ONCE_MAX: Final = 8
 RETRY_S_MAX: Final = 300
@@ -69,7 +66,7 @@ class Refunds:
 
     def __init__(
         self,
-        postgres: "Postgres",
+        postgres: Postgres,
         store: OrderStore,
         provider: PaymentProvider,
         hold_service: HoldService,

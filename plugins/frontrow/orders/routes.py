@@ -13,10 +13,8 @@ from host.api import (
     Operation,
     Request,
     Response,
-    Router,
     ServiceError,
     json_response,
-    operations_of,
     problem_response,
 )
 from plugins.frontrow import problems
@@ -91,10 +89,6 @@ class OrderRoutes:
         self._secret = secret
         self._payment_secret = payment_secret
         self._clock = clock
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "POST",
@@ -309,9 +303,6 @@ class OrderRoutes:
             return await asking
         except NoOrder as error:
             raise HttpProblem(404, str(error)) from None
-
-
-OPERATIONS: Final = operations_of(OrderRoutes)
 
 
 _SAID: Final[TypeAdapter[ReportBody | ReportsBody]] = TypeAdapter(ReportBody | ReportsBody)

@@ -1,14 +1,12 @@
 """Says whether it is too late for an order's money to buy its places."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED, SALE_ENDED
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.seats.batcher import Batcher
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _ENDS: Final = "SELECT event_id, is_cancelled, is_over OR state = 'closed' FROM frontrow.sales WHERE event_id = ANY(%s)"
 
@@ -16,7 +14,7 @@ _ENDS: Final = "SELECT event_id, is_cancelled, is_over OR state = 'closed' FROM 
 class SaleEnds:
     """Many orders share one statement. `batcher.run` must be running."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self.batcher = Batcher(self._read, lambda event_id: ())
 

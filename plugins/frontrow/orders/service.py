@@ -11,12 +11,11 @@ import trio
 from host.api import OutageLog, PluginContext, PoolLimits, Router, TrioTransport, run_polling
 from plugins.frontrow.orders import demo_reset
 from plugins.frontrow.orders.checkout import Checkout
-from plugins.frontrow.orders.demo_payments import DemoPaymentProvider
 from plugins.frontrow.orders.demo_reset import DemoReset
-from plugins.frontrow.orders.desk_payments import DeskPaymentProvider
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.invoices import AT_ONCE_MAX as INVOICES_AT_ONCE_MAX
 from plugins.frontrow.orders.invoices import Invoices
+from plugins.frontrow.orders.payment_router import PaymentRouter
 from plugins.frontrow.orders.payment_status import PaymentStatus
 from plugins.frontrow.orders.payments import HttpPaymentProvider, PaymentProvider
 from plugins.frontrow.orders.refunds import AT_ONCE_MAX as REFUNDS_AT_ONCE_MAX
@@ -72,8 +71,8 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         status.probe_with(generic)
     if not is_simulated:
         nursery.start_soon(status.run)
-        online = DemoPaymentProvider(online, HttpPaymentProvider(transport, simulated_url, settings.payment_timeout))
-    provider = DeskPaymentProvider(online)
+    for_demos = online if is_simulated else HttpPaymentProvider(transport, simulated_url, settings.payment_timeout)
+    provider = PaymentRouter(online, for_demos)
     store = OrderStore(ctx.postgres, wait_for_work=seats.queues.waiter("orders"))
     checkout = Checkout(sale.hold_service, store, provider, sale.venues, ctx.postgres, settings, ctx.log)
     await nursery.start(checkout.run)

@@ -2,12 +2,12 @@
 
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import trio
 from psycopg import errors as sql_error
 
-from host.api import HostError, ServiceUnavailable
+from host.api import HostError, Postgres, ServiceUnavailable
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.models import BuyerDetails
@@ -25,9 +25,6 @@ from plugins.frontrow.orders.statements import (
 )
 from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.seats.batcher import Batcher, records
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PAGE_MAX: Final = 500
 _BEFORE_ALL: Final = "00000000-0000-0000-0000-000000000000"
@@ -123,7 +120,7 @@ class OrderStore:
     """Makes, finds and moves orders. `run` must be running."""
 
     def __init__(
-        self, postgres: "Postgres", *, step_sql: str = STEP_MANY, wait_for_work: WaitForWork = trio.lowlevel.checkpoint
+        self, postgres: Postgres, *, step_sql: str = STEP_MANY, wait_for_work: WaitForWork = trio.lowlevel.checkpoint
     ) -> None:
         self._wait_for_work = wait_for_work
         self._postgres = postgres

@@ -7,13 +7,10 @@ the order is cancelled, refunded or not paid in time. No voucher pays for more o
 import unicodedata
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-from host.api import HttpProblem
+from host.api import HttpProblem, Postgres
 from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 REFUSALS: Final = {
     "voucher-unknown": "This voucher code is not valid for this performance.",
@@ -57,7 +54,7 @@ def normalise(code: str) -> str:
 class Vouchers:
     """Safe for any number of tasks and hosts. Both methods raise `HttpProblem` 422 with a type of `REFUSALS`."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def discount(self, code: str, event_id: int, price: int, currency: str) -> int:

@@ -17,18 +17,15 @@ While Redis or Kafka takes no events they wait in the outbox. Webhooks need neit
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, Protocol
+from typing import Any, Final, Protocol
 
 import structlog
 import trio
 from pydantic_core import to_json
 from redis.exceptions import RedisError
 
-from host.api import OutageLog, OutcomeUnknown, ServiceError, ServiceUnavailable
+from host.api import OutageLog, OutcomeUnknown, Postgres, Redis, ServiceError, ServiceUnavailable
 from plugins.frontrow.queue_watch import QueueWatch
-
-if TYPE_CHECKING:
-    from host.api import Postgres, Redis
 
 BATCH_MAX: Final = 500
 STREAM_EVENTS_MAX: Final = 100_000
@@ -175,7 +172,7 @@ class Sink(Protocol):
 class RedisStream:
     """A stream of Redis, for one task."""
 
-    def __init__(self, redis: "Redis", key: str) -> None:
+    def __init__(self, redis: Redis, key: str) -> None:
         self._redis = redis
         self.key = key
         # The hash tag puts it into the stream's slot of a cluster.
@@ -208,7 +205,7 @@ class Relay:
 
     def __init__(
         self,
-        postgres: "Postgres",
+        postgres: Postgres,
         sinks: Sequence[Sink],
         log: "structlog.stdlib.BoundLogger",
         *,

@@ -10,10 +10,8 @@ from host.api import (
     PluginContext,
     Request,
     Response,
-    Router,
     empty_response,
     json_response,
-    operations_of,
 )
 from plugins.frontrow.outbox.webhooks import Webhooks
 
@@ -38,10 +36,6 @@ class WebhookRoutes:
     def __init__(self, ctx: PluginContext, webhooks: Webhooks) -> None:
         self._ctx = ctx
         self._webhooks = webhooks
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation("GET", SUBSCRIPTIONS, "The subscriptions", responses={200: "Subscriptions", 503: _AWAY}, admin=True)
     async def all(self, request: Request) -> Response:
@@ -81,6 +75,3 @@ class WebhookRoutes:
         if not is_id or not await self._webhooks.unsubscribe(int(text)):
             raise HttpProblem(404, "there is no such subscription")
         return empty_response()
-
-
-OPERATIONS: Final = operations_of(WebhookRoutes)

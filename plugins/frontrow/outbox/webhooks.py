@@ -8,21 +8,18 @@ keeps its subscription and loses that event, which its count of deliveries says.
 import random
 import secrets
 import time
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import httpx
 import structlog
 import trio
 from pydantic_core import to_json
 
-from host.api import OutageLog, ServiceError, run_polling
+from host.api import OutageLog, Postgres, ServiceError, run_polling
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
 from plugins.frontrow.outbox.relay import OutboxEvent
 from plugins.frontrow.queue_watch import WaitForWork
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 AT_ONCE_MAX: Final = 8
 TIMEOUT_S: Final = 10.0
@@ -74,7 +71,7 @@ _DISABLE: Final = "UPDATE frontrow.subscriptions SET state = 'disabled', reason 
 class Webhooks:
     """Keeps subscriptions and delivers what they are owed. Any number of hosts may."""
 
-    def __init__(self, postgres: "Postgres", http: httpx.AsyncClient, log: "structlog.stdlib.BoundLogger") -> None:
+    def __init__(self, postgres: Postgres, http: httpx.AsyncClient, log: "structlog.stdlib.BoundLogger") -> None:
         self._postgres = postgres
         self._http = http
         self._log = log

@@ -20,17 +20,15 @@ confirmed at once and leaves its event in the outbox.
 """
 
 from collections.abc import Hashable, Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from psycopg import errors as sql_error
 
+from host.api import Postgres
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.seats.batcher import Batcher, records
 from plugins.frontrow.seats.claims import Claim, Claimed, DoubleSalePrevented, SeatClaims
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 BATCH_MAX: Final = 250
 """Claims in one statement: a few milliseconds of the database's time."""
@@ -153,7 +151,7 @@ class BatchedClaims(SeatClaims):
     A claimant that is cancelled before its statement was sent is left out; later, its claim is carried out.
     """
 
-    def __init__(self, postgres: "Postgres", *, sql: str = CLAIM_MANY) -> None:
+    def __init__(self, postgres: Postgres, *, sql: str = CLAIM_MANY) -> None:
         super().__init__(postgres, sql=sql)
         self.batcher = Batcher(
             self._carry_out,

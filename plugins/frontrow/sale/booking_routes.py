@@ -11,12 +11,10 @@ from host.api import (
     Operation,
     Request,
     Response,
-    Router,
     ServiceError,
     ServiceUnavailable,
     empty_response,
     json_response,
-    operations_of,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.idempotency import fingerprint, key_problem
@@ -81,10 +79,6 @@ class BookingRoutes:
         self._secret = installation.secret
         self._venues = venues
         self._hold_service = hold_service
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "GET",
@@ -296,9 +290,6 @@ class BookingRoutes:
             return decode(token, self._secret)
         except BadToken as error:
             raise HttpProblem(404, str(error)) from None
-
-
-OPERATIONS: Final = operations_of(BookingRoutes)
 
 
 def key_of(request: Request) -> str:

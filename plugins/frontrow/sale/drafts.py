@@ -1,17 +1,14 @@
 """Hides draft events from everybody but administrators, and the samples that the configuration turns off."""
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 from cachetools import LRUCache
 
-from host.api import HttpProblem, ServiceError
+from host.api import HttpProblem, PluginContext, Scope, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.samples import hidden_samples
-
-if TYPE_CHECKING:
-    from host.api import PluginContext, Scope
 
 KNOWN_MAX: Final = 1024
 """Events of which it is remembered whether they are drafts."""
@@ -24,7 +21,7 @@ _IS_DRAFT: Final = "SELECT state = 'draft' OR is_sample AND sample = ANY(%s) FRO
 class Drafts:
     """Any number of tasks may ask at once."""
 
-    def __init__(self, ctx: "PluginContext") -> None:
+    def __init__(self, ctx: PluginContext) -> None:
         self._ctx = ctx
         self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
         self._reads = ReadsUnderWay()
@@ -32,11 +29,11 @@ class Drafts:
         self.hidden_samples = hidden_samples(ctx.config)
         """These count as drafts."""
 
-    def unlisted_samples(self, scope: "Scope") -> list[str]:
+    def unlisted_samples(self, scope: Scope) -> list[str]:
         """The samples that lists leave out for this request. Without the demo, an administrator sees none either."""
         return [] if self._ctx.config.demo and self.may_see(scope) else self.hidden_samples
 
-    def may_see(self, scope: "Scope") -> bool:
+    def may_see(self, scope: Scope) -> bool:
         """Whether a request comes from an administrator."""
         try:
             self._ctx.require_admin(scope)
@@ -44,7 +41,7 @@ class Drafts:
             return False
         return True
 
-    async def check(self, scope: "Scope", event_id: int) -> None:
+    async def check(self, scope: Scope, event_id: int) -> None:
         """Let everybody pass to an event that is announced.
 
         Raises:

@@ -13,10 +13,8 @@ from host.api import (
     PluginContext,
     Request,
     Response,
-    Router,
     client_in,
     json_response,
-    operations_of,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.best_available import Found, best_available
@@ -84,10 +82,6 @@ class EventRoutes:
         self._encoding = trio.Lock()
         settings = hold_service.office.settings
         self._searches = SearchResults(hold_service.holds, round(settings.idempotency_ttl * 1000))
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation("GET", SCHEMA, "The JSON Schema of a venue's plan", responses={200: "JSON Schema"})
     async def schema(self, request: Request) -> Response:
@@ -355,9 +349,6 @@ class EventRoutes:
         if live is None:
             raise problems.no_event(event_id)
         return live
-
-
-OPERATIONS: Final = operations_of(EventRoutes)
 
 
 def id_of(request: Request, name: str) -> int:

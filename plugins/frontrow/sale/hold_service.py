@@ -8,11 +8,11 @@ import secrets
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
-from host.api import HttpProblem, ServiceError
+from host.api import HttpProblem, Postgres, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.seating import FREE, HELD, SOLD
@@ -23,9 +23,6 @@ from plugins.frontrow.sale.waiting_room import WaitingRooms
 from plugins.frontrow.seats.batcher import Batcher, records
 from plugins.frontrow.seats.box_office import BoxOffice, new_nonce
 from plugins.frontrow.seats.holds import GRANTED, TAKEN, UNPROTECTED, HoldState, SeatHolds
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 HOLDS: Final = "/api/frontrow/holds"
 TRIES_MAX: Final = 3
@@ -108,7 +105,7 @@ class HoldService:
     def __init__(
         self,
         office: BoxOffice,
-        postgres: "Postgres",
+        postgres: Postgres,
         venues: Venues,
         live: LiveSeatsCache,
         secret: bytes,

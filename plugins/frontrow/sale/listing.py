@@ -2,12 +2,10 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.sale.performances import Performance, Performances
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PAGE: Final = 50
 PAGES_MAX: Final = 10_000
@@ -41,7 +39,7 @@ class Listing:
 
 
 async def upcoming(
-    postgres: "Postgres",
+    postgres: Postgres,
     *,
     with_drafts: bool = False,
     series_id: int | None = None,

@@ -7,19 +7,17 @@ look, never a seat.
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from cachetools import LRUCache
 
+from host.api import Postgres
 from plugins.frontrow.core.seating import BLOCKED, FREE, HELD, SOLD, Availability
 from plugins.frontrow.sale.map_feed import MapFeed
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.venues import Area, SeatMap, Venues
 from plugins.frontrow.seats.holds import SeatHolds
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 MAP_AGE_MAX_S: Final = 2.0
 LIVE_MAX: Final = 8
@@ -63,7 +61,7 @@ class LiveSeats:
 class LiveSeatsCache:
     """Cached seat maps of the events being viewed. This host's changes reach other hosts through `feed`."""
 
-    def __init__(self, postgres: "Postgres", venues: Venues, holds: SeatHolds, feed: MapFeed) -> None:
+    def __init__(self, postgres: Postgres, venues: Venues, holds: SeatHolds, feed: MapFeed) -> None:
         self._feed = feed
         self._postgres = postgres
         self._venues = venues

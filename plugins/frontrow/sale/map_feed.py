@@ -7,18 +7,15 @@ the map: when Redis is away the map is late, and no sale is.
 
 import heapq
 import math
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 
 import structlog
 import trio
 from redis.exceptions import RedisError
 
-from host.api import OutageLog, ServiceError, next_tick
+from host.api import OutageLog, Redis, ServiceError, next_tick
 from plugins.frontrow.core.seating import FREE, HELD, STATE_LETTERS
 from plugins.frontrow.seats.holds import SeatHolds
-
-if TYPE_CHECKING:
-    from host.api import Redis
 
 INTERVAL_S: Final = 0.05
 ENTRIES_MAX: Final = 5000
@@ -43,7 +40,7 @@ class Entry(NamedTuple):
 class MapFeed:
     """Writes and reads the streams. `run` must be running for anything to be written."""
 
-    def __init__(self, redis: "Redis", namespace: str, holds: SeatHolds) -> None:
+    def __init__(self, redis: Redis, namespace: str, holds: SeatHolds) -> None:
         self._redis = redis
         self._namespace = namespace
         self._holds = holds

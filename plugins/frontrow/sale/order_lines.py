@@ -4,12 +4,10 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, replace
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from host.api import Postgres
 from plugins.frontrow.core.shares import shares
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _PLACES: Final = """
 SELECT known.id::text, known.price, 0, asked.seat_id, 1, place.section, place.row_label, place.number, '', seat.label,
@@ -48,7 +46,6 @@ ON CONFLICT DO NOTHING
 """
 KEEP_LINES_OF_EVENT: Final = _KEEP.format(which="known.event_id = %(event)s")
 """Keeps what all places ordered so far cost. For the transaction that corrects prices, before it does."""
-KEEP_LINES_OF_ORDER: Final = _KEEP.format(which="known.id = %(order)s")
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,7 +94,7 @@ class Line:
         return f"{self.places} ({self.reduction})" if self.reduction else self.places
 
 
-async def lines_of(postgres: "Postgres", order_ids: Collection[str]) -> dict[str, list[Line]]:
+async def lines_of(postgres: Postgres, order_ids: Collection[str]) -> dict[str, list[Line]]:
     """The lines of orders by their ids, seats in the order of the plan. Their prices add up to the order's."""
     return {order_id: grouped(places) for order_id, places in (await places_of(postgres, order_ids)).items()}
 
@@ -107,7 +104,7 @@ async def lines_in(connection: Any, order_id: str) -> list[Line]:
     return grouped(await places_in(connection, order_id))
 
 
-async def places_of(postgres: "Postgres", order_ids: Collection[str]) -> dict[str, list[Line]]:
+async def places_of(postgres: Postgres, order_ids: Collection[str]) -> dict[str, list[Line]]:
     """Like `lines_of`, with one line for each single place."""
     return _by_order(await postgres.fetch_all(_PLACES, {"ids": list(order_ids)}))
 

@@ -2,19 +2,17 @@
 
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import Final, TypeVar
 
 import trio
 
+from host.api import Postgres
 from plugins.frontrow.sale.listing import Listing, upcoming
 from plugins.frontrow.sale.performances import Performance, Performances
 from plugins.frontrow.sale.shop import Shop, read_shop
 from plugins.frontrow.sale.waiting_room import WaitingRooms
 from plugins.frontrow.seats.batcher import Batcher
 from plugins.frontrow.seats.inventory import Inventory
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 VISITORS_PER_READ_MAX: Final = 2000
 
@@ -51,7 +49,7 @@ class PageData:
     """
 
     def __init__(
-        self, postgres: "Postgres", inventory: Inventory, rooms: WaitingRooms, hidden_samples: Sequence[str] = ()
+        self, postgres: Postgres, inventory: Inventory, rooms: WaitingRooms, hidden_samples: Sequence[str] = ()
     ) -> None:
         self._hidden_samples = hidden_samples
         self._postgres = postgres

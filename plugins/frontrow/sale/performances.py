@@ -4,11 +4,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from decimal import Decimal
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 from zoneinfo import ZoneInfo
 
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import Postgres
 
 _FIND: Final = """
 SELECT event.id, event.name, event.state, event.currency, event.places_per_buyer_max,
@@ -93,7 +92,7 @@ class Performance:
 class Performances:
     """Reads performances, and keeps the organiser. Raises `ServiceUnavailable` when the database is away."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def find(self, event_id: int) -> Performance | None:

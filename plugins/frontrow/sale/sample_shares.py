@@ -6,19 +6,16 @@ counted, because a token outlives its hold: a visitor could collect tokens for a
 
 import math
 import uuid
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import trio
 
-from host.api import ClientLimiter, HttpProblem, RateLimit, Scope
+from host.api import ClientLimiter, HttpProblem, Postgres, RateLimit, Scope
 from plugins.frontrow.core.demo_ids import as_demo
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.sale.hold_service import HoldService
 from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.visitors import Visitors
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 PLACES_MAX: Final = 20
 """Places of one sample event that a visitor may hold, and may own. One order has at most ten."""
@@ -51,7 +48,7 @@ SELECT %(id)s, %(event)s, %(visitor)s, %(nonce)s, %(places)s
 class SampleShares:
     """The methods raise `HttpProblem` 429 when the visitor's share is used up. Any number of tasks may call them."""
 
-    def __init__(self, visitors: Visitors, postgres: "Postgres", venues: Venues, hold_service: HoldService) -> None:
+    def __init__(self, visitors: Visitors, postgres: Postgres, venues: Venues, hold_service: HoldService) -> None:
         self._visitors = visitors
         self._postgres = postgres
         self._venues = venues

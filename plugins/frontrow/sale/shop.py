@@ -3,12 +3,10 @@
 import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.core.colours import readable
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 DOCUMENTS: Final = ("terms", "privacy", "imprint")
 """The legal texts, in the order of their links."""
@@ -62,7 +60,7 @@ class Brand:
     logo_height: int = 0
 
 
-async def read_shop(postgres: "Postgres") -> Shop:
+async def read_shop(postgres: Postgres) -> Shop:
     """The shop, in one query. Without a name of its own it has the organiser's."""
     row = await postgres.fetch_one(_SHOP)
     assert row is not None, "the migration adds the row"
@@ -71,7 +69,7 @@ async def read_shop(postgres: "Postgres") -> Shop:
     return Shop(name, colour, version, width, height, documents)
 
 
-async def read_brand(postgres: "Postgres") -> Brand:
+async def read_brand(postgres: Postgres) -> Brand:
     """Name, colour and logo for tickets and invoices."""
     row = await postgres.fetch_one(_BRAND)
     assert row is not None, "the migration adds the row"
@@ -79,25 +77,25 @@ async def read_brand(postgres: "Postgres") -> Brand:
     return Brand(name, colour and readable(colour, "light"), bytes(logo or b""), width, height)
 
 
-async def read_settings(postgres: "Postgres") -> dict[str, str]:
+async def read_settings(postgres: Postgres) -> dict[str, str]:
     """`name`, `colour` and each of `DOCUMENTS`, as the organiser saved them."""
     row = await postgres.fetch_one(_SETTINGS)
     assert row is not None, "the migration adds the row"
     return dict(zip(("name", "colour", *DOCUMENTS), row, strict=True))
 
 
-async def save_settings(postgres: "Postgres", settings: Mapping[str, str]) -> None:
+async def save_settings(postgres: Postgres, settings: Mapping[str, str]) -> None:
     """Save all that `read_settings` returns."""
     await postgres.execute(_SAVE, settings)
 
 
-async def read_logo(postgres: "Postgres") -> tuple[str, Logo] | None:
+async def read_logo(postgres: Postgres) -> tuple[str, Logo] | None:
     """The logo's version and the logo. None if the shop has none."""
     row = await postgres.fetch_one(_LOGO)
     return None if row is None else (row[0], Logo(bytes(row[1]), bytes(row[2]), row[3], row[4]))
 
 
-async def save_logo(postgres: "Postgres", logo: Logo | None) -> None:
+async def save_logo(postgres: Postgres, logo: Logo | None) -> None:
     """Replace the logo. None removes it."""
     if logo is None:
         await postgres.execute(_SET_LOGO, ["", None, None, 0, 0])

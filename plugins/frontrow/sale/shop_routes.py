@@ -1,15 +1,12 @@
 """Serves the shop's logo, icon and colours. Their addresses change with their content, so browsers cache them."""
 
 from html import escape
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 from urllib.parse import urlencode
 
-from host.api import HttpProblem, Operation, Request, Response
+from host.api import HttpProblem, Operation, Postgres, Request, Response
 from plugins.frontrow.core.colours import SHAPE_CONTRAST_MIN, read_colour, readable
 from plugins.frontrow.sale.shop import Logo, Shop, read_logo
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 SHOP: Final = "/api/frontrow/shop"
 DEFAULT_COLOUR: Final = "#b97300"
@@ -36,7 +33,7 @@ _COLOUR, _LETTER, _VERSION = (
 class ShopRoutes:
     """The handlers. They keep the newest logo in memory, so a crowd of new visitors costs no queries."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self._logo: tuple[str, Logo] | None = None
 

@@ -2,19 +2,16 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from cachetools import Cache, LRUCache
 from psycopg import errors as sql_error
 
-from host.api import HostError, ServiceError, next_tick
+from host.api import HostError, Postgres, ServiceError, next_tick
 from plugins.frontrow.core.seating import Place, Seating
 from plugins.frontrow.sale.plan_text import plan_text, seats_text
 from plugins.frontrow.sale.venue_plan import VenuePlan
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 SEAT_MAPS_CACHED_MAX: Final = 8
 """Events whose seat maps are kept in memory. An arena of 20,000 seats takes about 12 MB."""
@@ -166,7 +163,7 @@ class SeatMap:
 class Venues:
     """Imports plans, makes events, and keeps the seat maps of the latest events in memory."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self._seat_maps: LRUCache[int, SeatMap] = LRUCache(SEAT_MAPS_CACHED_MAX)
         # One task reads a large seat map; those who wait for it find it in memory.

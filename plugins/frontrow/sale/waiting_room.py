@@ -7,18 +7,15 @@ is drawn by whoever first comes to the room after the hour, under the same lock,
 import secrets
 import uuid
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from cachetools import LRUCache
 
-from host.api import HttpProblem
+from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
 from plugins.frontrow.core.waiting_room import SEED_BYTES, Admission, draw, entrants_hash, seed_hash
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 KNOWN_MAX: Final = 256
 """Events of which it is remembered whether they have a room."""
@@ -127,7 +124,7 @@ class Ticket:
 class WaitingRooms:
     """Makes rooms, lets people in line, draws lotteries."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
         self._reads = ReadsUnderWay()

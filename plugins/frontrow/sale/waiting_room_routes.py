@@ -13,10 +13,8 @@ from host.api import (
     PluginContext,
     Request,
     Response,
-    Router,
     empty_response,
     json_response,
-    operations_of,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.models import Buyer
@@ -29,7 +27,6 @@ from plugins.frontrow.sale.waiting_room import Ticket, WaitingRoom, WaitingRooms
 QUEUE: Final = f"{EVENTS}/{{event_id}}/queue"
 PUSH_S: Final = 1.0
 """The interval at which watchers are sent their queue position."""
-TICKET_HEADER: Final = "x-queue-ticket"
 
 _AWAY: Final = "The database is away"
 
@@ -76,10 +73,6 @@ class WaitingRoomRoutes:
         self._ctx = ctx
         self._rooms = rooms
         self._venues = venues
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation("GET", QUEUE, "The waiting room", responses={200: "Room", 404: "No such event or room", 503: _AWAY})
     async def room(self, request: Request) -> Response:
@@ -216,9 +209,6 @@ class WaitingRoomRoutes:
         if found is None:
             raise HttpProblem(404, "there is no such ticket")
         return found
-
-
-OPERATIONS: Final = operations_of(WaitingRoomRoutes)
 
 
 def _no_room() -> HttpProblem:

@@ -12,17 +12,14 @@ lost, asking again either finds it or makes it, and the row lock makes a claim s
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
 import psycopg
 import trio
 from psycopg import errors as sql_error
 
-from host.api import HostError, ServiceError, ServiceUnavailable
+from host.api import HostError, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.payment import Payment
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 CLAIM: Final = """
 WITH wanted AS MATERIALIZED (
@@ -88,7 +85,7 @@ class Claim:
 class SeatClaims:
     """Makes claims and asks what became of them. Any number of tasks may use it at once."""
 
-    def __init__(self, postgres: "Postgres", *, sql: str = CLAIM) -> None:
+    def __init__(self, postgres: Postgres, *, sql: str = CLAIM) -> None:
         self._postgres = postgres
         self._sql = sql
         self.statements_total = 0

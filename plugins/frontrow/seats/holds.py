@@ -8,21 +8,18 @@ given back meanwhile is told to it as soon as it answers again.
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from redis.exceptions import RedisError
 
-from host.api import ServiceError, ServiceUnavailable, next_tick
+from host.api import Redis, ServiceError, ServiceUnavailable, next_tick
 from plugins.frontrow.core.breaker import Breaker
 from plugins.frontrow.core.tokens import MARK_BYTES, SEATS_MAX, Hold
 from plugins.frontrow.seats.breakers import Breakers
 from plugins.frontrow.seats.place_scripts import PLACE_SCRIPTS, Places
 from plugins.frontrow.seats.releases import RECEIPT_MS, Release, Releases, with_receipt
 from plugins.frontrow.settings import Settings
-
-if TYPE_CHECKING:
-    from host.api import Redis
 
 GRANTED: Final = 1
 """The seats are held for us."""
@@ -124,7 +121,7 @@ class SeatHolds:
     """
 
     def __init__(
-        self, redis: "Redis", namespace: str, settings: Settings, *, scripts: dict[str, str] | None = None
+        self, redis: Redis, namespace: str, settings: Settings, *, scripts: dict[str, str] | None = None
     ) -> None:
         self._redis = redis
         self._execute = redis.execute_command

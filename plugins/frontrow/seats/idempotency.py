@@ -8,16 +8,13 @@ by the next request with the key, finds the booking or makes it, and gives the a
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
-from host.api import ServiceError
+from host.api import Postgres, ServiceError
 from plugins.frontrow.core.idempotency import Decision, Remembered, decide
 from plugins.frontrow.seats.batcher import Batcher, records
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 EXPIRY_INTERVAL_S: Final = 60.0
 
@@ -94,7 +91,7 @@ class IdempotencyKeys:
     `run` must be running. Cancelled while it takes or finishes, a key may be taken or finished all the same.
     """
 
-    def __init__(self, postgres: "Postgres", attempt_ms_max: int) -> None:
+    def __init__(self, postgres: Postgres, attempt_ms_max: int) -> None:
         self._postgres = postgres
         self._attempt_ms_max = attempt_ms_max
         self._takes = Batcher(self._take, lambda new: [new[0]])

@@ -2,14 +2,11 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from cachetools import LRUCache
 
-from host.api import HostError, ServiceUnavailable
-
-if TYPE_CHECKING:
-    from host.api import Postgres
+from host.api import HostError, Postgres, ServiceUnavailable
 
 EVENTS_CACHED_MAX: Final = 32
 """Events whose seat ids are kept in memory, so that a turned-away buyer costs no query. An arena of 20,000 is 2 MB."""
@@ -79,7 +76,7 @@ class Installation:
 class Inventory:
     """Reads events, seats and bookings. Raises `ServiceUnavailable` when the database is away."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self._seat_ids: LRUCache[int, frozenset[int]] = LRUCache(EVENTS_CACHED_MAX)
 

@@ -10,12 +10,13 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from psycopg import Rollback
 from psycopg import errors as sql_error
 
+from host.api import Postgres, Redis
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.sale_invariants import SALE_INVARIANTS
 from plugins.frontrow.core.tokens import Hold
@@ -26,9 +27,6 @@ from plugins.frontrow.seats.batcher import records
 from plugins.frontrow.seats.claims import CLAIM
 from plugins.frontrow.seats.holds import TAKEN, SeatHolds
 from plugins.frontrow.settings import Settings
-
-if TYPE_CHECKING:
-    from host.api import Postgres, Redis
 
 MIGRATIONS: Final = Path(__file__).parents[1] / "migrations"
 BLOCKED_WITHIN_S: Final = 30.0
@@ -157,7 +155,7 @@ class Outcome:
 class Bench:
     """Where controls run: a schema of its own, and keys of its own."""
 
-    def __init__(self, postgres: "Postgres", redis: "Redis", settings: Settings, schema: str) -> None:
+    def __init__(self, postgres: Postgres, redis: Redis, settings: Settings, schema: str) -> None:
         self.postgres = postgres
         self._redis = redis
         self._settings = settings
@@ -186,7 +184,7 @@ class Bench:
 
 
 @asynccontextmanager
-async def open_bench(postgres: "Postgres", redis: "Redis", settings: Settings) -> AsyncIterator[Bench]:
+async def open_bench(postgres: Postgres, redis: Redis, settings: Settings) -> AsyncIterator[Bench]:
     """A bench for the block. Its schema is dropped at the end, also when the block is cancelled."""
     schema = f"frontrow_controls_{uuid.uuid4().hex[:12]}"
     try:

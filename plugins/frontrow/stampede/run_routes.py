@@ -14,10 +14,8 @@ from host.api import (
     RateLimit,
     Request,
     Response,
-    Router,
     ServiceUnavailable,
     json_response,
-    operations_of,
 )
 from plugins.frontrow.stampede import check_run
 from plugins.frontrow.stampede.demo.service import Demos
@@ -67,10 +65,6 @@ class RunRoutes:
         self._store = store
         self._draining = draining
         self._progress_interval_s = progress_interval_s
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "POST",
@@ -187,9 +181,6 @@ class RunRoutes:
     async def page_of_run(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The data for one run's page."""
         return {"run": await self._find(params["run_id"])}
-
-
-OPERATIONS: Final = operations_of(RunRoutes)
 
 
 async def summaries(store: RunStore, limit: int, before: str | None) -> list[dict[str, Any]]:

@@ -1,14 +1,12 @@
 """Runs in the database: each with its own event and seats, its configuration, its result and its raw history."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from psycopg.types.json import Jsonb
 
+from host.api import Postgres
 from plugins.frontrow.stampede.retention import surplus
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 VISITORS_RUNS_KEPT: Final = 10
 """Runs that are kept of one visitor."""
@@ -82,7 +80,7 @@ class StoredRun:
 class RunStore:
     """Keeps runs. `host` names this host's data folder, by which it knows its own runs again after a restart."""
 
-    def __init__(self, postgres: "Postgres", host: str) -> None:
+    def __init__(self, postgres: Postgres, host: str) -> None:
         self._postgres = postgres
         self._host = host
 

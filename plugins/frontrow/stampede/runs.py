@@ -15,12 +15,12 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from importlib.metadata import version
 from os import cpu_count
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 import trio
 
-from host.api import HttpProblem, ServiceError, ServiceUnavailable, next_tick
+from host.api import HttpProblem, Postgres, ServiceError, ServiceUnavailable, next_tick
 from plugins.frontrow.core import documents, outcome
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.core.history import History, to_lines
@@ -33,9 +33,6 @@ from plugins.frontrow.stampede.check_run import verdict_hash
 from plugins.frontrow.stampede.run_store import RunStore, StoredRun
 from plugins.frontrow.stampede.stampede import Stampede
 from plugins.frontrow.stampede.verification import count
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 ABANDONED_INTERVAL_S: Final = 5.0
 """The interval between checks for abandoned runs."""
@@ -97,7 +94,7 @@ class RunService:
     def __init__(
         self,
         office: BoxOffice,
-        postgres: "Postgres",
+        postgres: Postgres,
         store: RunStore,
         settings: Settings,
         threads: trio.CapacityLimiter,

@@ -1,13 +1,11 @@
 """Checks a run's tables against each other and against the answers that buyers got."""
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from host.api import Postgres
 from plugins.frontrow.core import outcome
 from plugins.frontrow.core.history import History
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 # One statement, so that all counts are of the same moment.
 _TABLES: Final = """
@@ -47,7 +45,7 @@ class Counts:
     """The ids of all confirmed bookings that have a live sale."""
 
 
-async def count(postgres: "Postgres", event_id: int, history: History | None, last_line_crossed: int | None) -> Counts:
+async def count(postgres: Postgres, event_id: int, history: History | None, last_line_crossed: int | None) -> Counts:
     """Count everything about one run.
 
     `history` is what the buyers heard, None when that is lost with the host that ran it: what depends on it is then

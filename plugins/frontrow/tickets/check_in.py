@@ -6,12 +6,10 @@ The functions that take a connection run inside a transaction that holds `used_p
 import uuid
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final, Literal
+from typing import Any, Final, Literal
 
+from host.api import Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 Verdict = Literal["admitted", "used", "invalid", "ask-keeper"]
 """The host never answers "ask-keeper". A phone does, when it has no network and does not keep the list."""
@@ -155,7 +153,7 @@ async def undo(connection: Any, event_id: int, place: TicketPlace) -> bool:
     return bool((await connection.execute(_UNDO, _values(event_id, place))).rowcount)
 
 
-async def count_earlier(postgres: "Postgres", event_id: int) -> int:
+async def count_earlier(postgres: Postgres, event_id: int) -> int:
     """How many tickets were used over 12 hours before the start, as at a performance that was broken off and moved."""
     return int(await postgres.fetch_value(_COUNT_EARLIER, {"event": event_id}))
 
@@ -172,14 +170,14 @@ async def admission_of(connection: Any, event_id: int, place: TicketPlace) -> Ad
 
 
 async def admissions_of(
-    postgres: "Postgres", event_id: int, booking_id: str | None = None
+    postgres: Postgres, event_id: int, booking_id: str | None = None
 ) -> dict[tuple[str, int, int], Admission]:
     """The admissions of an event or of one of its bookings, by booking, place and `nth`."""
     rows = await postgres.fetch_all(_ADMISSIONS, {"event": event_id, "booking": booking_id})
     return {(row[0], row[1], row[2]): Admission(*row[3:]) for row in rows}
 
 
-async def incidents_of(postgres: "Postgres", event_id: int, booking_id: str | None = None) -> list[Incident]:
+async def incidents_of(postgres: Postgres, event_id: int, booking_id: str | None = None) -> list[Incident]:
     """The incidents of an event or of one of its bookings, oldest first."""
     return [Incident(*row) for row in await postgres.fetch_all(_INCIDENTS, {"event": event_id, "booking": booking_id})]
 

@@ -8,21 +8,18 @@ import smtplib
 import ssl
 from collections.abc import Awaitable, Callable, Mapping
 from email.message import EmailMessage
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import OutageLog, ServiceError, run_polling
+from host.api import OutageLog, Postgres, ServiceError, run_polling
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
 from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language, texts_in
 from plugins.frontrow.tickets.messages import Kind, plain_message
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 AT_ONCE_MAX: Final = 4
 INTERVAL_S: Final = 1.0
@@ -97,7 +94,7 @@ class MailQueue:
     """Sends due e-mails. `run` keeps sending until cancelled."""
 
     def __init__(
-        self, postgres: "Postgres", settings: Settings, compose: Compose, log: "structlog.stdlib.BoundLogger"
+        self, postgres: Postgres, settings: Settings, compose: Compose, log: "structlog.stdlib.BoundLogger"
     ) -> None:
         self._postgres = postgres
         self._settings = settings

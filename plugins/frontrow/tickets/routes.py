@@ -7,7 +7,7 @@ from typing import Final
 
 from pydantic import BaseModel
 
-from host.api import HttpProblem, Operation, Request, Response, Router, Turns, json_response, operations_of
+from host.api import HttpProblem, Operation, Request, Response, Turns, json_response
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.orders.service import Orders
 from plugins.frontrow.orders.store import NoOrder, Order
@@ -57,10 +57,6 @@ class TicketRoutes:
         self._orders = orders
         self._print = print_tickets
 
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
-
     @Operation(
         "GET",
         TICKETS,
@@ -104,9 +100,6 @@ class TicketRoutes:
     async def _booked(self, request: Request) -> TicketSet:
         order = await find_order(self._orders, request.params["order_id"])
         return await self._tickets.of_booking(order.event_id, order.id, language_of(request))
-
-
-OPERATIONS: Final = operations_of(TicketRoutes)
 
 
 async def find_order(orders: Orders, text: str) -> Order:

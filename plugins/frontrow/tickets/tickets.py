@@ -6,19 +6,17 @@ A ticket is no row of its own: a refunded or exchanged seat has no ticket any mo
 import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
+from host.api import Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace, encode, encode_plain, number_of
 from plugins.frontrow.sale.order_lines import Line, places_of
 from plugins.frontrow.sale.performances import Organiser, Performance, Performances
 from plugins.frontrow.sale.shop import Brand, read_brand
 from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.texts import Language, money, texts_in
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _TICKETS: Final = """
 SELECT ticket.booking_id::text, ticket.place_id, ticket.nth, ticket.holder, ticket.reduction,
@@ -71,7 +69,7 @@ class TicketSet:
 class Tickets:
     """Reads tickets. Raises `ServiceUnavailable` when the database is away."""
 
-    def __init__(self, postgres: "Postgres", venues: Venues, performances: Performances, secret: bytes) -> None:
+    def __init__(self, postgres: Postgres, venues: Venues, performances: Performances, secret: bytes) -> None:
         self._postgres = postgres
         self._venues = venues
         self.performances = performances

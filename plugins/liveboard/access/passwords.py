@@ -7,13 +7,12 @@ as a keyed digest, so loading images needs no further hashing. A visitor hashes 
 
 import hmac
 import secrets
-from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from cachetools import LRUCache
 
-from host.api import ClientLimiter, GuessLimiter, PasswordHasher, Request, Scope
+from host.api import GuessLimiter, PasswordHasher, Request, Scope
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.frames import EDIT
@@ -28,25 +27,12 @@ HASHES_WAITING_MAX: Final = 50
 REMEMBERED_MAX: Final = 1000
 
 
-class _LocalGuesses:
-    """Counts wrong guesses in memory, for the released constructor `Passwords()`, which has no database."""
+class BoardPasswords:
+    """The passwords of all boards on this host."""
 
-    def __init__(self) -> None:
-        self._failures = ClientLimiter()
-
-    async def attempt(self, scope: Scope, thing: str, is_right: Callable[[], Awaitable[bool]]) -> bool:
-        self._failures.take(scope, thing=thing)
-        if was_right := await is_right():
-            self._failures.charge(scope, -1, thing)
-        return was_right
-
-
-class Passwords:
-    """The passwords of all boards on this host. Without `postgres`, wrong guesses are counted in this process."""
-
-    def __init__(self, postgres: "Postgres | None" = None, visitors: Visitors | None = None) -> None:
-        self._visitors = visitors or Visitors(lambda scope: True)
-        self._guesses = _LocalGuesses() if postgres is None else GuessLimiter(postgres, "liveboard.guesses")
+    def __init__(self, postgres: "Postgres", visitors: Visitors) -> None:
+        self._visitors = visitors
+        self._guesses = GuessLimiter(postgres, "liveboard.guesses")
         self._hasher = PasswordHasher(HASHES_AT_ONCE, HASHES_WAITING_MAX)
         self._key = secrets.token_bytes(32)
         self._right: LRUCache[bytes, bool] = LRUCache(REMEMBERED_MAX)

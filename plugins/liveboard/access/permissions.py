@@ -6,8 +6,6 @@ import re
 import secrets
 from typing import Final
 
-from host.api import hash_password as hash_password
-from host.api import is_password as is_password
 from plugins.liveboard.core.frames import EDIT, VIEW
 from plugins.liveboard.storage.store import LINKS, RoomRow
 
@@ -30,11 +28,6 @@ def key_of(row: RoomRow, link: str) -> str:
     what = f"{link}\x00{renewals}" if renewals else link
     digest = hmac.digest(row.secret, f"link\x00{row.id}\x00{what}".encode(), "sha256")[:16]
     return base64.urlsafe_b64encode(digest).decode().rstrip("=")
-
-
-def link_key(row: RoomRow, role: int) -> str:
-    """The key that a link for that role carries."""
-    return key_of(row, "edit" if role == EDIT else "view")
 
 
 def is_link_key(row: RoomRow, role: int, key: str) -> bool:

@@ -12,7 +12,6 @@ from host.api import (
     RateLimit,
     Request,
     Response,
-    Router,
     Scope,
     Siblings,
     json_response,
@@ -51,9 +50,6 @@ class Faults:
     def kill(self) -> None:
         """End the service in this worker."""
         self._killed.set()
-
-    def add_to(self, router: Router) -> None:
-        router.include(self)
 
     async def run(self) -> None:
         """Wait to be killed.

@@ -23,7 +23,7 @@ from host.api import (
 )
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import is_demo, require_demo
-from plugins.liveboard.access.passwords import Passwords
+from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.api.images import image_type
 from plugins.liveboard.api.models import VISITOR_SEEDS_MAX, ProofAnswer, ProofRequest, RoomAnswer, RoomRequest
 from plugins.liveboard.api.owner_routes import OwnerRoutes, expiry_of
@@ -62,7 +62,11 @@ class RoomRoutes:
     """The handlers. A key is shown in the header `x-liveboard-key`, a room's password in `x-liveboard-password`."""
 
     def __init__(
-        self, rooms: Rooms, passwords: Passwords, threads: trio.CapacityLimiter, figures: Callable[[], dict[str, Any]]
+        self,
+        rooms: Rooms,
+        passwords: BoardPasswords,
+        threads: trio.CapacityLimiter,
+        figures: Callable[[], dict[str, Any]],
     ) -> None:
         self.rooms = rooms
         self.passwords = passwords

@@ -17,7 +17,7 @@ from host.api import (
 )
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import wants_demo
-from plugins.liveboard.access.passwords import Passwords
+from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.api.authorship import Author
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.core.admission import Refused
@@ -43,14 +43,12 @@ VISITOR_SOCKETS_MIN: Final = 2000
 """A visitor may have this many sockets per worker, or two full rooms if that is more."""
 SITES_MAX: Final = 64
 """The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
-Bucket = TokenBucket
-"""The released name of the token bucket."""
 
 
 class WebSocketHandler:
     """Accepts a WebSocket, admits its client to a room, and runs its session."""
 
-    def __init__(self, rooms: Rooms, passwords: Passwords, logger: Any) -> None:
+    def __init__(self, rooms: Rooms, passwords: BoardPasswords, logger: Any) -> None:
         self.rooms = rooms
         self.passwords = passwords
         self.logger = logger

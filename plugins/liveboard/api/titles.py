@@ -1,13 +1,12 @@
 """Renames a board. Anybody who may edit it may rename it."""
 
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from dataclasses import replace
 from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Operation, Request, Response, ServiceError, json_response
+from host.api import Operation, Request, Response, json_response
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
 
@@ -27,13 +26,6 @@ RENAME: Final = Operation(
     request=TitleRequest,
     responses={200: "The name.", 403: "This needs the key to draw, or the password.", 404: "There is no such room."},
 )
-
-
-async def refresh_title(room: Room, store: Store) -> None:
-    """Read the title again, because another host or worker may have changed it."""
-    with suppress(ServiceError):
-        title = await store.title(room.id)
-        room.row = replace(room.row, title=title or room.row.title)
 
 
 def renamer(enter: Callable[[Request], Awaitable[Room]], store: Store) -> Callable[[Request], Awaitable[Response]]:

@@ -4,7 +4,3 @@
 the tasks of one board. Its `Fanout` builds each frame once and sends it to every `Subscriber`. Everything here is a
 copy that a crash may lose. A room must not send an uncommitted operation, or wait for a slow client.
 """
-
-from quartet.aliases import former_names
-
-__getattr__ = former_names(__name__)

@@ -16,10 +16,9 @@ from weakref import WeakValueDictionary
 import trio
 from redis.exceptions import RedisError
 
-from host.api import HttpProblem, OutcomeUnknown, Redis, Scope, ServiceError, ServiceUnavailable, next_tick
+from host.api import HttpProblem, Redis, Scope, ServiceError, ServiceUnavailable, next_tick
 from plugins.liveboard.access.demo_boards import wants_demo
 from plugins.liveboard.access.permissions import ROOM_NAME
-from plugins.liveboard.access.visitor_limits import NEW_ROOMS as NEW_ROOMS
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.frames import ByeReason
@@ -40,7 +39,6 @@ HINTS_MAX: Final = 4096
 """Hints that wait to be published; more are dropped, being hints."""
 PUBLISH_TOGETHER: Final = 64
 """The most hints per round trip. With one per round trip, a busy worker would fall ever further behind."""
-DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
 _NO_HINTS: Final = (ServiceError, RedisError)
 """Redis is down, or our user has no right to the channel."""
 _ENDINGS: Final = {

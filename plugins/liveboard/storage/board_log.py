@@ -74,10 +74,6 @@ class BoardLog:
             size += len(self.data(last))
         return self._frame(rev, range(rev, last + 1)), last
 
-    def frame_for_version_1(self, rev: int, last: int) -> bytes | None:
-        """The frame for a revision range for version 1 clients; None if they can read the shared frame."""
-        return self.frame_for_version(rev, last, 1)
-
     def frame_for_version(self, rev: int, last: int, version: int) -> bytes | None:
         """The frame for a revision range for older clients; None if they can read the shared frame."""
         revs = range(rev, last + 1)

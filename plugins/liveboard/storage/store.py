@@ -236,10 +236,6 @@ class Store:
         )
         return bool(saved)
 
-    async def claim_site(self, room: str, site: bytes, token: bytes) -> bool:
-        """Claim the site for a token, given as its SHA-256. Return False if it has another owner or is retired."""
-        return await self.site_standing(room, site, token) == "active"
-
     async def site_standing(self, room: str, site: bytes, token: bytes) -> str:
         """Claim a site that has no owner. Return "active" or "retired" if the token owns it, else "taken"."""
         owner = await self._postgres.fetch_one(

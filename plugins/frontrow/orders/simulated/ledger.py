@@ -3,14 +3,12 @@
 import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 
+from host.api import Postgres
 from plugins.frontrow.seats.batcher import Batcher, records
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 _COLUMNS: Final = """
 known.id, known.order_id::text, known.amount, known.currency, known.method, known.card, known.state, known.authorised,
@@ -75,7 +73,7 @@ _TOLD: Final = tuple(name for name in Entry.__slots__ if name != "card")
 class Ledger:
     """Opens, finds and changes payments. `run` must be running."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self._loads = Batcher(self._load, lambda payment_id: ())
         self._finds = Batcher(self._find, lambda order_id: ())

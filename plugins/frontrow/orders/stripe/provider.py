@@ -6,9 +6,9 @@ ours, and card numbers never come here.
 
 import uuid
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-from host.api import HttpProblem, OutcomeUnknown
+from host.api import HttpProblem, OutcomeUnknown, Postgres
 from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.orders.payments import NotStarted, ProviderError, Refused
@@ -16,9 +16,6 @@ from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.currencies import from_stripe, minimum_of, to_stripe, unit_of
 from plugins.frontrow.orders.stripe.objects import chargeback_of, payment_of, payment_of_session, refund_of
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 __all__ = ["StripeProvider", "from_stripe", "payment_of", "to_stripe"]
 
@@ -46,9 +43,7 @@ SELECT event.name, paid.event_id, paid.buyer_email, paid.language, extract(epoch
 
 
 class StripeProvider:
-    """See `PaymentProvider`."""
-
-    def __init__(self, api: StripeApi, postgres: "Postgres", public_url: str) -> None:
+    def __init__(self, api: StripeApi, postgres: Postgres, public_url: str) -> None:
         self._api = api
         self._postgres = postgres
         self._public_url = public_url.rstrip("/")

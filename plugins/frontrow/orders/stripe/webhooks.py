@@ -6,12 +6,20 @@ the payment's refunds from Stripe, because a refund can fail after it succeeded.
 
 import uuid
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 from pydantic_core import from_json
 
-from host.api import HttpProblem, Operation, OutcomeUnknown, Request, Response, Router, json_response, operations_of
+from host.api import (
+    HttpProblem,
+    Operation,
+    OutcomeUnknown,
+    Postgres,
+    Request,
+    Response,
+    json_response,
+)
 from plugins.frontrow.core.signature import problem_of
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.disputes import Dispute, save_dispute
@@ -21,9 +29,6 @@ from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.objects import dispute_of, payment_of
 from plugins.frontrow.seats.wall_clock import WallClock
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 REPORTS: Final = "/api/frontrow/payments/stripe"
 HEADER: Final = "stripe-signature"
@@ -37,7 +42,7 @@ class StripeWebhooks:
     def __init__(
         self,
         checkout: Checkout,
-        postgres: "Postgres",
+        postgres: Postgres,
         secret: bytes | None,
         clock: WallClock,
         log: "structlog.stdlib.BoundLogger",
@@ -49,10 +54,6 @@ class StripeWebhooks:
         self._secret = secret
         self._clock = clock
         self._log = log
-
-    def add_to(self, router: Router) -> None:
-        """Add the route to a router."""
-        router.include(self)
 
     @Operation(
         "POST",
@@ -105,9 +106,6 @@ class StripeWebhooks:
             except (Refused, OutcomeUnknown) as error:
                 raise HttpProblem(503, f"the payment cannot be read now: {error}") from None
         return True
-
-
-OPERATIONS: Final = operations_of(StripeWebhooks)
 
 
 def report_of(event_id: str, kind: str, about: dict[str, Any]) -> Report | None:

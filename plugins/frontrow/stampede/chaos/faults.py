@@ -10,17 +10,14 @@ import subprocess
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from redis.exceptions import RedisError
 
-from host.api import HttpProblem
+from host.api import HttpProblem, Postgres, Redis
 from plugins.frontrow.seats.wall_clock import WallClock
 from plugins.frontrow.stampede.runs import LiveRun
-
-if TYPE_CHECKING:
-    from host.api import Postgres, Redis
 
 PAUSE_S: Final = 2.0
 """How long Redis is paused."""
@@ -46,8 +43,8 @@ SELECT count(*) FILTER (WHERE pg_terminate_backend(pid))
 class Targets:
     """The components that faults can break."""
 
-    postgres: "Postgres"
-    redis: "Redis"
+    postgres: Postgres
+    redis: Redis
     clock: WallClock
 
 

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from host.api import Operation, PluginContext, Request, Response, Router, json_response, operations_of
+from host.api import Operation, PluginContext, Request, Response, json_response, operations_of
 from plugins.frontrow.stampede.chaos.faults import FAULTS, HOST_KILL
 from plugins.frontrow.stampede.chaos.trials import Chaos
 from plugins.frontrow.stampede.models import ChaosAnswer, ChaosRequest
@@ -16,10 +16,6 @@ class ChaosRoutes:
     def __init__(self, ctx: PluginContext, chaos: Chaos) -> None:
         self._ctx = ctx
         self._chaos = chaos
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation("GET", CHAOS, "What can be broken", responses={200: "Faults"})
     async def faults(self, request: Request) -> Response:

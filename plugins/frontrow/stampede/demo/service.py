@@ -10,7 +10,7 @@ from typing import Final, TypeVar, cast
 import structlog
 import trio
 
-from host.api import HttpProblem, PluginContext, Scope, Turns, is_redis_installed
+from host.api import HttpProblem, PluginContext, Scope, Turns, first_error, is_redis_installed
 from plugins.frontrow.seats.box_office import BoxOffice, ClaimQueue
 from plugins.frontrow.seats.claims import SeatClaims
 from plugins.frontrow.seats.holds import SeatHolds
@@ -140,14 +140,10 @@ class _Line:
                 task_status.started(live)
         except Exception as error:
             if not has_begun:
-                raise _first(error) from None
+                raise first_error(error) from None
             # One demo's fault must not end the plugin.
             self._log.exception("a demo failed")
         finally:
             if has_begun:
                 self._live = None
                 self._closed.set()
-
-
-def _first(error: BaseException) -> BaseException:
-    return _first(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else error

@@ -11,14 +11,14 @@ from collections import Counter as Count
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import structlog
 import trio
 from psycopg import errors as sql_error
 from psycopg.types.json import Jsonb
 
-from host.api import HttpProblem, ServiceError, ServiceUnavailable
+from host.api import HttpProblem, Postgres, Redis, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.history import spread_of
 from plugins.frontrow.core.trace import SeatRequest, still_possible, trace_of, trace_sha256
 from plugins.frontrow.seats.box_office import BoxOffice
@@ -28,9 +28,6 @@ from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.retention import surplus
 from plugins.frontrow.stampede.strategies import sellers
 from plugins.frontrow.stampede.strategies.sellers import BOOKED, GAVE_UP, REJECTED, Counter, Seller
-
-if TYPE_CHECKING:
-    from host.api import Postgres, Redis
 
 ROUNDS_MAX: Final = 3
 """Maximum rounds in total. Rejected buyers try again if their seats turn out to be free."""
@@ -134,8 +131,8 @@ class Comparisons:
 
     def __init__(
         self,
-        postgres: "Postgres",
-        redis: "Redis",
+        postgres: Postgres,
+        redis: Redis,
         namespace: str,
         settings: Settings,
         log: "structlog.stdlib.BoundLogger",
@@ -160,7 +157,7 @@ class Comparisons:
                 self._nursery = None
 
     async def start(
-        self, terms: Terms, *, visitor: str = "", servers: "tuple[Postgres, Redis] | None" = None
+        self, terms: Terms, *, visitor: str = "", servers: tuple[Postgres, Redis] | None = None
     ) -> LiveComparison:
         """Begin a comparison and return at once. Its buyers use `servers`, or else the plugin's connections.
 
@@ -198,7 +195,7 @@ class Comparisons:
         return [row[0] for row in await self._postgres.fetch_all(_LATEST, [limit])]
 
     async def _carry_out(
-        self, live: LiveComparison, terms: Terms, trace: Sequence[SeatRequest], servers: "tuple[Postgres, Redis]"
+        self, live: LiveComparison, terms: Terms, trace: Sequence[SeatRequest], servers: tuple[Postgres, Redis]
     ) -> None:
         comparison_id = live.document["comparison_id"]
         try:
@@ -228,8 +225,8 @@ class _Trial:
 
     def __init__(
         self,
-        postgres: "Postgres",
-        redis: "Redis",
+        postgres: Postgres,
+        redis: Redis,
         namespace: str,
         settings: Settings,
         comparison_id: str,

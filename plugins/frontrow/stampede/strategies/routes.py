@@ -13,11 +13,9 @@ from host.api import (
     Operation,
     Request,
     Response,
-    Router,
     Scope,
     ServiceUnavailable,
     json_response,
-    operations_of,
 )
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.stampede.models import ComparisonAnswer, ComparisonRequest
@@ -52,10 +50,6 @@ class ComparisonRoutes:
         self._start = start or (lambda scope, wanted, terms: comparisons.start(terms))
         self._comparisons = comparisons
         self._draining = draining
-
-    def add_to(self, router: Router) -> None:
-        """Add all of them to a router."""
-        router.include(self)
 
     @Operation(
         "POST",
@@ -121,9 +115,6 @@ class ComparisonRoutes:
         except ServiceUnavailable:
             return None
         return found[0] if found else None
-
-
-OPERATIONS: Final = operations_of(ComparisonRoutes)
 
 
 async def _follow(live: LiveComparison, stream: EventStream) -> None:

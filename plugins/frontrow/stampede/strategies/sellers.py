@@ -7,20 +7,18 @@ layers are the ones that customers go through, on seats of the real tables.
 import uuid
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import trio
 from psycopg import errors as sql_error
 
+from host.api import Postgres
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.core.trace import SeatRequest
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.box_office import BoxOffice, new_nonce
 from plugins.frontrow.seats.claims import in_lock_order
 from plugins.frontrow.seats.holds import GRANTED, TAKEN, SeatHolds
-
-if TYPE_CHECKING:
-    from host.api import Postgres
 
 BOOKED: Final = "booked"
 REJECTED: Final = "rejected"
@@ -76,7 +74,7 @@ class Counter:
 
     trial_id: str
     strategy: str
-    postgres: "Postgres"
+    postgres: Postgres
     payment_s: float
     turns: trio.Semaphore
     """Transactions at one time: one that is open across a payment keeps a connection that long."""

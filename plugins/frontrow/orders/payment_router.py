@@ -1,12 +1,13 @@
-"""Wraps the real payment provider, so that demo sales never reach it."""
+"""Picks the payment provider, so that demo sales and payments at the desk never reach the real one."""
 
 from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX, is_demo
+from plugins.frontrow.core.desk import desk_payment, order_of
 from plugins.frontrow.core.payment import Payment
-from plugins.frontrow.orders.payments import PaymentProvider
+from plugins.frontrow.orders.payments import PaymentProvider, Refused
 
 
-class DemoPaymentProvider:
-    """Asks `simulated` about demo sales, and `real` about all others."""
+class PaymentRouter:
+    """Answers for payments at the desk, asks `simulated` about demo sales, and `real` about all others."""
 
     def __init__(self, real: PaymentProvider, simulated: PaymentProvider) -> None:
         self._real = real
@@ -28,12 +29,14 @@ class DemoPaymentProvider:
         await self._of_order(order_id).close(order_id)
 
     async def capture(self, payment_id: str, amount: int) -> Payment:
-        return await self._of_payment(payment_id).capture(payment_id, amount)
+        return self._of_desk(payment_id, amount) or await self._of_payment(payment_id).capture(payment_id, amount)
 
     async def void(self, payment_id: str) -> Payment:
-        return await self._of_payment(payment_id).void(payment_id)
+        return self._of_desk(payment_id, 0) or await self._of_payment(payment_id).void(payment_id)
 
     async def refund(self, payment_id: str, amount: int, refund_id: str = "", attempt: int = 0) -> Payment:
+        if self._of_desk(payment_id, amount):
+            raise Refused("money that was paid at the desk is handed back at the desk")
         return await self._of_payment(payment_id).refund(payment_id, amount, refund_id, attempt)
 
     def _of_order(self, order_id: str) -> PaymentProvider:
@@ -41,3 +44,7 @@ class DemoPaymentProvider:
 
     def _of_payment(self, payment_id: str) -> PaymentProvider:
         return self._simulated if payment_id.startswith(DEMO_PAYMENT_PREFIX) else self._real
+
+    def _of_desk(self, payment_id: str, amount: int) -> Payment | None:
+        order_id = order_of(payment_id)
+        return None if order_id is None else desk_payment(order_id, amount)
