@@ -37,6 +37,7 @@ BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
 PROOF_S_MAX: Final = 120.0
 """A proof runs for a minute at the most, and its last requests somewhat longer."""
+PRICE_CHECK_INTERVAL_S: Final = 5.0
 DEMO_LIMIT: Final = RateLimit(per_s=30, burst=600)
 """The page's steady stream must not use up a visitor's allowance for the rest of the site."""
 
@@ -59,14 +60,17 @@ def _notes(config: Settings) -> Iterable[str]:
         yield proxy.fault
     paying = {name for name, team in config.teams.items() if team.budget_usd is not None}
     budgets = [name for name, key in config.virtual_keys.items() if key.budget_usd is not None or key.team in paying]
-    if budgets:
-        # Read only for those who have one: it takes as long as all else that checks a configuration.
+    if config.models or any(provider.models for provider in config.providers.values()):
+        # Read only for those who name models: it takes as long as all else that checks a configuration.
+        from plugins.gateway.providers.price_list import REMEDY
         from plugins.gateway.providers.targets import Targets
 
         targets = Targets(config, ())
         unpriced = [offer.name for offer in targets.offers({}) if not targets.is_priced(offer)]
         if unpriced:
-            yield f"keys with a budget ({', '.join(budgets)}) are refused models without a price: {', '.join(unpriced)}"
+            effect = f"keys with a budget ({', '.join(budgets)}) are refused" if budgets else "the bill leaves out"
+            limit = "This check sees only the installed price list."
+            yield f"{effect} models without a price: {', '.join(unpriced)}. {REMEDY} {limit}"
 
 
 @hookimpl
@@ -78,6 +82,7 @@ def quartet_info() -> PluginInfo:
         notes_of=_notes,
         config=Settings,
         migrations=Path(__file__).parent / "migrations",
+        breaking_migrations=("0013_reservations.sql", "0014_owners.sql"),
         workers="every",
         workers_config={"use_postgres": True, "use_redis": True},
         starts_without_postgres=lambda gateway: gateway.starts_without_postgres,
@@ -104,14 +109,17 @@ def quartet_setup(ctx: PluginContext) -> "Gateway":
 @hookimpl
 def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Page]:
     """The API of OpenAI's clients, and the gateway's own."""
+    from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
     from plugins.gateway.admin.provider_routes import ProviderRoutes
     from plugins.gateway.admin.routes import BASE, AdminRoutes
+    from plugins.gateway.admin.settle_routes import SettleRoutes
     from plugins.gateway.admin.spend_routes import SpendRoutes
     from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
     from plugins.gateway.api.sdk_paths import with_sdk_paths
     from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
     from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
     from plugins.gateway.figures import routes as figures
+    from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
     from plugins.gateway.request_log.routes import RequestLogRoutes
 
     slow_s = state.settings.clocks.total + 30
@@ -148,8 +156,9 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
             rate_limit="none",
             workers="one" if state.mcp.needs_leader else "every",
         )
-    own = operations_of(AdminRoutes, RequestLogRoutes, SpendRoutes, ProviderRoutes)
+    own = operations_of(AdminRoutes, RequestLogRoutes, SettleRoutes, SpendRoutes, ProviderRoutes)
     yield Mount(BASE, state.admin.router, own, request_timeout_s=PROOF_S_MAX)
+    yield Mount(PRICES, state.admin.router, operations_of(PriceRoutes), body_bytes_max=LIST_BYTES_MAX)
     # One worker runs all proofs, one at a time, and keeps all visitors' demo gateways.
     proofs, demo = operations_of(DemoRoutes, below=PROOF), operations_of(DemoRoutes, below=DEMO)
     yield Mount(PROOF, state.demo.router, proofs, request_timeout_s=PROOF_S_MAX, workers="one")
@@ -178,15 +187,16 @@ def quartet_tasks(ctx: PluginContext, state: "Gateway") -> Iterable[Task]:
 
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
-    """`quartet gateway keys`, `teams` and `spend`."""
-    from plugins.gateway.admin.commands import KEYS, SPEND, TEAMS
+    """`quartet gateway keys`, `teams`, `spend` and `prices`."""
+    from plugins.gateway.admin.commands import KEYS, PRICES, SPEND, TEAMS
 
-    return (KEYS, TEAMS, SPEND)
+    return (KEYS, TEAMS, SPEND, PRICES)
 
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: "Gateway") -> Iterable[HealthCheck]:
-    """Whether the stored keys are loaded, and whether Redis serves. The gateway answers without either."""
+    """Whether the stored keys are loaded, the prices known, and Redis serves. The gateway answers without them."""
+    yield HealthCheck("prices", state.prices.check, interval_s=PRICE_CHECK_INTERVAL_S)
     if state.starts_without_postgres:
         yield HealthCheck("keys", state.keys.check_loaded)
     if state.redis is not None:

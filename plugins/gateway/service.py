@@ -11,10 +11,12 @@ import trio
 
 from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport, next_tick
 from plugins.gateway.admin.dashboard import Dashboard
+from plugins.gateway.admin.price_routes import PriceRoutes
 from plugins.gateway.admin.proof import Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
 from plugins.gateway.admin.routes import AdminRoutes, require_demo
+from plugins.gateway.admin.settle_routes import SettleRoutes
 from plugins.gateway.admin.spend_routes import SpendRoutes
 from plugins.gateway.admin.stats import Stats
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
@@ -31,14 +33,15 @@ from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.core.usage import Usage
+from plugins.gateway.core.usage import Price, Usage
 from plugins.gateway.demo.keyless import Keyless
 from plugins.gateway.demo.routes import DemoRoutes
-from plugins.gateway.demo.sandbox import SIMULATED as SIMULATED
 from plugins.gateway.demo.sandbox import simulated_providers
 from plugins.gateway.keys.admission import Admission
 from plugins.gateway.keys.limits import LocalLimits, SharedLimits
 from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.providers.price_list import PriceList
+from plugins.gateway.providers.price_updates import PriceUpdates
 from plugins.gateway.providers.proxies import proxy_of
 from plugins.gateway.providers.published_prices import load_prices
 from plugins.gateway.realtime.endpoint import Realtime
@@ -57,8 +60,6 @@ if TYPE_CHECKING:
 
 SWEEP_INTERVAL_S: Final = 1.0
 """How often idle connections and the dashboard's former viewers are dropped."""
-METRICS_INTERVAL_S: Final = SWEEP_INTERVAL_S
-"""The interval's name in release 0.1.1."""
 IDLE_MAX: Final = 1024
 """Connections kept open for the next request. Opening one costs as much as relaying a short stream, TLS aside."""
 _FIXED: Final[tuple[Callable[[Settings], Any], ...]] = (
@@ -158,10 +159,16 @@ class Gateway:
             self.simulated,
             self.keyless.sandbox.shared.store,
         )
-        self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin)
-        self.spend = SpendRoutes(ctx, self.keys)
+        self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin, self._price_of)
+        self.spend = SpendRoutes(ctx, self.keys, self._price_of)
+        self.price_updates = PriceUpdates(
+            ctx, postgres, workers, lambda: self.settings.price_updates, self._renew_prices
+        )
+        self.prices = PriceRoutes(
+            ctx, self.price_updates, lambda: self.current.targets, self.keys.ledger, self.telemetry
+        )
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
-        self.admin.router.include(self.spend, self.providers)
+        self.admin.router.include(SettleRoutes(ctx, self.keys), self.spend, self.prices, self.providers)
         ctx.metrics.read_at_scrape(self._read_metrics)
 
     @property
@@ -182,7 +189,6 @@ class Gateway:
         """
         if any(part(settings) != part(self.settings) for part in _FIXED):
             return False
-        before = self.current
         for provider in self.simulated.values():
             provider.first_token_s = settings.simulated.first_token
             provider.token_interval_s = settings.simulated.token_interval
@@ -192,8 +198,7 @@ class Gateway:
         self.store.configure(settings.cache)
         self._responses.store.configure(settings.stored_responses)
         self.request_log.configure(settings.request_log)
-        self._retries_refused_before += before.pipeline.retry_budget.refused_count
-        self.current = generation(settings, self._shared, before)
+        self._renew(settings)
         self.keyless.configure(settings)
         return True
 
@@ -211,6 +216,8 @@ class Gateway:
             if any(each.known_as and not each.is_simulated for each in self.current.targets.providers.values()):
                 await trio.to_thread.run_sync(load_prices, limiter=self.ctx.threads)
             await nursery.start(self.keys.run, self.starts_without_postgres)
+            await nursery.start(self.price_updates.run, self.starts_without_postgres)
+            nursery.start_soon(self.prices.recall)
             nursery.start_soon(self._responses.store.run)
             if self.settings.use_postgres:
                 nursery.start_soon(self.request_log.run)
@@ -242,6 +249,16 @@ class Gateway:
     async def demo_refusal(self, scope: Scope, receive: Receive, send: Send) -> None:
         """An app for the paths of a demo that is off."""
         require_demo(self.settings)
+
+    def _renew(self, settings: Settings, price_list: PriceList | None = None) -> None:
+        self._retries_refused_before += self.current.pipeline.retry_budget.refused_count
+        self.current = generation(settings, self._shared, self.current, price_list)
+
+    def _renew_prices(self, price_list: PriceList) -> None:
+        self._renew(self.settings, price_list)
+
+    def _price_of(self, name: str) -> Price:
+        return self.current.targets.price_of(name)
 
     def _serve_real(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
         return self.current.api(scope, receive, send)

@@ -1,10 +1,11 @@
-"""`quartet gateway keys`, `teams` and `spend`: the administration of a running gateway, over its API."""
+"""`quartet gateway keys`, `teams`, `spend` and `prices`: the administration of a running gateway, over its API."""
 
 import json
 import os
 import sys
-from argparse import ArgumentParser, Namespace
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any, Final
 from urllib.parse import quote, urlencode
 
@@ -25,7 +26,7 @@ _LIMITS: Final = (
 _OF_A_KEY: Final = ("team", "expires", *_LIMITS)
 _REMOVABLE: Final = {name.replace("_", "-"): name for name in _OF_A_KEY if name != "budget_period"}
 
-_Request = tuple[str, str, dict[str, Any] | None]
+_Request = tuple[str, str, dict[str, Any] | bytes | None]
 """Method, path and body of a request."""
 
 
@@ -101,6 +102,17 @@ def _keys(parser: ArgumentParser) -> None:
     )
     revoke = order("revoke", "refuse a key from now on", lambda given: ("DELETE", _path("keys", given), None))
     revoke.add_argument("name")
+    _settle("keys", order)
+
+
+def _settle(kind: str, order: Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]) -> None:
+    settle = order(
+        "settle",
+        "book the unsettled money that a killed host left",
+        lambda given: ("POST", f"{_path(kind, given)}/settle", _given(given, "usd")),
+    )
+    settle.add_argument("name")
+    settle.add_argument("--usd", type=float, help="what the requests really cost; by default the gateway's estimate")
 
 
 def _edit(given: Namespace) -> _Request:
@@ -121,6 +133,7 @@ def _teams(parser: ArgumentParser) -> None:
     _limits(change)
     delete = order("delete", "delete a team that has no keys", lambda given: ("DELETE", _path("teams", given), None))
     delete.add_argument("name")
+    _settle("teams", order)
 
 
 def _spend(parser: ArgumentParser) -> None:
@@ -141,6 +154,26 @@ def _spend_request(given: Namespace) -> _Request:
     return "GET", f"/spend{'.csv' if given.csv else ''}?{query}", None
 
 
+def _prices(parser: ArgumentParser) -> None:
+    parser.epilog = "example: quartet gateway prices update"
+    order = _subcommands(parser)
+    order("show", "show the price list in use, and the models without a price", lambda given: ("GET", "/prices", None))
+    update = order(
+        "update",
+        "load the newest prices, for all hosts",
+        lambda given: ("POST", "/prices/update", None) if given.file is None else ("PUT", "/prices", given.file),
+    )
+    update.add_argument("--file", type=_content_of, help="load this file, which has the format of genai-prices")
+    order("reset", "go back to the prices of the installed package", lambda given: ("DELETE", "/prices", None))
+
+
+def _content_of(path: str) -> bytes:
+    try:
+        return Path(path).read_bytes()
+    except OSError as error:
+        raise ArgumentTypeError(f"cannot read {path}: {error.strerror}") from None
+
+
 def _path(kind: str, given: Namespace) -> str:
     return f"/{kind}/{quote(given.name, safe='')}"
 
@@ -150,9 +183,12 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
     options: dict[str, Any] = {"headers": {"authorization": f"Bearer {given.token}"}} if given.token else {}
     client = open_client(base_url=given.url, **options) if given.url else ctx.open_host_client(**options)
     method, path, body = given.build(given)
+    sent: dict[str, Any] = {"json": body}
+    if isinstance(body, bytes):
+        sent = {"content": body, "headers": {"content-type": "application/json"}}
     try:
         async with client:
-            answer = await client.request(method, f"{API}{path}", json=body)
+            answer = await client.request(method, f"{API}{path}", **sent)
     except (httpx.TransportError, httpx.InvalidURL) as error:
         sys.stderr.write(f"nothing answers at {client.base_url}: {error} — start `quartet run`, or set --url\n")
         return 1
@@ -173,3 +209,4 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
 KEYS: Final = Command("keys", "Create, edit, list and revoke the keys of a running gateway.", _run, _keys, frozenset())
 TEAMS: Final = Command("teams", "Create, change and list the teams of a running gateway.", _run, _teams, frozenset())
 SPEND: Final = Command("spend", "Show the spend by day, key, team and model.", _run, _spend, frozenset())
+PRICES: Final = Command("prices", "Show and update the prices of a running gateway.", _run, _prices, frozenset())

@@ -12,11 +12,11 @@ from host.api import (
     Response,
     Router,
     json_response,
-    operations_of,
 )
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, changed
 from plugins.gateway.admin.proof import Proof, ProofRequest
+from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyManager, NewKey
@@ -81,8 +81,10 @@ class AdminRoutes:
         if not self.is_admin(request):
             return {"is_admin": False}
         await self._keys.refresh()
+        lines = await self._keys.ledger.by_day(*SpendQuery().period())
         return {
             "is_admin": True,
+            "has_unpriced": any(line.unpriced_requests for line in lines),
             "is_stored": self._keys.is_stored,
             "teams": self._keys.teams.listed(),
             "keys": self._keys.listed(),
@@ -263,6 +265,3 @@ class AdminRoutes:
         """The ledger, summed up."""
         self._ctx.require_admin(request.scope)
         return json_response(await self._keys.usage(), headers={"Cache-Control": "no-store"})
-
-
-OPERATIONS: Final = operations_of(AdminRoutes)

@@ -12,6 +12,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 from host.api import HttpProblem
 from plugins.gateway.budgets.ledger import DayLine
 from plugins.gateway.core.usage import NANO
+from plugins.gateway.providers.price_list import REMEDY
 
 Column = Literal["day", "key", "team", "model"]
 COLUMNS: Final[tuple[Column, ...]] = ("day", "key", "team", "model")
@@ -19,7 +20,7 @@ COUNTS: Final = ("requests", "estimated_requests", "input_tokens", "cached_token
 DAYS_DEFAULT: Final = 30
 DAYS_MAX: Final = 366
 """The longest period. All of its lines are in memory at once."""
-_SUMMED: Final = (*COUNTS, "nano_usd")
+_SUMMED: Final = (*COUNTS, "nano_usd", "unpriced_requests")
 _FORMULA: Final = re.compile(r"""(^|[;\t\r\n])(?=[\s"]*[=+\-@])""")
 """The start of a formula, also after a character at which some spreadsheets split a cell."""
 _VALUE: Final = re.compile(r"\d[\d.e-]*|true|false", re.IGNORECASE)
@@ -72,20 +73,33 @@ def summed(lines: Iterable[DayLine], by: Sequence[Column]) -> list[Row]:
 
 
 def total_of(lines: Sequence[DayLine]) -> Row:
-    """The sums of these lines. `nano_usd` is exact, and `cost_usd` is the nearest float."""
+    """The sums of these lines. `nano_usd` is exact, and `cost_usd` is the nearest float, or None if unknown."""
     sums: Row = {name: sum(getattr(line, name) for line in lines) for name in _SUMMED}
-    return sums | {"cost_usd": sums["nano_usd"] / NANO}
+    is_unknown = 0 < sums["requests"] == sums["unpriced_requests"]
+    unpriced = sorted({line.model for line in lines if line.unpriced_requests})
+    return sums | {"cost_usd": None if is_unknown else sums["nano_usd"] / NANO, "unpriced_models": unpriced}
+
+
+def note_of(row: Row) -> str:
+    """What a row's cost leaves out, and the remedy. Empty if it is complete."""
+    if not row["unpriced_models"]:
+        return ""
+    models = ", ".join(row["unpriced_models"])
+    return f"The cost leaves out requests whose price is unknown: {models}. {REMEDY} A new price counts from then on."
 
 
 def csv_of(rows: Iterable[Row], by: Sequence[Column]) -> str:
-    """The rows as CSV (RFC 4180). The cost has nine decimals, so the column adds up exactly."""
+    """The rows as CSV (RFC 4180). The cost has nine decimals, so the column adds up exactly. Unknown is empty."""
     text = io.StringIO()
     writer = csv.writer(text)
-    writer.writerow((*by, *COUNTS, "cost_usd"))
+    writer.writerow((*by, *COUNTS, "cost_usd", "unpriced_requests", "note"))
     for row in rows:
         names = (row[column] if column == "day" else _as_text(row[column]) for column in by)
         dollars, rest = divmod(row["nano_usd"], NANO)
-        writer.writerow((*names, *(row[name] for name in COUNTS), f"{dollars}.{rest:09d}"))
+        cost = "" if row["cost_usd"] is None else f"{dollars}.{rest:09d}"
+        writer.writerow(
+            (*names, *(row[name] for name in COUNTS), cost, row["unpriced_requests"], _as_text(note_of(row)))
+        )
     return text.getvalue()
 
 

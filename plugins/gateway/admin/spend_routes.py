@@ -1,6 +1,6 @@
 """The spend for administrators: as JSON, as CSV, and as the page `/gateway/spend`."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from operator import itemgetter
 from typing import Any, Final
 from urllib.parse import urlencode
@@ -8,8 +8,9 @@ from urllib.parse import urlencode
 from pydantic import ValidationError
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
-from plugins.gateway.admin.spend import COLUMNS, SpendQuery, csv_of, summed, total_of
+from plugins.gateway.admin.spend import COLUMNS, SpendQuery, csv_of, note_of, summed, total_of
 from plugins.gateway.budgets.ledger import DayLine
+from plugins.gateway.core.usage import Price
 from plugins.gateway.keys.manager import KeyManager
 
 PATH: Final = "/api/gateway/spend"
@@ -30,7 +31,10 @@ def _operation(path: str, summary: str, answer: str) -> Operation:
 class SpendRoutes:
     """The handlers and the page's data."""
 
-    def __init__(self, ctx: PluginContext, keys: KeyManager) -> None:
+    def __init__(
+        self, ctx: PluginContext, keys: KeyManager, price_of: Callable[[str], Price] = lambda _: Price()
+    ) -> None:
+        self._price_of = price_of
         self._ctx = ctx
         self._keys = keys
 
@@ -42,6 +46,8 @@ class SpendRoutes:
         lines = await self._lines(query)
         document: dict[str, Any] = {"first": query.first, "last": query.last, "stored": self._keys.is_stored}
         document |= {"total": total_of(lines), "lines": summed(lines, query.by)}
+        if note := note_of(document["total"]):
+            document["warning"] = note
         return json_response(document, headers={"Cache-Control": "no-store"})
 
     @_operation(f"{PATH}.csv", "The spend as CSV", "text/csv")
@@ -73,18 +79,26 @@ class SpendRoutes:
         tables = {column: summed(lines, (column,)) for column in COLUMNS}
         for column, rows in tables.items():
             rows.sort(key=itemgetter("day" if column == "day" else "nano_usd"), reverse=True)
+        total = total_of(lines)
         return {
             "is_admin": True,
+            "still_unpriced": [name for name in total["unpriced_models"] if not self._price_of(name).is_known],
             "is_stored": self._keys.is_stored,
             "asked": asked,
-            "total": total_of(lines),
+            "total": total,
             "tables": tables,
             "rows_shown": ROWS_SHOWN,
             "export": {"query": urlencode(asked), "name": _file_name(query)},
         }
 
     async def _lines(self, query: SpendQuery) -> list[DayLine]:
-        return [line for line in await self._keys.ledger.by_day(*query.period()) if query.finds(line)]
+        return [self._judged(line) for line in await self._keys.ledger.by_day(*query.period()) if query.finds(line)]
+
+    def _judged(self, line: DayLine) -> DayLine:
+        """Earlier releases wrote an unknown price as zero."""
+        if line.nano_usd or not line.input_tokens + line.output_tokens or self._price_of(line.model).is_free:
+            return line
+        return line._replace(unpriced_requests=line.requests)
 
 
 def _with_period(query: SpendQuery) -> SpendQuery:

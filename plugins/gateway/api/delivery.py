@@ -148,11 +148,9 @@ class ClientSink:
         self.frames_now = exchange.frames_now
 
     async def begin(self, meta: Meta) -> None:
-        """See `Sink`."""
         self.meta = meta
 
     async def whole(self, whole: Whole) -> None:
-        """See `Sink`."""
         assert self.meta is not None
         exchange = self._exchange
         headers = headers_of(self.meta, exchange.cache, exchange.bypass_reason)
@@ -165,7 +163,6 @@ class ClientSink:
             await send_whole(exchange.send, whole.body, headers, kind=(b"content-type", whole.content_type))
 
     async def frames(self, frames: list[bytes]) -> None:
-        """See `Sink`."""
         assert self.meta is not None
         exchange = self._exchange
         if not self._has_begun:
@@ -178,7 +175,6 @@ class ClientSink:
         await exchange.send_part(data)
 
     async def end(self, reader: Reader | None, outcome: Outcome) -> None:
-        """See `Sink`."""
         self.outcome = outcome
         if reader is not None:
             tail = (reader.usage_frame if self._parsed.include_usage else b"") + reader.trailer

@@ -35,6 +35,7 @@ from plugins.gateway.api.response_routes import PATH as RESPONSES
 from plugins.gateway.api.response_routes import VISITORS
 from plugins.gateway.api.sending import send_error, send_whole
 from plugins.gateway.api.shared_state import SharedState
+from plugins.gateway.budgets.refusals import check_budgets
 from plugins.gateway.cache.semantic import Probe, SemanticCache, question_of
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
@@ -44,10 +45,12 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
-from plugins.gateway.keys.admission import TENANT, Key
+from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.upstream.attempt import RELAYED
+from plugins.gateway.upstream.billing import patience_s
 from plugins.gateway.upstream.calls import Call
+from plugins.gateway.upstream.cost_bounds import cost_max, free_part
 from plugins.gateway.upstream.pipeline import Pipeline, send_shadow
 from plugins.gateway.upstream.provider_models import ProviderModels
 
@@ -186,7 +189,7 @@ class Api:
                 await self.delivery.hit(exchange, parsed, *hit)
                 return
         call, parsed = await self._parse(exchange, key, controls, digest)
-        await self._deliver(exchange, call, parsed, controls)
+        await self._deliver(exchange, key, call, parsed, controls)
 
     async def _admit(self, exchange: Exchange) -> Key:
         """Identify the key, read the body into `exchange.raw`, and count the request against the key's limits."""
@@ -249,12 +252,18 @@ class Api:
             await self._responses.prepare(call, is_visitor=self._is_visitor(key, exchange), names_file=names_file)
         return call, parsed
 
-    async def _deliver(self, exchange: Exchange, call: Call, parsed: ParsedRequest, controls: Controls) -> None:
+    async def _deliver(
+        self, exchange: Exchange, key: Key, call: Call, parsed: ParsedRequest, controls: Controls
+    ) -> None:
+        if len(call.route.members) > 1 and key.is_spent:
+            call.route = free_part(call)
         if call.route.shadow is not None:
             self._start_shadow(call)
         if exchange.endpoint in COUNTED:
             await self._count(exchange, call, parsed)
         elif exchange.endpoint == "responses" and call.body.get("background"):
+            if key.has_budget and cost_max(call):
+                check_budgets(key.accounts)
             await self._in_background(exchange, call, parsed)
         elif parsed.key is None:
             exchange.cache = "bypass"
@@ -366,6 +375,8 @@ class Api:
         )
         if exchange.endpoint != "responses" or not body.get("background"):
             call.client_timeout_s = client_timeout_of(headers)
+        if call.reserve is not None:
+            call.wait_s = min(self._settings.limits.wait, exchange.scope.get(WAIT_S) or patience_s(call))
         if route.strategy == "canary":
             who = str(body.get("user") or headers.get(b"authorization") or exchange.scope.get("client"))
             call.sticky = int.from_bytes(cache_key(tenant="", endpoint="", route=who, body={})[:4]) / 2**32

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from plugins.gateway.api.endpoints import Api
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.config.settings import Settings
+from plugins.gateway.providers.price_list import INSTALLED, PriceList
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.attempt import Upstreams
 from plugins.gateway.upstream.pipeline import Pipeline
@@ -24,9 +25,13 @@ class Generation:
     api: Api
 
 
-def generation(settings: Settings, shared: SharedState, before: Generation | None = None) -> Generation:
+def generation(
+    settings: Settings, shared: SharedState, before: Generation | None = None, price_list: PriceList | None = None
+) -> Generation:
     """Put the next generation together. Targets that are the same as before keep their health and their figures."""
-    targets = Targets(settings, shared.simulated, before=before.targets if before is not None else None)
+    earlier = None if before is None else before.targets
+    price_list = price_list or (INSTALLED if earlier is None else earlier.price_list)
+    targets = Targets(settings, shared.simulated, earlier, price_list)
     pipeline = Pipeline(settings, Upstreams(shared.transport, settings.clocks), shared.telemetry)
     api = Api(settings, targets, pipeline, shared)
     if before is not None:

@@ -6,7 +6,7 @@ import trio
 from pydantic_core import from_json, to_json
 
 from host.api import ASGIApp, Message
-from plugins.gateway.keys.admission import TENANT
+from plugins.gateway.keys.admission import TENANT, WAIT_S
 
 CHAT: Final = "/v1/chat/completions"
 
@@ -22,6 +22,7 @@ class InnerClient:
         path: str = CHAT,
         *,
         uses_cache: bool = False,
+        wait_s: float | None = None,
     ) -> None:
         self.status = 0
         self.headers: dict[bytes, bytes] = {}
@@ -33,6 +34,7 @@ class InnerClient:
             "headers": [(b"content-type", b"application/json")],
             "http_version": "1.1",
             "quartet.request_id": request_id,
+            WAIT_S: wait_s,
         }
         if not uses_cache:
             self._scope["headers"].append((b"cache-control", b"no-store"))

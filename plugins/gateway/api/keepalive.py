@@ -5,6 +5,7 @@ is 200, and a failure reaches the client as an error event. Answers that are not
 SDK would take an error under status 200 for an answer.
 """
 
+import math
 from typing import Final
 
 import structlog
@@ -18,7 +19,8 @@ CHECK_INTERVAL_S: Final = 0.25
 ATTEMPT_SHARE: Final = 1 / 3
 """The head waits until an attempt has been open for this share of the interval. A quick refusal keeps its status."""
 INTERVALS_MAX: Final = 5
-"""After so many intervals the head goes out even while the call waits for its budget or for its next round."""
+"""After so many intervals the head goes out even while the call waits for its budget or for its next round. For a
+client with a short timeout it goes out earlier."""
 COMMENT: Final = b": keep-alive\n\n"
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
@@ -64,7 +66,8 @@ def _is_due(exchange: Exchange, now_s: float) -> bool:
         return exchange.content_type.lower().startswith(EVENTS)
     is_thinking = 0 < call.asked_s <= now_s - interval_s * ATTEMPT_SHARE
     is_stream = exchange.stream or call.expects_events
-    return is_stream and (is_thinking or exchange.quiet_s >= interval_s * INTERVALS_MAX)
+    patience_s = min(interval_s * INTERVALS_MAX, math.inf if call.asked_s else call.client_timeout_s / 2)
+    return is_stream and (is_thinking or exchange.quiet_s >= patience_s)
 
 
 async def _send_comment(exchange: Exchange, scope: trio.CancelScope, sent: trio.Event) -> None:

@@ -127,12 +127,13 @@ class BatchRun:
                     log.exception("a request of a batch failed", batch=self.batch.id, line=line.number)
                     answer = Answer(500, {}, b'{"error": {"message": "the gateway failed at this request"}}')
             failed += answer.status != 429
-            if answer.status not in _PASSING or failed == ATTEMPTS_MAX or _is_spent(answer):
+            if answer.status not in _PASSING or failed == ATTEMPTS_MAX or _code_of(answer) == "insufficient_quota":
                 return answer
             told_s = float(answer.headers.get(b"retry-after-ms", b"0")) / 1000
             with trio.move_on_after(max(wait_s, told_s)):
                 await self._stopped.wait()
-            wait_s = min(wait_s * 2, WAIT_S_MAX)
+            if _code_of(answer) != "budget_reserved":
+                wait_s = min(wait_s * 2, WAIT_S_MAX)
 
     async def _keep(self, line: Line, succeeded: bool, output: bytes) -> None:
         """Keep a result, however long Postgres is away: it was paid for."""
@@ -189,12 +190,11 @@ class BatchRun:
         return f"{self.batch.id.removeprefix('batch_')}-{line.number}"
 
 
-def _is_spent(answer: Answer) -> bool:
-    """Whether it was refused for want of money, which no waiting brings."""
+def _code_of(answer: Answer) -> object:
     try:
-        return bool(orjson.loads(answer.body)["error"]["code"] == "insufficient_quota")
+        return orjson.loads(answer.body)["error"]["code"]
     except (ValueError, LookupError, TypeError):
-        return False
+        return None
 
 
 def _now() -> int:

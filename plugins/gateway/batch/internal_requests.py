@@ -1,9 +1,13 @@
 """Sends requests to the gateway's own `/v1` app on behalf of a key, without a socket."""
 
 from dataclasses import dataclass, field
+from typing import Final
 
 from host.api import ASGIApp
 from plugins.gateway.api.inner_client import InnerClient
+
+WAIT_S: Final = 2.0
+"""How long a line waits for open reservations. Then it lets other batches have its turn, and asks again."""
 
 
 @dataclass(slots=True)
@@ -17,6 +21,6 @@ class Answer:
 
 async def ask(app: ASGIApp, path: str, body: bytes, *, tenant: str, request_id: str) -> Answer:
     """POST a JSON body as this key, with all of its limits. A cancellation ends the request like a client's leaving."""
-    client = InnerClient(body, request_id, tenant, path, uses_cache=True)
+    client = InnerClient(body, request_id, tenant, path, uses_cache=True, wait_s=WAIT_S)
     await client.ask(app)
     return Answer(client.status, client.headers, client.answer)

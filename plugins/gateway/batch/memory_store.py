@@ -18,50 +18,40 @@ class MemoryBatchStore:
         self._held_until: dict[str, tuple[str, float]] = {}
 
     async def add_file(self, file: File, content: bytes) -> None:
-        """See `BatchStore`."""
         self._files.setdefault(file.id, (file, content))
 
     async def bytes_used(self) -> int:
-        """See `BatchStore`."""
         return sum(file.bytes for file, _ in self._files.values())
 
     async def file(self, tenant: str, file_id: str) -> File | None:
-        """See `BatchStore`."""
         file, _ = self._files.get(file_id, (None, b""))
         return file if file is not None and file.tenant == tenant else None
 
     async def content(self, tenant: str, file_id: str) -> bytes | None:
-        """See `BatchStore`."""
         return self._files[file_id][1] if await self.file(tenant, file_id) else None
 
     async def files(self, tenant: str, purpose: str | None) -> Sequence[File]:
-        """See `BatchStore`."""
         own = [file for file, _ in self._files.values() if file.tenant == tenant and purpose in (None, file.purpose)]
         return own[::-1]
 
     async def delete_file(self, tenant: str, file_id: str) -> bool:
-        """See `BatchStore`."""
         if await self.file(tenant, file_id) is None:
             return False
         del self._files[file_id]
         return True
 
     async def add_batch(self, batch: Batch) -> None:
-        """See `BatchStore`."""
         self._batches[batch.id] = batch
         self._results[batch.id] = {}
 
     async def batch(self, tenant: str, batch_id: str) -> Batch | None:
-        """See `BatchStore`."""
         batch = self._batches.get(batch_id)
         return self._counted(batch) if batch is not None and batch.tenant == tenant else None
 
     async def batches(self, tenant: str) -> Sequence[Batch]:
-        """See `BatchStore`."""
         return [self._counted(batch) for batch in self._batches.values() if batch.tenant == tenant][::-1]
 
     async def change(self, batch_id: str, expected: Sequence[Status], changes: dict[str, Any]) -> bool:
-        """See `BatchStore`."""
         batch = self._batches.get(batch_id)
         if batch is None or batch.status not in expected:
             return False
@@ -71,7 +61,6 @@ class MemoryBatchStore:
         return True
 
     async def claim(self, holder: str, lease_s: float) -> Batch | None:
-        """See `BatchStore`."""
         now = trio.current_time()
         for batch in self._batches.values():
             if batch.status in ACTIVE and self._held_until.get(batch.id, ("", 0.0))[1] <= now:
@@ -80,32 +69,26 @@ class MemoryBatchStore:
         return None
 
     async def renew(self, batch_id: str, holder: str, lease_s: float) -> Status | None:
-        """See `BatchStore`."""
         if self._held_until.get(batch_id, ("", 0.0))[0] != holder:
             return None
         self._held_until[batch_id] = holder, trio.current_time() + lease_s
         return self._batches[batch_id].status
 
     async def release(self, batch_id: str, holder: str) -> None:
-        """See `BatchStore`."""
         if self._held_until.get(batch_id, ("", 0.0))[0] == holder:
             del self._held_until[batch_id]
 
     async def keep_result(self, batch_id: str, number: int, succeeded: bool, output: bytes) -> None:
-        """See `BatchStore`."""
         self._results[batch_id].setdefault(number, (succeeded, output))
 
     async def lines_done(self, batch_id: str) -> set[int]:
-        """See `BatchStore`."""
         return set(self._results[batch_id])
 
     async def outputs(self, batch_id: str, succeeded: bool) -> bytes:
-        """See `BatchStore`."""
         kept = sorted(self._results[batch_id].items())
         return b"".join(output + b"\n" for _, (is_good, output) in kept if is_good is succeeded)
 
     async def sweep(self, now: int, kept_s: float) -> None:
-        """See `BatchStore`."""
         for file, _ in list(self._files.values()):
             if file.expires_at is not None and file.expires_at <= now:
                 del self._files[file.id]

@@ -25,7 +25,6 @@ class PostgresBatchStore:
         self._postgres = postgres
 
     async def add_file(self, file: File, content: bytes) -> None:
-        """See `BatchStore`."""
         await self._postgres.execute(
             "INSERT INTO gateway.files (id, tenant, purpose, bytes, expires_at, about, content) "
             "VALUES (%s, %s, %s, %s, %s, %s, %s) ON CONFLICT (id) DO NOTHING",
@@ -33,50 +32,41 @@ class PostgresBatchStore:
         )
 
     async def bytes_used(self) -> int:
-        """See `BatchStore`."""
         return int(await self._postgres.fetch_value("SELECT coalesce(sum(bytes), 0)::bigint FROM gateway.files"))
 
     async def file(self, tenant: str, file_id: str) -> File | None:
-        """See `BatchStore`."""
         about = await self._postgres.fetch_value(f"{_FILE} AND id = %s", (tenant, file_id))
         return None if about is None else File.model_validate_json(about)
 
     async def content(self, tenant: str, file_id: str) -> bytes | None:
-        """See `BatchStore`."""
         query = "SELECT content FROM gateway.files WHERE tenant = %s AND id = %s"
         content = await self._postgres.fetch_value(query, (tenant, file_id))
         return None if content is None else bytes(content)
 
     async def files(self, tenant: str, purpose: str | None) -> Sequence[File]:
-        """See `BatchStore`."""
         query = f"{_FILE} AND (%s::text IS NULL OR purpose = %s) ORDER BY number DESC"
         rows = await self._postgres.fetch_all(query, (tenant, purpose, purpose))
         return [File.model_validate_json(row[0]) for row in rows]
 
     async def delete_file(self, tenant: str, file_id: str) -> bool:
-        """See `BatchStore`."""
         query = "DELETE FROM gateway.files WHERE tenant = %s AND id = %s"
         return bool(await self._postgres.execute(query, (tenant, file_id)))
 
     async def add_batch(self, batch: Batch) -> None:
-        """See `BatchStore`."""
         await self._postgres.execute(
             "INSERT INTO gateway.batches (id, tenant, status, about) VALUES (%s, %s, %s, %s) ON CONFLICT DO NOTHING",
             (batch.id, batch.tenant, batch.status, batch.model_dump_json()),
         )
 
     async def batch(self, tenant: str, batch_id: str) -> Batch | None:
-        """See `BatchStore`."""
         row = await self._postgres.fetch_one(f"{_BATCH} AND batch.id = %s GROUP BY batch.id", (tenant, batch_id))
         return None if row is None else _counted(*row)
 
     async def batches(self, tenant: str) -> Sequence[Batch]:
-        """See `BatchStore`."""
         rows = await self._postgres.fetch_all(f"{_BATCH} GROUP BY batch.id ORDER BY batch.number DESC", (tenant,))
         return [_counted(*row) for row in rows]
 
     async def change(self, batch_id: str, expected: Sequence[Status], changes: dict[str, Any]) -> bool:
-        """See `BatchStore`."""
         async with self._postgres.transaction() as connection:
             query = (
                 "UPDATE gateway.batches SET about = about || %s::jsonb, status = coalesce(%s, status) "
@@ -90,7 +80,6 @@ class PostgresBatchStore:
             return cursor.rowcount > 0
 
     async def claim(self, holder: str, lease_s: float) -> Batch | None:
-        """See `BatchStore`."""
         about = await self._postgres.fetch_value(
             "UPDATE gateway.batches SET holder = %s, held_until = now() + make_interval(secs => %s) WHERE id = ("
             "SELECT id FROM gateway.batches WHERE status = ANY(%s) AND (held_until IS NULL OR held_until < now()) "
@@ -100,7 +89,6 @@ class PostgresBatchStore:
         return None if about is None else Batch.model_validate_json(about)
 
     async def renew(self, batch_id: str, holder: str, lease_s: float) -> Status | None:
-        """See `BatchStore`."""
         query = (
             "UPDATE gateway.batches SET held_until = now() + make_interval(secs => %s) "
             "WHERE id = %s AND holder = %s RETURNING status"
@@ -109,12 +97,10 @@ class PostgresBatchStore:
         return status
 
     async def release(self, batch_id: str, holder: str) -> None:
-        """See `BatchStore`."""
         query = "UPDATE gateway.batches SET holder = NULL, held_until = NULL WHERE id = %s AND holder = %s"
         await self._postgres.execute(query, (batch_id, holder))
 
     async def keep_result(self, batch_id: str, number: int, succeeded: bool, output: bytes) -> None:
-        """See `BatchStore`."""
         query = (
             "INSERT INTO gateway.batch_results (batch, line, succeeded, output) VALUES (%s, %s, %s, %s) "
             "ON CONFLICT DO NOTHING"
@@ -122,12 +108,10 @@ class PostgresBatchStore:
         await self._postgres.execute(query, (batch_id, number, succeeded, output))
 
     async def lines_done(self, batch_id: str) -> set[int]:
-        """See `BatchStore`."""
         query = "SELECT line FROM gateway.batch_results WHERE batch = %s"
         return {row[0] for row in await self._postgres.fetch_all(query, (batch_id,))}
 
     async def outputs(self, batch_id: str, succeeded: bool) -> bytes:
-        """See `BatchStore`."""
         query = (
             "SELECT string_agg(output || '\\x0a'::bytea, ''::bytea ORDER BY line) FROM gateway.batch_results "
             "WHERE batch = %s AND succeeded = %s"
@@ -135,7 +119,6 @@ class PostgresBatchStore:
         return bytes(await self._postgres.fetch_value(query, (batch_id, succeeded)) or b"")
 
     async def sweep(self, now: int, kept_s: float) -> None:
-        """See `BatchStore`."""
         await self._postgres.execute("DELETE FROM gateway.files WHERE expires_at <= %s", (now,))
         query = "DELETE FROM gateway.batches WHERE status <> ALL(%s) AND made_at < now() - make_interval(secs => %s)"
         await self._postgres.execute(query, (list(ACTIVE), kept_s))

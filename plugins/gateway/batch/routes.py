@@ -14,6 +14,7 @@ from plugins.gateway.api.operations import ERRORS
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 from plugins.gateway.batch.records import Batch, File, new_id
 from plugins.gateway.batch.store import BatchStore
+from plugins.gateway.budgets.refusals import check_budgets
 from plugins.gateway.config.settings import BatchSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import Key
@@ -124,6 +125,7 @@ class BatchRoutes:
     async def create(self, request: Request, key: Key) -> Response:
         """Take a batch in. Its input is looked at when it is begun."""
         wanted = await request.json(NewBatch)
+        check_budgets(key.accounts)
         if wanted.endpoint not in ENDPOINTS:
             raise ApiError(400, "invalid_endpoint", f"endpoint must be one of {', '.join(ENDPOINTS)}", param="endpoint")
         if any("\0" in text for pair in (wanted.metadata or {}).items() for text in pair):

@@ -1,7 +1,8 @@
 """A book records what each account has spent, and what each process holds of its budget.
 
 A process spends only what it holds. A book grants a hold only while spend and all holds together stay within the
-budget, plus one request. The holds of a killed process stay in the book and count as spent.
+budget, plus one request. The holds of a killed process shrink to their likely cost. That is unsettled: it counts as
+spent until an administrator settles it.
 """
 
 from collections import Counter
@@ -43,7 +44,7 @@ class Claim(NamedTuple):
     It gets `kept` in any case, because it holds that already, and `wanted` if there is room. The hold may exceed the
     room by `last`, the cost of one request. `since` is the period's start in Unix seconds. A limit of 0 is none.
     `waited_s` is how long its oldest starving request has waited, or 0. While another process has an older one, the
-    book grants no room.
+    book grants no room. `likely` is the most that stays of the hold if the process is killed.
     """
 
     tenant: str
@@ -58,6 +59,7 @@ class Claim(NamedTuple):
     kept_requests: int
     wanted_requests: int
     waited_s: float
+    likely: int = 2**61
 
 
 class Grant(NamedTuple):
@@ -93,6 +95,12 @@ class Book(Protocol):
     async def forget(self, tenant: str) -> None:
         """Delete an account's spend."""
 
+    async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
+        """Free what processes hold that were killed after `since`: all, or these amounts by holder.
+
+        Returns the freed amounts by holder.
+        """
+
 
 def grant_alone(claim: Claim, spent: int) -> Grant:
     """The answer to a claim when no other process holds anything."""
@@ -110,13 +118,14 @@ class MemoryBook:
         self._written = 0
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:
-        """See `Book`."""
         for charge in batch.charges if batch.number > self._written else ():
             self._spent[charge.tenant, charge.kind, charge.period] += charge.nano_usd
         self._written = batch.number
         return [grant_alone(claim, self._spent[claim.tenant, claim.kind, claim.period]) for claim in claims]
 
     async def forget(self, tenant: str) -> None:
-        """See `Book`."""
         for place in [place for place in self._spent if place[0] == tenant]:
             del self._spent[place]
+
+    async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
+        return {}

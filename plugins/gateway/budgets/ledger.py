@@ -15,6 +15,8 @@ MODEL_CHARS_MAX: Final = 256
 """Longer names, which clients can make up, are cut."""
 TOKENS_MAX: Final = 10**12
 """A provider that reports more for one request is wrong, and the sums must fit their columns."""
+UNPRICED: Final = "unpriced:"
+"""Stands before the model of a stored line whose cost is unknown. No provider's name has a colon."""
 _FIRST_DAY: Final = date(1970, 1, 1)
 _BY_DAY: Final = """
 SELECT coalesce(day, (at AT TIME ZONE 'UTC')::date), tenant, team, model, sum(requests)::bigint,
@@ -39,6 +41,8 @@ class DayLine(NamedTuple):
     output_tokens: int
     reasoning_tokens: int
     nano_usd: int
+    unpriced_requests: int = 0
+    """The requests whose cost is unknown, and missing in `nano_usd`: none or all of the line."""
 
 
 class Ledger:
@@ -56,7 +60,7 @@ class Ledger:
 
     def add(self, key: str, team: str, model: str, usage: Usage, nano_usd: int) -> None:
         """Record one call to a provider."""
-        line = self._lines[period_of("day"), key, team, model[:MODEL_CHARS_MAX]]
+        line = self._lines[period_of("day"), key, team, UNPRICED * usage.is_unpriced + model[:MODEL_CHARS_MAX]]
         line[0] += 1
         line[1] += usage.is_estimated
         line[2] += usage.input_tokens
@@ -76,12 +80,18 @@ class Ledger:
     async def by_day(self, first: date, last: date) -> list[DayLine]:
         """The lines from the first day to the last, both included, in order."""
         if self._postgres is None:
-            return sorted(line for line in self._in_memory() if first <= line.day <= last)
+            return sorted(_read(line) for line in self._in_memory() if first <= line.day <= last)
         await self._flush()
-        return [DayLine(*row) for row in await self._postgres.fetch_all(_BY_DAY, (first, last))]
+        return sorted(_read(DayLine(*row)) for row in await self._postgres.fetch_all(_BY_DAY, (first, last)))
 
     def _in_memory(self) -> list[DayLine]:
         return [
-            DayLine._make((_FIRST_DAY + timedelta(day), *place, *(min(n, TOKENS_MAX) for n in counts), nano_usd))
+            DayLine._make((_FIRST_DAY + timedelta(day), *place, *(min(n, TOKENS_MAX) for n in counts), nano_usd, 0))
             for (day, *place), (*counts, nano_usd) in self._lines.items()
         ]
+
+
+def _read(stored: DayLine) -> DayLine:
+    if not stored.model.startswith(UNPRICED):
+        return stored
+    return stored._replace(model=stored.model.removeprefix(UNPRICED), unpriced_requests=stored.requests)

@@ -5,7 +5,8 @@ So a batch counts once, and charges that a failover has lost are added again. Th
 a process that was idle for a day, and would take an earlier day's total for lost.
 """
 
-from collections.abc import Callable, Sequence
+import json
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from secrets import token_hex
 from typing import Final
@@ -18,6 +19,7 @@ from plugins.gateway.budgets.periods import KINDS, period_of
 from plugins.gateway.shared_redis import CHECK_INTERVAL_S, FAILURES, SharedRedis
 
 SCRIPT: Final = (Path(__file__).parent / "settle.lua").read_text()
+DROP_SCRIPT: Final = (Path(__file__).parent / "drop.lua").read_text()
 PREFIX: Final = "quartet:gateway:limit:1:"
 CALLS_MAX: Final = 32
 """Accounts that are settled at the same time, so that those on a silent shard wait together."""
@@ -38,7 +40,6 @@ class RedisBook:
         """The same, as far as Redis has answered for them."""
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:
-        """See `Book`."""
         charges, day = {charge.tenant: charge.nano_usd for charge in batch.charges}, period_of("day")
         for tenant, nano_usd in charges.items() if batch.number > self._batch_number else ():
             earlier_day, total = self._totals.get(tenant, (day, 0))
@@ -55,7 +56,6 @@ class RedisBook:
         return [Grant(*replies[claim.tenant]) for claim in claims]
 
     async def forget(self, tenant: str) -> None:
-        """See `Book`."""
         self._totals.pop(tenant, None)
         self._confirmed.pop(tenant, None)
         try:
@@ -63,6 +63,15 @@ class RedisBook:
         except FAILURES as error:
             self._redis.failed(error)
             raise OutcomeUnknown(str(error)) from error
+
+    async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
+        script = self._redis.client.register_script(DROP_SCRIPT)
+        try:
+            taken = await script(_keys_of(tenant)[:1], (since, json.dumps(parts)))
+        except FAILURES as error:
+            self._redis.failed(error)
+            raise OutcomeUnknown(str(error)) from error
+        return {holder.decode(): part for holder, part in zip(taken[::2], taken[1::2], strict=True)}
 
     async def run(self) -> None:
         """Send today's totals again whenever a connection to Redis was lost, until cancelled."""

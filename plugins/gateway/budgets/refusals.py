@@ -1,7 +1,9 @@
 """The errors that a key or a team gets at its limits."""
 
+from collections.abc import Iterable
 from typing import Final
 
+from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.shares import Account
 from plugins.gateway.core.errors import ApiError
 
@@ -15,6 +17,8 @@ def refusal(account: Account, what: str, wait_ms: int) -> ApiError:
     who = "the team of this key" if account.tenant.startswith(TEAM) else "this key"
     if what == "budget":
         message = f"{who.capitalize()} has used up its budget"
+        if account.spending.unsettled_nano_usd:
+            message += ". A part of that is an estimate for interrupted requests. An administrator can settle it."
         return ApiError(429, "insufficient_quota", message, type="insufficient_quota", should_retry=False)
     if what == "reserved":
         message = (
@@ -27,6 +31,18 @@ def refusal(account: Account, what: str, wait_ms: int) -> ApiError:
     else:
         message = f"Rate limit reached: {who} has used up its {what} per minute"
     return ApiError(429, "rate_limit_exceeded", message, retry_after_s=wait_ms / 1000)
+
+
+def check_budgets(accounts: Iterable[Account]) -> None:
+    """Raise `ApiError` 429 if one of these has used up its budget. Call it only for work that costs money."""
+    for account in accounts:
+        if account.spending.is_exhausted(period_of(account.budget_period)):
+            raise refusal(account, "budget", 0)
+
+
+def revoked() -> ApiError:
+    """The 401 for a request that waited while its key ended."""
+    return ApiError(401, "invalid_api_key", "This key was revoked, or it has expired")
 
 
 def limits_unavailable() -> ApiError:

@@ -16,7 +16,7 @@ from host.api import OutcomeUnknown, ServiceError
 from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, PartlySettled, Spend, grant_alone
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import KINDS, period_of
-from plugins.gateway.budgets.refusals import limits_unavailable, refusal
+from plugins.gateway.budgets.refusals import check_budgets, limits_unavailable, refusal, revoked
 from plugins.gateway.budgets.shares import Account, Share
 from plugins.gateway.core.errors import ApiError
 
@@ -25,18 +25,26 @@ TICK_S: Final = 0.2
 RENEW_S: Final = ALIVE_S / 5
 BOOK_TIMEOUT_S: Final = 10.0
 RETRY_AFTER_MS: Final = 2000
+WAITERS_MAX: Final = 1024
+"""Requests of one account that wait in one process."""
 STARVING_S: Final = 1.0
 """When a request has waited so long, other processes give freed room back instead of using it again."""
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
-@dataclass(slots=True)
+@dataclass(slots=True, eq=False)
 class Reservation:
-    """Nano-dollars and parallel requests, of each share."""
+    """Nano-dollars and parallel requests, of each share.
+
+    `likely` returns what the work has cost if the process is killed now. Without it, that is all of the reservation.
+    `estimated` has the open reservations with a `likely`.
+    """
 
     parts: list[tuple[Share, int, int]]
     wake: Callable[[], None]
+    likely: Callable[[], int] | None = None
+    estimated: "set[Reservation] | None" = None
 
     def try_to_take(self) -> bool:
         """Set it aside if the shares hold enough, without asking the book."""
@@ -49,11 +57,22 @@ class Reservation:
                 share.requests.take(requests)
             share.reservations += 1
             share.count += 1
+        if self.estimated is not None:
+            self.estimated.add(self)
         return True
+
+    def note_unlikely(self) -> None:
+        """Tell the shares how much of it a kill would not have cost."""
+        if self.likely is not None and self.estimated is not None:
+            likely = self.likely()
+            for share, nano_usd, _ in self.parts:
+                share.unlikely += max(0, nano_usd - likely)
 
     def release(self) -> None:
         """Give it back, after the request's cost is billed. Does nothing the second time."""
-        parts, self.parts = self.parts, []
+        parts, self.parts, self.likely = self.parts, [], None
+        if self.estimated is not None:
+            self.estimated.discard(self)
         for share, nano_usd, requests in parts:
             share.money.used -= nano_usd
             share.requests.used -= requests
@@ -65,6 +84,8 @@ class Reservation:
 @dataclass(slots=True, eq=False)
 class _Waiter:
     reservation: Reservation
+    asked: tuple[int, int]
+    """Nano-dollars and parallel requests."""
     began_s: float
     deadline_s: float
     done: trio.Event = field(default_factory=trio.Event)
@@ -77,10 +98,13 @@ class Budgets:
     """The budgets and parallel limits of all accounts in one process. `run` must be running.
 
     `wait_s` is how long a request waits for others to end. `may_go_alone` says whether this process goes by its own
-    counts while the book is away. Otherwise it refuses.
+    counts while the book is away. Otherwise it refuses. `account_named` finds an account as it is now, or None.
     """
 
-    def __init__(self, book: Book, ledger: Ledger) -> None:
+    def __init__(
+        self, book: Book, ledger: Ledger, account_named: Callable[[str], Account | None] | None = None
+    ) -> None:
+        self._account_named = account_named
         self.wait_s = 0.0
         self.may_go_alone = False
         self.unavailable_count = 0
@@ -88,6 +112,7 @@ class Budgets:
         self._ledger = ledger
         self._shares: dict[str, Share] = {}
         self._waiters: dict[_Waiter, None] = {}
+        self._estimated: set[Reservation] = set()
         self._charges: Counter[str] = Counter()
         self._batch: Batch | None = None
         self._batch_count = 0
@@ -98,6 +123,11 @@ class Budgets:
         self._answered: set[Share] = set()
         """The shares that got a grant although the last batch was settled only in part."""
 
+    @property
+    def waiting_count(self) -> int:
+        """The requests that wait for room."""
+        return len(self._waiters)
+
     async def reserve(
         self,
         accounts: Sequence[Account],
@@ -106,27 +136,32 @@ class Budgets:
         *,
         wait_s: float | None = None,
         is_optional: bool = False,
+        likely: Callable[[], int] | None = None,
     ) -> Reservation:
         """Set money and parallel requests aside, of every account. An optional reservation must leave half of the room.
 
         Raises:
-            ApiError: 429, a budget is used up, or there was no room within `wait_s`; 503, the book is away.
+            ApiError: 429, a budget is used up, or there was no room within `wait_s`; 503, the book is away; 401, the
+                key ended during the wait.
         """
+        if nano_usd:
+            check_budgets(accounts)
         parts, is_first = [], True
         for account in accounts:
-            has_budget = account.spending.budget_nano_usd is not None
-            if not has_budget and account.parallel_requests_max is None:
+            money, places = _limited(account, nano_usd, requests)
+            if not money and not places:
                 continue
             share = self._share(account)
-            parts.append((share, nano_usd if has_budget else 0, requests if account.parallel_requests_max else 0))
+            parts.append((share, money, places))
             is_first = is_first and not share.waiters
-            if is_optional and has_budget and 2 * (share.money.used + nano_usd) > share.money.room:
-                raise refusal(account, "reserved", RETRY_AFTER_MS)
-        reservation = Reservation(parts, self._wake)
+            is_crowded = is_optional and money and 2 * (share.money.used + money) > share.money.room
+            if is_crowded or share.waiters >= WAITERS_MAX:
+                raise refusal(account, "reserved" if money else "parallel", RETRY_AFTER_MS)
+        reservation = Reservation(parts, self._wake, likely, self._estimated if likely and nano_usd else None)
         if is_first and reservation.try_to_take():
             return reservation
         now = trio.current_time()
-        waiter = _Waiter(reservation, now, now + (self.wait_s if wait_s is None else wait_s))
+        waiter = _Waiter(reservation, (nano_usd, requests), now, now + (self.wait_s if wait_s is None else wait_s))
         self._waiters[waiter] = None
         for share, _, _ in parts:
             share.waiters += 1
@@ -212,7 +247,21 @@ class Budgets:
         is_unwritten = self._charges or self._batch is not None or self._ledger.has_unwritten
         return bool(is_unwritten or self._waiters) or any(share.has_surplus for share in self._shares.values())
 
+    def _follow_changes(self) -> None:
+        """Apply changed limits to the waiting requests, and refuse those whose key has ended."""
+        if self._account_named is None:
+            return
+        current = {share: self._account_named(tenant) for tenant, share in self._shares.items() if share.waiters}
+        for waiter in list(self._waiters):
+            parts = waiter.reservation.parts
+            for index, (share, _, _) in enumerate(parts):
+                if (account := current[share]) is None:
+                    self._end_wait(waiter, revoked())
+                else:
+                    parts[index] = (self._share(account), *_limited(account, *waiter.asked))
+
     async def _serve(self) -> None:
+        self._follow_changes()
         self._admit()
         asked = list(self._waiters)
         try:
@@ -228,8 +277,11 @@ class Budgets:
             if self.may_go_alone:
                 self._go_alone()
             else:
+                self._clear_plans()
                 for waiter in unanswered:
-                    self._end_wait(waiter, limits_unavailable())
+                    # One that waits for other requests does not need the book yet.
+                    if _blocker(waiter.reservation.parts) is None or trio.current_time() >= waiter.deadline_s:
+                        self._end_wait(waiter, limits_unavailable())
                 if not answered:
                     await trio.sleep(TICK_S)
                     return
@@ -289,8 +341,10 @@ class Budgets:
         """Ask only for waiters that all their accounts have room for: the others must not keep money from anybody."""
         shares = list(self._shares.values())
         for share in shares:
-            share.money.planned = share.requests.planned = share.last = 0
+            share.money.planned = share.requests.planned = share.last = share.unlikely = 0
             share.waited_s = 0.0
+        for reservation in self._estimated:
+            reservation.note_unlikely()
         now = trio.current_time()
         for waiter in self._waiters:
             parts = waiter.reservation.parts
@@ -299,6 +353,7 @@ class Budgets:
             if waiter.blocker is not None and now - waiter.began_s >= STARVING_S:
                 waiter.blocker.waited_s = max(waiter.blocker.waited_s, now - waiter.began_s)
             if blocker is None:
+                waiter.reservation.note_unlikely()
                 for share, nano_usd, requests in parts:
                     share.money.planned += nano_usd
                     share.requests.planned += requests
@@ -318,12 +373,11 @@ class Budgets:
 
     def _refuse(self, asked: Sequence[_Waiter]) -> None:
         """End the wait of those whom the book has answered, if a budget is used up or their time is over."""
-        for share in self._shares.values():
-            share.money.planned = share.requests.planned = 0
+        self._clear_plans()
         now = trio.current_time()
         for waiter in asked:
             parts = waiter.reservation.parts
-            accounts = (share.account for share, _, _ in parts)
+            accounts = (share.account for share, nano_usd, _ in parts if nano_usd)
             spent = next((each for each in accounts if each.spending.is_exhausted(period_of(each.budget_period))), None)
             if waiter not in self._waiters:
                 continue
@@ -334,6 +388,10 @@ class Budgets:
                 self._wake()
             elif now >= waiter.deadline_s:
                 self._end_wait(waiter, refusal(blocker[0].account, blocker[1], RETRY_AFTER_MS))
+
+    def _clear_plans(self) -> None:
+        for share in self._shares.values():
+            share.money.planned = share.requests.planned = 0
 
     def _end_wait(self, waiter: _Waiter, error: ApiError | None = None) -> None:
         if waiter in self._waiters:
@@ -357,6 +415,11 @@ class Budgets:
     def _wake(self) -> None:
         self._woken.set()
         self._needed.set()
+
+
+def _limited(account: Account, nano_usd: int, requests: int) -> tuple[int, int]:
+    """The nano-dollars and parallel requests, each only if the account has a limit on it."""
+    return 0 if account.spending.budget_nano_usd is None else nano_usd, requests if account.parallel_requests_max else 0
 
 
 def _blocker(parts: Sequence[tuple[Share, int, int]]) -> tuple[Share, str] | None:

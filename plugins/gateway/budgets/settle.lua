@@ -2,20 +2,26 @@
 -- KEYS: 1 a hash from holder to its hold and its total of a day, 2 to 4 the spend of the day, the month and all time.
 -- ARGV: 1 holder, 2 a day, 3 its total of that day in nano-dollars, 4 seconds that it stays alive. With a claim also:
 --       5 the index of its period in KEYS, 6 since, 7 budget, 8 kept, 9 wanted, 10 last, 11 requests_max,
---       12 kept_requests, 13 wanted_requests, 14 waited_s. The last is always the part of 3 that must not be added again.
+--       12 kept_requests, 13 wanted_requests, 14 waited_s, 15 likely.
+--       The last is always the part of 3 that must not be added again.
+-- A hold is: day, alive_until, money, requests, wait, likely, total.
 local KEPT_S = {[2] = 2 * 86400, [3] = 40 * 86400}
 local time = redis.call('TIME')
 local me, now, now_ms = ARGV[1], tonumber(time[1]), time[1] * 1000 + math.floor(time[2] / 1000)
 
--- Hosts of earlier releases read the first five numbers of a hold, and write only these.
+-- Hosts of earlier releases read the first five numbers of a hold, and write no `likely`.
 local function read(text)
   local day, alive_until, money, requests, wait = string.match(text or '0 0 0 0 0', '(%d+) (%d+) (%d+) (%d+) (%d+)')
   return tonumber(day), tonumber(alive_until), tonumber(money), tonumber(requests), tonumber(wait)
 end
 
+local function likely_of(text, money)
+  return math.min(money, string.match(text, '^%d+ %d+ %d+ %d+ %d+ (%d+) %d+$') or money)
+end
+
 local mine = redis.call('HGET', KEYS[1], me) or '0 0 0 0 0 0'
 local day, _, held, held_requests = read(mine)
-local total = tonumber(string.match(mine, '%d+$'))
+local total, likely = tonumber(string.match(mine, '%d+$')), likely_of(mine, held)
 if tonumber(ARGV[2]) > day then
   day, total = tonumber(ARGV[2]), 0
 end
@@ -42,6 +48,9 @@ if ARGV[6] then
   local holds = redis.call('HGETALL', KEYS[1])
   for index = 1, #holds, 2 do
     local _, alive_until, money, requests, wait = read(holds[index + 1])
+    if alive_until < now then
+      money = likely_of(holds[index + 1], money)
+    end
     if holds[index] ~= me and money == 0 and alive_until < now - 86400 then
       redis.call('HDEL', KEYS[1], holds[index])
     elseif holds[index] ~= me and alive_until >= tonumber(since) then
@@ -59,9 +68,10 @@ if ARGV[6] then
   local room = must_yield and 0 or math.max(0, budget - spent - others)
   local request_room = must_yield and 0 or math.max(0, requests_max - other_requests)
   held = math.max(kept, room > 0 and math.min(wanted, room + last) or 0)
+  likely = math.min(held, ARGV[15])
   held_requests = math.max(kept_requests, math.min(wanted_requests, request_room))
   grant = {spent, math.min(unsettled, budget), room, held, request_room, held_requests}
 end
-local hold = string.format('%d %d %d %d %d %d', day, now + ARGV[4], held, held_requests, my_wait, total)
+local hold = string.format('%d %d %d %d %d %d %d', day, now + ARGV[4], held, held_requests, my_wait, likely, total)
 redis.call('HSET', KEYS[1], me, hold)
 return grant

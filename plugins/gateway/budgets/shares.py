@@ -70,6 +70,8 @@ class Share:
         self.unwritten = 0
         self.reservations = self.waiters = 0
         self.last = 0
+        self.unlikely = 0
+        """The part of the open and the planned reservations that a kill would not have cost."""
         self.waited_s = 0.0
         self.count = self.earlier_count = 0
         self.follow(account)
@@ -122,9 +124,8 @@ class Share:
         budget = min(account.spending.budget_nano_usd or 0, AMOUNT_MAX)
         money, requests = self.money.claim(is_busy=self.is_busy), self.requests.claim(is_busy=self.is_busy)
         requests_max, since = account.parallel_requests_max or 0, start_of(kind, period)
-        return Claim(
-            account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, self.waited_s
-        )
+        rest = (self.waited_s, max(0, money[1] - self.unlikely))
+        return Claim(account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, *rest)
 
     def accept(self, grant: Grant) -> None:
         """Go by the book's answer."""

@@ -97,12 +97,10 @@ class Flight:
     # As a sink.
 
     async def begin(self, meta: Meta) -> None:
-        """See `Sink`."""
         self.meta = meta
         self._news.unpark_all()
 
     async def whole(self, whole: Whole) -> None:
-        """See `Sink`."""
         self.body = whole.body
 
     async def frames(self, frames: list[bytes]) -> None:
@@ -139,7 +137,6 @@ class Flight:
         return []
 
     async def end(self, reader: Reader | None, outcome: Outcome) -> None:
-        """See `Sink`."""
         target = outcome.meta.target
         self.entry = Entry(
             self.call.endpoint,

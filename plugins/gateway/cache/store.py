@@ -14,6 +14,7 @@ from redis.exceptions import RedisError
 
 from host.api import OutcomeUnknown
 from plugins.gateway import clock
+from plugins.gateway.cache.emptiness import is_empty
 from plugins.gateway.cache.entries import Entry
 from plugins.gateway.cache.flights import Flight
 from plugins.gateway.config.settings import CacheSettings
@@ -66,6 +67,9 @@ class Store:
         stored_unix_ms, _, packed = value.partition(b"\n")
         try:
             entry, age_ms = Entry.unpack(packed), max(0, _unix_ms() - int(stored_unix_ms))
+            if is_empty(entry):
+                # Hosts of 0.1.2 store these.
+                return None
         except ValueError:
             log.warning("an entry of the shared cache cannot be read")
             return None
@@ -75,7 +79,7 @@ class Store:
     def keep(self, flight: Flight, outcome: Outcome) -> None:
         """Keep the answer of a flight, when it is one to keep."""
         entry = flight.entry
-        if entry is None or not outcome.is_final or not flight.is_whole:
+        if entry is None or not outcome.is_final or not flight.is_whole or is_empty(entry):
             return
         self.memory.put(flight.key, entry, entry.size_bytes, clock.now_ms(), self._ttl_ms)
         if self._redis is not None and not self._redis.is_unavailable:

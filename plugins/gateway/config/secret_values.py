@@ -15,7 +15,6 @@ class UrlSecret(Secret):
     __slots__ = ()
 
     def shown(self) -> Any:
-        """See `Secret`."""
         shown = super().shown()
         if isinstance(shown, dict):
             return shown

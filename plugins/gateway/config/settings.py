@@ -8,13 +8,12 @@ from pydantic import Field, model_validator
 
 from host.api import Duration, Secret, Size
 from plugins.gateway.config.part import Part as Part
-from plugins.gateway.config.providers import BedrockAccess as BedrockAccess
+from plugins.gateway.config.prices import PriceSettings as PriceSettings
+from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.config.providers import Group as Group
 from plugins.gateway.config.providers import GroupSettings as GroupSettings
 from plugins.gateway.config.providers import ModelName as ModelName
 from plugins.gateway.config.providers import ProviderSettings as ProviderSettings
-from plugins.gateway.config.providers import Target as Target
-from plugins.gateway.config.providers import TargetSettings as TargetSettings
 from plugins.gateway.config.providers import access_to_bedrock as access_to_bedrock
 from plugins.gateway.config.providers import known_environment as known_environment
 from plugins.gateway.config.secret_values import Header, Url, UrlSecret
@@ -115,16 +114,6 @@ class HedgeSettings(Part):
     )
 
 
-class PriceSettings(Part):
-    """US dollars for a million tokens."""
-
-    input: float = Field(default=0.0, ge=0, description="The price of input tokens.")
-    output: float = Field(default=0.0, ge=0, description="The price of output tokens.")
-    cached: float | None = Field(
-        default=None, ge=0, description="The price of input tokens that the provider reads from its cache."
-    )
-
-
 class LimitedSettings(Part):
     """The limits of a key or team: allowed models and tools, rate, and budget."""
 
@@ -173,11 +162,10 @@ class LimitsSettings(Part):
         default=0.25, gt=0, le=10, description="How long Redis may take to answer for a request."
     )
     wait: Duration = Field(
-        default=5.0,
+        default=3600.0,
         ge=0,
-        le=600,
-        description="How long a request waits for others of its key to end, when they have reserved its budget or its "
-        "parallel requests.",
+        description="The longest that a request waits for others of its key to end, when they have reserved its budget "
+        "or its parallel requests. The wait ends earlier when the client leaves.",
     )
 
 
@@ -369,6 +357,7 @@ class Settings(Part):
         description="Overrides of the published prices, in US dollars per million tokens, by model or provider/model: "
         '{ "openai/gpt-4o-mini" = { input = 0.15, output = 0.6 } }.',
     )
+    price_updates: PriceUpdateSettings = PriceUpdateSettings()
     body_bytes_max: Size = Field(
         default=32 * 2**20, ge=1024, description="The largest request, including its images and documents."
     )

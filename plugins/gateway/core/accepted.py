@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Final
 
 from plugins.gateway.core.chat_fitting import CACHE_MARKERS
-from plugins.gateway.core.fitting import fitted as fitted
 from plugins.gateway.core.model_rules import BOTH as BOTH
 from plugins.gateway.core.model_rules import Accepted as Accepted
 from plugins.gateway.core.model_rules import OpenAiApi as OpenAiApi
@@ -121,11 +120,40 @@ _DEEPSEEK: Final = Accepted(
 )
 # xAI, "Reasoning": the penalties are errors there, and most models have no effort to set.
 _GROK: Final = Accepted(dropped=_PENALTIES, thinks=True)
+_GROKS: Final = (
+    (r"grok-3-mini", replace(_GROK, efforts=("low", "high"))),
+    (r"grok-4\.20-multi-agent", replace(_GROK, efforts=(*_THREE, "xhigh"))),
+    (r"grok-(4(?!\.)|4\.1|4\.20|code|build)", replace(_GROK, efforts=())),
+    (r"grok-4\.3", replace(_GROK, efforts=("none", *_THREE))),
+    (r"grok-[4-9]", _GROK),
+)
+
+_FAMILIES: Final = (
+    # Anthropic, "Migration guide": no sampling parameters from Opus 4.7 on, and one of them from 4.5 on.
+    (
+        r"claude-(fable|mythos|(opus|sonnet|haiku)-(4[-.][7-9]|[5-9]|\d\d)(?!\d))",
+        Accepted(dropped=("temperature", "top_p", "top_k"), thinks=True),
+    ),
+    (r"claude-(opus|sonnet|haiku)-4[-.][156](?!\d)", Accepted(one_of=("temperature", "top_p"), thinks=True)),
+    *_REASONERS,
+    (r"gpt-oss", Accepted(efforts=_THREE, thinks=True)),
+    *_GROKS,
+    (r"gemini-(2\.5|[3-9])", Accepted(thinks=True)),
+)
+"""What a model demands wherever it is served."""
+_MAKER: Final = re.compile(r"(.*/)?([a-z-]+\.)*")
+"""What providers put before a model's own name: `anthropic/`, `eu.anthropic.`, or an ARN."""
+_OWN_RULES: Final = ("groq", "together", "mistral", "ollama", "llamacpp")
+"""They run open models on engines of their own, so their rows say everything."""
 
 _TABLE: Final[tuple[tuple[str, str, Accepted], ...]] = (
     # Some of OpenAI's models are offered by Responses alone. The others can continue their reasoning only there.
-    ("openai", r"o\d.*-(pro|deep-research)|gpt-5(\.[12])?-(pro|codex)", replace(_PRO, efforts=(*_THREE, "xhigh"))),
-    ("openai", r"gpt-[\d.]+-(pro|codex)|codex-|computer-use", _PRO),
+    (
+        "openai|azure",
+        r"o\d.*-(pro|deep-research)|gpt-5(\.[12])?-(pro|codex)",
+        replace(_PRO, efforts=(*_THREE, "xhigh")),
+    ),
+    ("openai|azure", r"gpt-[\d.]+-(pro|codex)|codex-|computer-use", _PRO),
     *(("openai", models, replace(row, apis=_THINKING)) for models, row in _REASONERS),
     *(("azure", models, row) for models, row in _REASONERS),
     # An Azure deployment's name says too little about its limit.
@@ -134,13 +162,6 @@ _TABLE: Final[tuple[tuple[str, str, Accepted], ...]] = (
     ("openai", r"gpt-4\.1", replace(_GPT_4, output_max=32_768)),
     ("openai|azure", r"(chat)?gpt-[34]", _GPT_4),
     ("openai|azure", r"gpt-\d", _GPT),
-    # Anthropic, "Migration guide": no sampling parameters from Opus 4.7 on, and one of them from 4.5 on.
-    (
-        "anthropic|bedrock",
-        r"(.*\.)?claude-(fable|mythos|(opus|sonnet|haiku)-(4-[7-9]|[5-9]|\d\d)(?!\d))",
-        Accepted(dropped=("temperature", "top_p", "top_k", "topP"), thinks=True),
-    ),
-    ("anthropic", r"claude-(opus|sonnet|haiku)-4-[156](?!\d)", Accepted(one_of=("temperature", "top_p"), thinks=True)),
     ("groq", r"openai/gpt-oss", _GROQ_GPT),
     ("groq", r"qwen/qwen3-32b", replace(_GROQ_QWEN, output_max=40_960, lacks=_GROQ_TEXT.lacks)),
     ("groq", r"qwen/qwen3\.6", _GROQ_QWEN),
@@ -170,11 +191,7 @@ _TABLE: Final[tuple[tuple[str, str, Accepted], ...]] = (
         replace(_TOGETHER, efforts=(*_THREE, "max"), without_thinking={"reasoning": {"enabled": False}}, thinks=True),
     ),
     ("together", "", replace(_TOGETHER, without_thinking={"reasoning": {"enabled": False}})),
-    ("xai", r"grok-3-mini", replace(_GROK, efforts=("low", "high"))),
-    ("xai", r"grok-4\.20-multi-agent", replace(_GROK, efforts=(*_THREE, "xhigh"))),
-    ("xai", r"grok-(4(?!\.)|4\.1|4\.20|code|build)", replace(_GROK, efforts=())),
-    ("xai", r"grok-4\.3", replace(_GROK, efforts=("none", *_THREE))),
-    ("xai", r"grok-[4-9]", _GROK),
+    *(("xai", models, row) for models, row in _GROKS),
     ("xai", r"grok-[23]", Accepted(efforts=())),
     ("gemini", r"gemini-(2\.5|[3-9])", Accepted(thinks=True)),
     # Gemini, "batchEmbedContents"; Bedrock, Titan's and Cohere's embeddings; OpenAI, "Create embeddings".
@@ -192,8 +209,21 @@ _ROWS: Final = tuple((re.compile(provider), re.compile(model), row) for provider
 
 
 def accepted_by(provider: str, model: str) -> Accepted | None:
-    """The row for a model, looked up by its provider's known name. None if there is no row."""
-    for providers, models, row in _ROWS:
-        if providers.fullmatch(provider) and models.match(model):
-            return row
-    return None
+    """The rules of a model at the provider of this known name. None if there are none."""
+    row = next((row for providers, models, row in _ROWS if providers.fullmatch(provider) and models.match(model)), None)
+    if provider in _OWN_RULES or (row is not None and (row.dropped or row.efforts is not None)):
+        return row
+    name = _MAKER.sub("", model.lower(), count=1)
+    family = next((family for models, family in _FAMILIES if re.match(models, name)), None)
+    if family is None:
+        return row
+    # Which members of messages are refused depends on the provider: OpenRouter needs its `reasoning_details` back.
+    return replace(
+        row or Accepted(),
+        renamed=family.renamed,
+        dropped=family.dropped,
+        dropped_thinking=family.dropped_thinking,
+        one_of=family.one_of,
+        efforts=family.efforts,
+        thinks=family.thinks,
+    )

@@ -11,7 +11,7 @@ from pydantic_core import from_json, to_json
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of, untranslatable
 from plugins.gateway.core.reading import Malformed, UpstreamError, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import Usage, reported_by_openai
 
 NO_IDS: Final = (None, "", "null")
 """What providers write for a tool call without an id."""
@@ -105,7 +105,7 @@ def regulate_whole(document: dict[str, Any], answer_id: str) -> tuple[bool, bool
             for index, call in enumerate(message.get("tool_calls") or ()):
                 is_changed |= _regulate_call(call, call_id_of(answer_id, index))
     except UpstreamError as error:
-        error.usage = usage_of_openai(document.get("usage"))
+        error.usage = reported_by_openai(document)
         raise
     return is_changed, is_final
 

@@ -20,9 +20,8 @@ from plugins.gateway.core.chunk_shape import ChunkShape
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of
 from plugins.gateway.core.reading import Malformed, ReaderState, Seed, UpstreamError, parse_object, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
-from plugins.gateway.core.usage import usage_of_openai
+from plugins.gateway.core.usage import served_as, usage_of_openai
 
-FINISH_REASONS: Final = frozenset({"stop", "length", "tool_calls", "content_filter", "function_call"})
 _TEXTS: Final = ("content", "reasoning_content", "reasoning", "refusal")
 _NOTHING: Final[dict[str, Any]] = {}
 
@@ -98,7 +97,7 @@ class ChatReader(ReaderState):
         self._shape.forget()
         of_groq = chunk.get("x_groq") or _NOTHING
         usage = chunk.get("usage") or of_groq.get("usage")
-        if reported := usage_of_openai(usage):
+        if reported := served_as(usage_of_openai(usage), chunk):
             # Some repeat it on every chunk: the newest counts.
             self.usage = reported
         raise_if_error(chunk)

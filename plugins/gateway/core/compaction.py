@@ -27,7 +27,7 @@ from plugins.gateway.core.reading import (
 from plugins.gateway.core.response_items import input_items, response_in
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.translation.responses_writer import empty_response
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import Usage, reported_by_openai
 
 COMPACT: Final = "responses/compact"
 TRIGGER: Final = "compaction_trigger"
@@ -70,7 +70,7 @@ class CompactCodec(WholeCodec):
         raise_if_error(document)
         if not isinstance(document.get("output"), list):
             raise Malformed("there is no output in it")
-        return Whole(content, usage_of_openai(document.get("usage")), is_final=False)
+        return Whole(content, reported_by_openai(document), is_final=False)
 
 
 class SummaryCodec:

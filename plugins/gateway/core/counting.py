@@ -7,7 +7,7 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.foreign_history import for_claude, for_responses
-from plugins.gateway.core.media_tokens import PICTURE_TOKENS_MAX, MediaCounter
+from plugins.gateway.core.media_tokens import MediaCounter
 from plugins.gateway.core.reading import (
     Malformed,
     Outgoing,
@@ -28,7 +28,6 @@ COUNTED: Final[Mapping[str, str]] = {
     "responses/input_tokens": "responses",
 }
 """The endpoints that count, and those whose requests they count."""
-MEDIA_TOKENS: Final = PICTURE_TOKENS_MAX
 _MEMBERS: Final[Mapping[Api, tuple[str, ...]]] = {
     "messages": ("model", "messages", "system", "tools", "tool_choice", "thinking", "output_config"),
     "responses": (

@@ -5,12 +5,15 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from plugins.gateway.core import media_tokens
+from plugins.gateway.core.text_tokens import json_tokens_max, text_tokens_max
 from plugins.gateway.core.usage import estimate_tokens
 
 NESTING_MAX: Final = 4
 """Media stand in a message, or in a tool's result inside one, or in a document inside that."""
 FORM_HEAD_BYTES: Final = 4096
 NUMBER_MAX: Final = 10**9
+WEIGHED_BYTES_MAX: Final = 4 * 2**20
+"""A longer request counts a token for each byte of text, because weighing it would hold up other requests."""
 _LIMITS: Final = {"chat": ("max_tokens", "max_completion_tokens"), "responses": ("max_output_tokens",)}
 """Other endpoints have `max_tokens`. A provider may ignore a limit under another endpoint's name."""
 _MEDIA: Final = {
@@ -40,6 +43,17 @@ def estimate_prompt(body: Mapping[str, Any], raw: bytes) -> int:
                 detail = (nested if isinstance(nested, dict) else part).get("detail")
                 tokens += counter.tokens(_MEDIA[part["type"]], encoded, detail)
     return tokens + estimate_tokens(max(0, text_bytes))
+
+
+def merged_bytes(body: Mapping[str, Any], raw: bytes) -> int:
+    """By how much the bytes of a request's text exceed its tokens, at least. `raw` is its normal form."""
+    if len(raw) > WEIGHED_BYTES_MAX or isinstance(body.get("lead"), bytes):
+        return 0
+    merged = len(raw) - json_tokens_max(raw)
+    for part in media_parts(body) if b'"type"' in raw else ():
+        encoded = (_data_of(part) or "").encode()
+        merged -= len(encoded) - text_tokens_max(encoded)
+    return max(0, merged)
 
 
 def is_plain_text(raw: bytes) -> bool:

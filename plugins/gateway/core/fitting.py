@@ -7,13 +7,14 @@ by name, so that the next target is tried. Parameters that the rules do not name
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 import orjson
 
 from plugins.gateway.core.callers import OUTPUT_LIMITS
 from plugins.gateway.core.chat_fitting import fit_chat, lacking
-from plugins.gateway.core.model_rules import Accepted
+from plugins.gateway.core.model_rules import Accepted, spellings_of
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
 from plugins.gateway.core.translation.efforts import EFFORTS
 
@@ -47,7 +48,9 @@ def fit(outgoing: Outgoing, accepted: Accepted) -> None:
         body: dict[str, Any] = orjson.loads(content)
         before = orjson.dumps(body)
         body |= added
-        _fit_parameters(body, accepted, left_out)
+        # The other names of parameters are those of OpenAI's APIs.
+        is_messages = outgoing.path.startswith("/messages")
+        _fit_parameters(body, replace(accepted, renamed={}) if is_messages else accepted, left_out)
         if isinstance(body.get("messages"), list) and outgoing.path in ("", "/chat/completions"):
             fit_chat(body, accepted, left_out)
         after = orjson.dumps(body)
@@ -89,13 +92,15 @@ def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str
     dropped = [*accepted.dropped, *(name for name, bad in accepted.dropped_values.items() if body.get(name) in bad)]
     if _effort_of(body) not in (None, "none"):
         dropped += accepted.dropped_thinking
-    if accepted.one_of is not None and accepted.one_of[0] in body:
+    # Converse has the sampling in tables of its own.
+    holders = (body, body.get("inferenceConfig") or {}, body.get("additionalModelRequestFields") or {})
+    if accepted.one_of is not None and any(holder.get(accepted.one_of[0]) is not None for holder in holders):
         dropped += accepted.one_of[1:]
-    # Converse has the sampling in a table of its own.
-    for holder in (body, body.get("inferenceConfig") or {}):
+    for holder in holders:
         for name in dropped:
-            if _is_worth_naming(name, holder.pop(name, None)):
-                left_out.append("top_p" if name == "topP" else name)
+            for spelling in spellings_of(name):
+                if _is_worth_naming(name, holder.pop(spelling, None)):
+                    left_out.append(name)
 
 
 def _is_worth_naming(name: str, value: Any) -> bool:

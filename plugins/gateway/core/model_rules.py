@@ -16,6 +16,11 @@ _MARKS_OF_STRUCTURE: Final = (b'"type"', b'"tool_calls"', b'"developer"', b'"nam
 """A conversation of plain texts has none of these."""
 
 
+def spellings_of(name: str) -> tuple[str, ...]:
+    """The names of a parameter in the providers' APIs."""
+    return (name, "topP") if name == "top_p" else (name,)
+
+
 @dataclass(frozen=True)
 class Accepted:
     """The request adjustments that one model needs."""
@@ -81,7 +86,7 @@ class Accepted:
             # The order of roles matters there.
             *(("assistant",) if self.variant == "mistral" else ()),
         )
-        quoted = tuple(b'"%b"' % name.encode() for name in dict.fromkeys(given))
+        quoted = tuple(b'"%b"' % name.encode() for each in dict.fromkeys(given) for name in spellings_of(each))
         return (*_MARKS_OF_STRUCTURE, *quoted) if self.variant else quoted
 
     @cached_property

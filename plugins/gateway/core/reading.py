@@ -12,7 +12,7 @@ from typing import Any, Final, Protocol
 from pydantic_core import from_json
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.usage import Usage, reported_in, usage_of_openai
+from plugins.gateway.core.usage import Usage, reported_by_openai, reported_in
 
 WITH_USAGE: Final = b',"stream_options":{"include_usage":true}}'
 """The end of a Chat Completions request that asks for the usage of its stream."""
@@ -231,5 +231,5 @@ def raise_if_error(document: dict[str, Any]) -> None:
         code=text,
         type=str(error.get("type") or ""),
         status=status,
-        usage=usage_of_openai(document.get("usage")),
+        usage=reported_by_openai(document),
     )

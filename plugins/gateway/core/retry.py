@@ -112,7 +112,7 @@ class RetryState:
         self._budget = budget
         self._shared_wait_ms = wait_ms
         self._held_until_ms: dict[int, int] = {}
-        self._deadline_ms = deadline_ms
+        self.deadline_ms = deadline_ms
         self._round = 1
         self._failure: Failure | None = None
         self._usefulness = -1
@@ -162,7 +162,7 @@ class RetryState:
         failure = self._failure
         if failure is not None and failure.verdict == "final":
             return GiveUp(failure)
-        if self.attempts >= self._attempts_max or now_ms >= self._deadline_ms:
+        if self.attempts >= self._attempts_max or now_ms >= self.deadline_ms:
             return self.give_up(now_ms)
         while self._untried:
             target = self._untried.pop(0)
@@ -179,7 +179,7 @@ class RetryState:
             return self.give_up(now_ms)
         shortest = min(waits)[0]
         delay_ms = max(shortest, self._backoff.delay_ms(self._round, random_unit))
-        if shortest > self.patience_ms or now_ms + delay_ms >= self._deadline_ms:
+        if shortest > self.patience_ms or now_ms + delay_ms >= self.deadline_ms:
             return self.give_up(now_ms)
         self._round += 1
         ready = [target for wait, target in waits if wait <= delay_ms]

@@ -13,6 +13,12 @@ NANO: Final = 1_000_000_000
 TICKS_PER_NANO_USD: Final = 10
 """xAI counts 10¹⁰ ticks per dollar."""
 _PLAIN: Final = frozenset({"prompt_tokens", "completion_tokens", "total_tokens"})
+WRITTEN_1H: Final = "cache_write_1h_tokens"
+"""The kind of the written tokens that a prompt cache keeps for an hour."""
+TIER_CHARS_MAX: Final = 32
+
+Tier = tuple[tuple[str, str], ...]
+"""What chooses a dearer or a cheaper service: `service_tier` and `speed`, with their values."""
 
 
 class Usage(NamedTuple):
@@ -29,6 +35,10 @@ class Usage(NamedTuple):
     cost_nano_usd: int | None = None
     kinds: tuple[tuple[str, int], ...] = ()
     """Counts that may have prices of their own, such as audio tokens, by their names in `genai-prices`."""
+    tier: Tier = ()
+    """The tier that served the request, as far as the answer names it."""
+    is_unpriced: bool = False
+    """The cost of these tokens is unknown."""
 
     @property
     def total_tokens(self) -> int:
@@ -71,6 +81,31 @@ class Usage(NamedTuple):
         if self.reasoning_tokens:
             document["output_tokens_details"] = {"thinking_tokens": self.reasoning_tokens}
         return document
+
+
+def tier_of(service_tier: Any, speed: Any = None) -> Tier:
+    """The tier that a request asks for, or that an answer names."""
+    if service_tier is None and speed is None:
+        return ()
+    named = (("service_tier", service_tier), ("speed", speed))
+    return tuple(
+        (name, value[:TIER_CHARS_MAX].lower())
+        for name, value in named
+        if isinstance(value, str) and value not in ("", "auto", "unspecified")
+    )
+
+
+def served_as(usage: Usage | None, answer: dict[str, Any]) -> Usage | None:
+    """`usage` with the tier that OpenAI and Bedrock name beside it, in the answer or in one of its events."""
+    named = answer.get("service_tier") or answer.get("serviceTier")
+    if usage is None or not named:
+        return usage
+    return usage._replace(tier=tier_of(named.get("type") if isinstance(named, dict) else named))
+
+
+def reported_by_openai(answer: dict[str, Any]) -> Usage | None:
+    """The usage and the tier in an answer or a chunk of OpenAI's APIs."""
+    return served_as(usage_of_openai(answer.get("usage")), answer)
 
 
 def usage_of_openai(document: Any) -> Usage | None:
@@ -122,6 +157,7 @@ def usage_of_anthropic(document: Any) -> Usage | None:
             cache_write_1h_tokens=creation.get("ephemeral_1h_input_tokens") if isinstance(creation, dict) else 0,
             web_searches=tools.get("web_search_requests") if isinstance(tools, dict) else 0,
         ),
+        tier=tier_of(document.get("service_tier"), document.get("speed")),
     )
 
 
@@ -136,6 +172,7 @@ def usage_of_gemini(document: Any) -> Usage | None:
         _count(document.get("cachedContentTokenCount")),
         reasoning_tokens=thoughts,
         kinds=_media_kinds(*(_by_modality(document.get(f"{part}TokensDetails")) for part in ("prompt", "candidates"))),
+        tier=tier_of(document.get("serviceTier")),
     )
 
 
@@ -145,7 +182,10 @@ def usage_of_converse(document: Any) -> Usage | None:
         return None
     read, written = _count(document.get("cacheReadInputTokens")), _count(document.get("cacheWriteInputTokens"))
     given, made = _count(document["inputTokens"]) + read + written, _count(document.get("outputTokens"))
-    return Usage(given, made, read, written_tokens=written)
+    details = document.get("cacheDetails")
+    writes = [each for each in details if isinstance(each, dict)] if isinstance(details, list) else []
+    for_an_hour = sum(_count(each.get("inputTokens")) for each in writes if each.get("ttl") == "1h")
+    return Usage(given, made, read, written_tokens=written, kinds=_kinds(cache_write_1h_tokens=for_an_hour))
 
 
 def reported_in(answer: dict[str, Any]) -> Usage | None:
@@ -153,7 +193,8 @@ def reported_in(answer: dict[str, Any]) -> Usage | None:
     usage = answer.get("usage")
     if answer.get("type") == "message":
         return usage_of_anthropic(usage)
-    return usage_of_openai(usage) or usage_of_converse(usage) or usage_of_gemini(answer.get("usageMetadata"))
+    found = usage_of_openai(usage) or usage_of_converse(usage) or usage_of_gemini(answer.get("usageMetadata"))
+    return served_as(found, answer)
 
 
 def estimate_tokens(text_bytes: int) -> int:
@@ -172,6 +213,12 @@ class Price:
     is_known: bool = True
     written: float | None = None
     """The price of input that is written to the provider's prompt cache, where it differs."""
+    written_1h: float | None = None
+    """The price of input that the cache keeps for an hour, where it differs from `written`."""
+
+    @property
+    def is_free(self) -> bool:
+        return self.is_known and not self.input and not self.output
 
     def nano_usd(self, usage: Usage) -> int:
         """The cost of `usage`."""
@@ -181,6 +228,9 @@ class Price:
         written_price = self.input if self.written is None else self.written
         fresh = max(0, usage.input_tokens - usage.cached_tokens - usage.written_tokens)
         input_cost = fresh * self.input + usage.cached_tokens * cached_price + usage.written_tokens * written_price
+        if usage.kinds and self.written_1h is not None:
+            for_an_hour = min(dict(usage.kinds).get(WRITTEN_1H, 0), usage.written_tokens)
+            input_cost += for_an_hour * (self.written_1h - written_price)
         # Dollars per million tokens are thousands of nano-dollars per token.
         return round((input_cost + usage.output_tokens * self.output) * 1000)
 

@@ -20,12 +20,15 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.administrator import Administrator
+from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.targets import Route
 
 PREFIX: Final = "sk-quartet-"
 """How the text of a key begins that was made at run time."""
 TENANT: Final = "quartet.gateway.tenant"
 """In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
+WAIT_S: Final = "quartet.gateway.wait_s"
+"""In the scope of such a request: the longest that it waits for open reservations."""
 _MAY_SPEND: Final = "quartet.gateway.may_spend"
 """In the scope of a request that was found to be the administrator's, so that it is checked only once."""
 NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
@@ -74,6 +77,11 @@ class Key:
     def has_budget(self) -> bool:
         """Whether it, or its team, may spend so much and no more."""
         return self.spending.budget_nano_usd is not None or (self.team is not None and self.team.has_budget)
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether it, or its team, has used up its budget."""
+        return any(each.spending.is_exhausted(period_of(each.budget_period)) for each in self.accounts)
 
     @property
     def needs_reservations(self) -> bool:
@@ -202,6 +210,13 @@ class Admission:
         self._note_team(name)
         return found
 
+    def account_named(self, tenant: str) -> Key | None:
+        """A key or a team as it is now. None if it was revoked or has expired."""
+        if tenant.startswith(TEAM):
+            return self.teams.get(tenant.removeprefix(TEAM))
+        key = self.by_name.get(tenant) or self.temporary.get(tenant)
+        return key if key is not None and key.is_valid else None
+
     def keys_of(self, team: str) -> list[str]:
         """The names of a team's keys."""
         return [name for name, key in self.by_name.items() if key.team_name == team]
@@ -250,7 +265,7 @@ class Admission:
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:
-            message = f"This key has a budget, and {target.name[:200]} has no price. Set one in plugins.gateway.prices."
+            message = f"This key has a budget, and {target.name[:200]} has no price. {REMEDY}"
             raise ApiError(403, "model_without_price", message, param="model")
 
     def check_fallbacks(self, key: Key, body: Mapping[str, Any]) -> None:

@@ -46,10 +46,10 @@ class LocalLimits:
         return partial(self.budgets.reserve, key.accounts)
 
     async def charge(self, key: Key, now_ms: int) -> None:
-        """Count one request against the key's limits.
+        """Count one request against the key's rates. Its budget matters only to requests that reserve money.
 
         Raises:
-            ApiError: 429, its limit or its budget is used up; nothing was taken.
+            ApiError: 429, a rate is used up; nothing was taken.
         """
         accounts = key.accounts
         for account in accounts:
@@ -68,7 +68,6 @@ class LocalLimits:
 
 def _check(account: Key, now_ms: int) -> None:
     """Raise `ApiError` 429 when a key or a team has used up what one more request needs. Takes nothing."""
-    _check_budget(account)
     for what, bucket in (("tokens", account.tokens), ("requests", account.requests)):
         if bucket is not None and (wait_ms := bucket.wait_ms(1.0, now_ms)):
             raise refusal(account, what, wait_ms)
@@ -109,7 +108,6 @@ class SharedLimits(LocalLimits):
         self._gathering: dict[str, _Group] = {}
 
     def configure(self, settings: LimitsSettings) -> None:
-        """See `LocalLimits`."""
         self._settings = settings
 
     @property
@@ -123,11 +121,7 @@ class SharedLimits(LocalLimits):
         Raises:
             ApiError: also 503, Redis is away and `without_redis` is "closed".
         """
-        limited = []
-        for account in key.accounts:
-            _check_budget(account)
-            if _has_rates(account):
-                limited.append(account)
+        limited = [account for account in key.accounts if _has_rates(account)]
         for index, account in enumerate(limited):
             verdict = await self._charge_in_group(account)
             if verdict is None:
@@ -221,12 +215,6 @@ class SharedLimits(LocalLimits):
     async def _call(self, verb: str, key: Key, tokens: int = 0, count: int = 0) -> Any:
         limits = [key.requests.per_minute if key.requests else 0, key.tokens.per_minute if key.tokens else 0]
         return await self._script((f"{PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count))
-
-
-def _check_budget(account: Key) -> None:
-    """Refuse at once what a reservation would refuse."""
-    if account.spending.is_exhausted(period_of(account.budget_period)):
-        raise refusal(account, "budget", 0)
 
 
 def _has_rates(account: Key) -> bool:

@@ -22,6 +22,7 @@ from pydantic_core import from_json
 from host.api import HttpProblem, Secret, ServiceError, ServiceUnavailable, next_tick
 from plugins.gateway.budgets.books import Book, MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.budgets.periods import start_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
 from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.clock import now_ms
@@ -41,6 +42,8 @@ LAST_WRITE_S: Final = 5.0
 USAGE_LINES_MAX: Final = 1000
 TEMPORARY: Final = "temporary:"
 KEYS_MAX: Final = 10_000
+SETTLED: Final = "(interrupted requests)"
+"""Stands in the ledger for the model of what an administrator has settled."""
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
@@ -77,7 +80,7 @@ class KeyManager:
         self.teams = TeamManager(admission, postgres)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
         self._book = book or (MemoryBook() if postgres is None else PostgresBook(postgres, secrets.token_hex(16)))
-        self.budgets = limits.budgets = Budgets(self._book, self.ledger)
+        self.budgets = limits.budgets = Budgets(self._book, self.ledger, admission.account_named)
         self._admission = admission
         self._limits = limits
         self._postgres = postgres
@@ -196,6 +199,36 @@ class KeyManager:
         await self.budgets.flush(key)
         return key.spending.spent(period_of(key.budget_period))
 
+    async def settle(self, tenant: str, nano_usd: int | None) -> tuple[int, int]:
+        """Replace the unsettled money of a key or a team with a bill, by default of the same amount. Returns both.
+
+        Raises:
+            HttpProblem: 404 there is no such account, 409 it has nothing unsettled, or one of the team's keys has.
+            ServiceUnavailable, OutcomeUnknown: the book is away.
+        """
+        await self.refresh()
+        admission, name = self._admission, tenant.removeprefix(TEAM)
+        is_team = name != tenant
+        account = (admission.teams if is_team else admission.by_name).get(name)
+        if account is None:
+            raise HttpProblem(404, f"there is no {'team' if is_team else 'key'} named {name}")
+        keys = [admission.by_name[key] for key in admission.keys_of(name)] if is_team else []
+        await self.budgets.flush(*keys)
+        # Settling a key bills its team too, which would then pay twice.
+        if first := [key.tenant for key in keys if key.spending.unsettled_nano_usd]:
+            raise HttpProblem(409, f"settle these keys of the team first: {', '.join(first)}")
+        parts = await self._book.drop_unsettled(tenant, _period_start(account), None)
+        if not parts:
+            raise HttpProblem(409, f"{name} has no unsettled money")
+        unsettled = sum(parts.values())
+        booked, usage = unsettled if nano_usd is None else nano_usd, Usage(is_estimated=nano_usd is None)
+        self.bill("" if is_team else name, SETTLED, usage, booked, name if is_team else None)
+        if account.team is not None:
+            await self._book.drop_unsettled(account.team.tenant, _period_start(account.team), parts)
+        await self.budgets.flush(*account.accounts)
+        await self._workers.call_others("reload_keys")
+        return unsettled, booked
+
     async def revoke(self, name: str) -> None:
         """Revoke a key at once.
 
@@ -227,9 +260,12 @@ class KeyManager:
 
     async def usage(self) -> dict[str, Any]:
         """The ledger, by key and model: since the start, or of all time and all hosts when it is in Postgres."""
-        sums: dict[tuple[str, str, str], list[int]] = defaultdict(lambda: [0, 0, 0, 0])
+        sums: dict[tuple[str, str, str], list[int]] = defaultdict(lambda: [0, 0, 0, 0, 0])
         for line in await self.ledger.by_day(date.min, date.max):
-            place, more = line[1:4], (line.requests, line.input_tokens, line.output_tokens, line.nano_usd)
+            place, more = (
+                line[1:4],
+                (line.requests, line.input_tokens, line.output_tokens, line.nano_usd, line.unpriced_requests),
+            )
             sums[place] = [before + added for before, added in zip(sums[place], more, strict=True)]
         lines: list[tuple[Any, ...]] = [(*place, *counts) for place, counts in sums.items()]
         lines.sort(key=itemgetter(6), reverse=True)
@@ -237,7 +273,9 @@ class KeyManager:
         return {
             "since": "all time" if self._postgres is not None else "the start",
             "lines": [
-                dict(zip(names, line[:6], strict=True)) | {"cost_usd": line[6] / NANO}
+                dict(zip(names, line[:6], strict=True))
+                | {"cost_usd": None if line[7] == line[3] else line[6] / NANO}
+                | ({"unpriced_requests": line[7]} if line[7] else {})
                 for line in lines[: USAGE_LINES_MAX if self.is_stored else None]
             ],
         }
@@ -331,6 +369,10 @@ class KeyManager:
             return _key(wanted, digest)
         except ValueError as error:
             raise HttpProblem(422, f"expires: {error}") from None
+
+
+def _period_start(account: Key) -> float:
+    return start_of(account.budget_period, period_of(account.budget_period))
 
 
 def _stored(wanted: NewKey) -> str:

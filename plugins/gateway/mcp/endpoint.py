@@ -3,7 +3,8 @@
 Speaks MCP's Streamable HTTP without sessions, so any host of several can serve any request. A tool has the name of its
 server in front of its own: `github_search`.
 
-A server that the gateway starts runs in the leading worker only. The host passes all requests on to that worker.
+Only the leading worker has sessions with the servers, and the host passes all requests on to it. So a program runs
+once, a server's state is the same for every request, and a cancellation finds its call.
 """
 
 from collections.abc import Callable, Mapping
@@ -28,7 +29,8 @@ from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.mcp.call_log import LoggedCall
-from plugins.gateway.mcp.tool_servers import ToolServer, ToolServerUnavailable, log
+from plugins.gateway.mcp.cancellation import Cancellable
+from plugins.gateway.mcp.tool_servers import ToolServer, ToolServerUnavailable
 from plugins.gateway.request_log.log import RequestLog
 
 KEY: Final = "quartet.gateway.key"
@@ -49,13 +51,14 @@ class McpEndpoint:
         request_log: RequestLog | None = None,
         is_leader: Callable[[], bool] = lambda: True,
     ) -> None:
-        self.needs_leader = any(settings.command for settings in servers.values())
+        self.needs_leader = bool(servers)
         self._request_log = request_log
         self._is_leader = is_leader
         self._requests = 0
         self._servers = {name: ToolServer(name, settings) for name, settings in servers.items()}
         server = Server("quartet-gateway", on_list_tools=self._list_tools, on_call_tool=self._call_tool)
         self._http = StreamableHTTPSessionManager(server, stateless=True, max_request_body_size=body_bytes_max)
+        self._cancellable = Cancellable(self._http.handle_request)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Stay connected to the servers until cancelled."""
@@ -72,7 +75,7 @@ class McpEndpoint:
             raise ApiError(503, "mcp_moving", "The MCP servers are restarting. Try again.", retry_after_s=1.0)
         self._requests += 1
         try:
-            await self._http.handle_request({**request.scope, KEY: key}, request.receive, request.send)
+            await self._cancellable.serve(request, {**request.scope, KEY: key}, key.tenant)
         finally:
             self._requests -= 1
 
@@ -92,15 +95,12 @@ class McpEndpoint:
     async def _list_tools(
         self, context: ServerRequestContext, params: PaginatedRequestParams | None
     ) -> ListToolsResult:
-        """All tools that the key may use. A server that is away is left out."""
+        """All tools that the key may use."""
         key = _key_of(context)
         found: dict[str, list[Tool]] = {}
 
         async def look(server: ToolServer) -> None:
-            try:
-                found[server.name] = await server.tools()
-            except (ToolServerUnavailable, MCPError) as error:
-                log.warning("the tools of an MCP server are missing", server=server.name, reason=str(error))
+            found[server.name] = await server.tools()
 
         async with trio.open_nursery() as nursery:
             for server in self._servers.values():

@@ -1,35 +1,57 @@
-"""Keeps one connection to each configured MCP server, and reconnects when it is lost."""
+"""Keeps one session with each configured MCP server, and opens a new one when it is lost."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager
+import math
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final, TypeVar
 
-import httpx2
 import orjson
 import structlog
 import trio
-from mcp import Client, MCPError, StdioServerParameters
-from mcp.client.streamable_http import streamable_http_client
+from mcp import Client, MCPError
 from mcp.shared.dispatcher import ProgressFnT
-from mcp.types import CONNECTION_CLOSED, INVALID_REQUEST, CallToolResult, Tool
+from mcp.types import CONNECTION_CLOSED, CallToolResult, Tool
 
+from host.api import first_error
 from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.core.redaction import redacted, secrets_in_url
+from plugins.gateway.mcp.connections import DELIVERY, Delivery, client_of
 
 RETRY_S: Final = 1.0
+"""The least time between two attempts to connect. A request skips the rest of a longer pause."""
 RETRY_S_MAX: Final = 30.0
+START_S_MIN: Final = 60.0
+"""A server has this long for its handshake, or its `timeout` if that is longer."""
+CLOSE_S: Final = 2.0
+PROBE_S: Final = 5.0
+LIST_WAIT_S: Final = 2.0
+"""How long clients wait for a fresh list of tools before they get the last one."""
+FIRST_LIST_WAIT_S: Final = 8.0
+"""The same while there is no last list. Codex gives a server ten seconds."""
 PAGES_MAX: Final = 100
 """Pages of one server's list of tools."""
-_LOST: Final = frozenset({CONNECTION_CLOSED, INVALID_REQUEST})
-"""Codes of a connection that broke, and of a session that the server has forgotten."""
+REASON_CHARS_MAX: Final = 500
 
 _T = TypeVar("_T")
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
 class ToolServerUnavailable(Exception):
-    """There is no connection to it, or it did not answer in time."""
+    """There is no connection to it, or it gave no valid answer in time."""
+
+
+class _Forgotten(ToolServerUnavailable):
+    """The server has rejected a request without running it, because it no longer knows the session."""
+
+
+@dataclass(slots=True)
+class _Listing:
+    """A request for the list of tools, which all clients share."""
+
+    began: float = field(default_factory=trio.current_time)
+    done: trio.Event = field(default_factory=trio.Event)
 
 
 class ToolServer:
@@ -39,56 +61,104 @@ class ToolServer:
         self.name = name
         self._settings = settings
         self._client: Client | None = None
-        self._tried = trio.Event()
-        """Set once an attempt to connect has ended, well or not."""
         self._lost = trio.Event()
+        self._wanted = trio.Event()
+        self._tried = trio.lowlevel.ParkingLot()
+        """Requests that wait for the outcome of the next attempt to connect."""
+        self._tools: list[Tool] | None = None
+        self._listing: _Listing | None = None
+        self._list_wanted = trio.lowlevel.ParkingLot()
 
     async def run(self) -> None:
         """Stay connected until cancelled."""
-        retry_s = RETRY_S
-        while True:
-            try:
-                async with self._open() as client:
-                    retry_s = RETRY_S
-                    await self._lend(client)
-                continue
-            except Exception as error:
-                # Whatever it is: the others are still there, and this one may come back.
-                log.warning("an MCP server is unreachable", server=self.name, reason=self._redacted(_reason_of(error)))
-                self._tried.set()
-            await trio.sleep(retry_s)
-            retry_s = min(retry_s * 2, RETRY_S_MAX)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._keep_listing)
+            retry_s = RETRY_S
+            while True:
+                began = trio.current_time()
+                await self._connect()
+                retry_s = RETRY_S if trio.current_time() - began > RETRY_S_MAX else min(retry_s * 2, RETRY_S_MAX)
+                await trio.sleep_until(began + RETRY_S)
+                with trio.move_on_at(began + retry_s):
+                    await self._wanted.wait()
 
-    async def _lend(self, client: Client) -> None:
-        """Have requests use this connection until one of them finds that it is lost."""
-        self._client = client
-        self._tried.set()
+    async def _connect(self) -> None:
+        """Open a session, and lend it to requests until it is lost."""
+        lost = self._lost = trio.Event()
+        reason, has_served = "it did not finish its handshake", False
         try:
-            await self._lost.wait()
+            with trio.move_on_after(max(START_S_MIN, self._settings.timeout)) as scope:
+                async with client_of(self._settings, lost) as client:
+                    scope.deadline = math.inf
+                    reason, has_served = "it has ended, or has forgotten the session", True
+                    self._client = client
+                    self._end_attempt()
+                    await lost.wait()
+                    scope.relative_deadline = CLOSE_S
+        except Exception as error:
+            # Whatever it is: the others are still there, and this one may come back.
+            reason = self._reason_of(error)
         finally:
-            self._client, self._tried, self._lost = None, trio.Event(), trio.Event()
+            self._client = None
+            lost.set()
+        log.warning("an MCP server is unreachable", server=self.name, reason=reason)
+        if not has_served:
+            self._end_attempt()
+
+    def _end_attempt(self) -> None:
+        self._wanted = trio.Event()
+        self._tried.unpark_all()
 
     def offers(self, tool: str) -> bool:
         """Whether the configuration lets this tool be used."""
         return self._settings.offers(tool)
 
     async def tools(self) -> list[Tool]:
-        """The server's tools, except those that the configuration excludes. Raises the same errors as `call`."""
-        found: list[Tool] = []
+        """The server's tools, except those that the configuration excludes.
+
+        A server that is away or slow keeps its last list, because clients read the list only when they start.
+        """
+        listing = self._listing = self._listing or _Listing()
+        self._list_wanted.unpark_all()
+        deadline = listing.began + LIST_WAIT_S
+        if self._tools is None:
+            deadline = min(trio.current_time() + FIRST_LIST_WAIT_S, listing.began + RETRY_S_MAX)
+        with trio.move_on_at(deadline):
+            await listing.done.wait()
+        if self._tools is None:
+            log.warning("the tools of an MCP server are missing", server=self.name)
+        return self._tools or []
+
+    async def _keep_listing(self) -> None:
+        while True:
+            listing = self._listing = self._listing or _Listing()
+            try:
+                self._tools = await self._list()
+            except (ToolServerUnavailable, MCPError) as error:
+                log.warning("an MCP server did not list its tools", server=self.name, reason=str(error))
+            finally:
+                self._listing = None
+                listing.done.set()
+            await self._list_wanted.park()
+
+    async def _list(self) -> list[Tool]:
+        found: dict[str, Tool] = {}
         cursor: str | None = None
         for _ in range(PAGES_MAX):
             page = await self._ask(partial(Client.list_tools, cursor=cursor))
-            found += [tool for tool in page.tools if self.offers(tool.name)]
+            found |= {tool.name: tool for tool in page.tools if self.offers(tool.name)}
             cursor = page.next_cursor
             if cursor is None:
                 break
-        return found
+        else:
+            log.warning("the list of an MCP server's tools is cut off", server=self.name, pages=PAGES_MAX)
+        return list(found.values())
 
     async def call(self, tool: str, arguments: dict[str, Any] | None, progress: ProgressFnT) -> CallToolResult:
-        """Call one of its tools. A cancellation cancels the call there.
+        """Call one of its tools. A cancellation cancels the call there. A call that may have run is never repeated.
 
         Raises:
-            ToolServerUnavailable: it cannot be reached, or takes longer than it may.
+            ToolServerUnavailable: it cannot be reached, takes longer than it may, or breaks the protocol.
             MCPError: its own refusal.
         """
         result = await self._ask(lambda client: client.call_tool(tool, arguments, progress_callback=progress))
@@ -101,46 +171,49 @@ class ToolServer:
         secrets = [value.reveal() for value in (*settings.headers.values(), *settings.env.values())]
         return redacted(text, [*secrets, *secrets_in_url(settings.url.reveal())])
 
+    def _reason_of(self, error: Exception) -> str:
+        cause = first_error(error)
+        return self._redacted(str(cause) or type(cause).__name__)[:REASON_CHARS_MAX]
+
     async def _ask(self, act: Callable[[Client], Awaitable[_T]]) -> _T:
         with trio.move_on_after(self._settings.timeout):
-            await self._tried.wait()
-            client = self._client
-            if client is None:
-                raise ToolServerUnavailable(f"the MCP server {self.name} is unreachable: try again later")
-            lost = self._lost
-            try:
-                return await act(client)
-            except MCPError as error:
-                if error.code not in _LOST:
-                    data = orjson.loads(self._redacted(orjson.dumps(error.data).decode()))
-                    raise MCPError(error.code, self._redacted(error.message), data) from None
-                lost.set()
-                raise ToolServerUnavailable(
-                    f"the connection to the MCP server {self.name} was lost: ask again"
-                ) from None
+            with suppress(_Forgotten):
+                return await self._ask_once(act)
+            return await self._ask_once(act)
         raise ToolServerUnavailable(f"the MCP server {self.name} did not answer within {self._settings.timeout:g} s")
 
-    @asynccontextmanager
-    async def _open(self) -> AsyncIterator[Client]:
-        settings = self._settings
-        if settings.command:
-            program, *arguments = settings.command
-            environment = {name: value.reveal() for name, value in settings.env.items()}
-            async with Client(StdioServerParameters(command=program, args=arguments, env=environment)) as client:
-                yield client
-            return
-        headers = {name: value.reveal() for name, value in settings.headers.items()}
-        # Tools may think for as long as they may take; the call's own clock ends it.
-        timeout = httpx2.Timeout(settings.timeout)
-        async with (
-            httpx2.AsyncClient(headers=headers, timeout=timeout) as http,
-            Client(streamable_http_client(settings.url.reveal(), http_client=http)) as client,
-        ):
-            yield client
+    async def _ask_once(self, act: Callable[[Client], Awaitable[_T]]) -> _T:
+        if self._client is None or self._lost.is_set():
+            self._wanted.set()
+            await self._tried.park()
+        client, lost = self._client, self._lost
+        if client is None:
+            raise ToolServerUnavailable(f"the MCP server {self.name} is unreachable: try again later")
+        DELIVERY.set(delivery := Delivery())
+        try:
+            return await act(client)
+        except MCPError as error:
+            failure = error
+        except Exception as error:
+            reason = self._reason_of(error)
+            raise ToolServerUnavailable(f"the MCP server {self.name} gave no valid answer: {reason}") from None
+        if self._settings.url.reveal() and (delivery.was_rejected or failure.code == CONNECTION_CLOSED):
+            # The error is the call's own if the session still serves another request.
+            probe = await _probe(client)
+            delivery.has_failed |= probe.has_failed
+            if probe.was_rejected:
+                lost.set()
+        if lost.is_set():
+            kind = _Forgotten if delivery.was_rejected and not delivery.was_accepted else ToolServerUnavailable
+            raise kind(f"the connection to the MCP server {self.name} was lost: ask again")
+        if delivery.has_failed:
+            raise ToolServerUnavailable(f"the MCP server {self.name} is unreachable: {self._reason_of(failure)}")
+        data = orjson.loads(self._redacted(orjson.dumps(failure.data).decode()))
+        raise MCPError(failure.code, self._redacted(failure.message), data)
 
 
-def _reason_of(error: Exception) -> str:
-    """The first cause in a group of them."""
-    while isinstance(error, ExceptionGroup):
-        error = error.exceptions[0]
-    return str(error) or type(error).__name__
+async def _probe(client: Client) -> Delivery:
+    DELIVERY.set(delivery := Delivery())
+    with trio.move_on_after(PROBE_S), suppress(Exception):
+        await client.list_tools(cache_mode="bypass")
+    return delivery

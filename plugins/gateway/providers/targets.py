@@ -4,6 +4,7 @@ A name is looked up in this order: a configured alias or group, `provider/model`
 provider's known prefix.
 """
 
+import math
 import os
 import re
 import time
@@ -36,8 +37,9 @@ from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.rests import Rest
 from plugins.gateway.core.routing import Candidate, PeakEwma, Strategy, order
 from plugins.gateway.core.usage import Price
+from plugins.gateway.providers.price_list import INSTALLED, PriceList
 from plugins.gateway.providers.provider import Provider, provider_of
-from plugins.gateway.providers.published_prices import published_price, published_window
+from plugins.gateway.providers.tariffs import OwnTariff, Tariff
 from plugins.gateway.simulated.server import SimulatedProvider
 
 TARGETS_MAX: Final = 2000
@@ -50,7 +52,10 @@ AZURE_MEDIA_VERSION: Final = "2025-04-01-preview"
 
 @dataclass(slots=True)
 class Target:
-    """One model at one provider, with its health and its figures. `window` is the published one, in tokens."""
+    """One model at one provider, with its health and its figures. `window` is the published one, in tokens.
+
+    `tariff` prices its requests. `price` is the standard price when the target was made.
+    """
 
     provider: Provider
     model: str
@@ -72,6 +77,11 @@ class Target:
     turn: int = 0
     """Counts the attempts, so that the provider's accounts take turns."""
     lacks_responses_until_s: float = 0.0
+    tariff: Tariff = field(default_factory=Tariff)
+
+    def __post_init__(self) -> None:
+        if self.tariff == Tariff():
+            self.tariff = Tariff(self.price)
 
     @property
     def name(self) -> str:
@@ -168,8 +178,8 @@ class Route:
     cache: bool = True
     overrides: Mapping[str, Overrides] = field(default_factory=dict, hash=False)
     """By target name, for the targets that have any."""
-    cost_bounds: dict[tuple[str, int, int | None], int] = field(default_factory=dict, compare=False, repr=False)
-    """What plain requests can cost, by endpoint, prompt tokens and output limit."""
+    cost_bounds: dict[tuple[object, ...], int] = field(default_factory=dict, compare=False, repr=False)
+    """What plain requests can cost, by endpoint, prompt tokens, output limit and minute."""
 
     def overridden(self, target: Target, endpoint: str, body: dict[str, Any]) -> dict[str, Any]:
         """The client's request as it goes to a target: `body` itself if the target has no overrides."""
@@ -216,8 +226,13 @@ class Targets:
     """All providers and targets of one run of the plugin."""
 
     def __init__(
-        self, settings: Settings, simulated: Sequence[SimulatedProvider], before: "Targets | None" = None
+        self,
+        settings: Settings,
+        simulated: Sequence[SimulatedProvider],
+        before: "Targets | None" = None,
+        price_list: PriceList = INSTALLED,
     ) -> None:
+        self.price_list = price_list
         self._settings = settings
         # Where to find the health and the figures of targets; not their forerunners in turn.
         self._before = (
@@ -291,14 +306,15 @@ class Targets:
             raise self._not_found(name)
         if len(self._targets) >= TARGETS_MAX:
             self._forget_one()
-        price = self._price(provider, model)
+        tariff = self._tariff(provider, model)
         target = self._before.pop(name, None)
-        if target is None or (target.provider, target.price) != (provider, price):
+        if target is None or (target.provider, target.tariff) != (provider, tariff):
             breaker = self._settings.breaker
             pauses_ms = round(breaker.pause * 1000), round(breaker.pause_max * 1000)
             accepted = accepted_by(provider.known_as, model)
             health = Breaker(breaker.failures, breaker.window, *pauses_ms, probe_ms_max=pauses_ms[1])
-            target = Target(provider, model, health, price, accepted, published_window(provider.known_as, model))
+            price, window = tariff.rates(0, (), time.time()), self.price_list.window(provider.known_as, model)
+            target = Target(provider, model, health, price, accepted, window, tariff=tariff)
         # A reload may have changed its overrides.
         target.route = None
         self._targets[name] = target
@@ -326,8 +342,20 @@ class Targets:
         route = self._routes.get(offer.name)
         if route is not None:
             return route.unpriced is None
-        provider, _, model = offer.name.partition("/")
-        return self._price(self.providers[provider], model).is_known
+        return self.price_of(offer.name).is_known
+
+    def unpriced(self) -> set[str]:
+        """The configured models without a price, as `provider/model`."""
+        listed = {f"{provider.name}/{model}" for provider in self.providers.values() for model in provider.models}
+        grouped = {member.target.name for route in self._routes.values() for member in route.members}
+        return {name for name in listed | grouped if not self.price_of(name).is_known}
+
+    def price_of(self, name: str) -> Price:
+        """The standard price of `provider/model` at present. It is unknown if there is no such provider."""
+        provider, _, model = name.partition("/")
+        if provider not in self.providers:
+            return Price(is_known=False)
+        return self._tariff(self.providers[provider], model).rates(0, (), time.time())
 
     def _overrides(self, layers: Mapping[str, Sequence[OverrideSettings]]) -> dict[str, Overrides]:
         """By target name: the overrides of the target's provider, and the given layers over them."""
@@ -354,20 +382,20 @@ class Targets:
         message = f"The model {name[:200]!r} does not exist. GET /v1/models lists the available models."
         return ApiError(404, "model_not_found", message, param="model")
 
-    def _price(self, provider: Provider, model: str) -> Price:
+    def _tariff(self, provider: Provider, model: str) -> Tariff:
         prices = self._settings.prices
         given = prices.get(f"{provider.name}/{model}") or prices.get(model)
+        listed = None if provider.is_simulated else self.price_list.tariff(provider.known_as, model)
         if given is not None:
-            return Price(given.input, given.output, given.cached)
+            return OwnTariff(given=given, listed=listed, is_claude="claude" in model.lower())
         if provider.is_simulated:
             pretended = self._settings.simulated.price_per_million
-            return Price(pretended, pretended)
-        published = published_price(provider.known_as, model)
-        if published is not None:
-            return published
+            return Tariff(Price(pretended, pretended))
+        if listed is not None:
+            return listed
         # A provider that is known to need no key is on a machine of the operator's own.
         known = KNOWN.get(provider.known_as)
-        return Price(is_known=known is not None and not known.key_variable)
+        return Tariff(Price(is_known=known is not None and not known.key_variable))
 
     def _forget_one(self) -> None:
         kept = {member.target.name for route in self._routes.values() for member in route.members}
@@ -406,7 +434,7 @@ def plan(
             weight=member.weight,
             latency_ms=member.target.latency.value_ms,
             in_flight=member.target.in_flight,
-            cost=member.target.price.input + member.target.price.output,
+            cost=_cost_now(member.target, prompt_tokens) if route.strategy == "cheapest" else 0.0,
             context_tokens=member.context,
             is_open=not member.target.is_healthy and member.target.wait_ms(now_ms, caller) > 0,
             is_capable=member.target.codec(endpoint) is not None and not needs & member.lacks,
@@ -421,3 +449,9 @@ def plan(
     if not ordered:
         raise ApiError(400, "unsupported_endpoint", f"{route.name} does not support this endpoint", param="model")
     return [route.members[index].target for index in ordered]
+
+
+def _cost_now(target: Target, prompt_tokens: int) -> float:
+    """An unknown price is not the lowest."""
+    price = target.tariff.rates(prompt_tokens, (), time.time())
+    return price.input + price.output if price.is_known else math.inf

@@ -24,7 +24,6 @@ from plugins.gateway.realtime.session import Session
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.telemetry.counters import Telemetry
 
-PATH: Final = "/v1/realtime"
 KEY_PROTOCOL: Final = "openai-insecure-api-key."
 """Browsers cannot send headers: there the clients put the key into a subprotocol of this beginning."""
 _REFUSED_PARAMETERS: Final = ("deployment", "call_id")

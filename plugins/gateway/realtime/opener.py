@@ -9,6 +9,7 @@ import httpx
 import trio
 from trio_websocket import ConnectionRejected, HandshakeError, WebSocketConnection, wrap_client_stream
 
+from host.api import first_error
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock, failure_of_connection
 from plugins.gateway.providers.targets import Route, Target
@@ -112,9 +113,7 @@ class SessionOpener:
 
 def _failure_of(target: Target, errors: BaseExceptionGroup[Exception]) -> Failure:
     provider = target.provider
-    rejected: BaseException = errors
-    while isinstance(rejected, BaseExceptionGroup):
-        rejected = rejected.exceptions[0]
+    rejected = first_error(errors)
     if not isinstance(rejected, ConnectionRejected):
         return failure_of_connection(provider.name, refused=True)
     return provider.failure(rejected.status_code, *error_of(rejected.body or b""))

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import suppress
+from secrets import token_hex
 from typing import Any, Final
 
 import orjson
@@ -10,12 +11,13 @@ from trio_websocket import ConnectionClosed, WebSocketConnection
 
 from host.api import WebSocket
 from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.budgets.refusals import refusal
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage
-from plugins.gateway.keys.admission import Key, period_of
-from plugins.gateway.keys.limits import LocalLimits, refusal
-from plugins.gateway.providers.targets import Target
+from plugins.gateway.keys.admission import Key
+from plugins.gateway.keys.limits import LocalLimits
+from plugins.gateway.providers.targets import Member, Route, Target
 from plugins.gateway.realtime.opener import CLOSE_S
 from plugins.gateway.realtime.reservations import SessionReservations
 from plugins.gateway.realtime.usage import billed
@@ -23,6 +25,8 @@ from plugins.gateway.telemetry.counters import Telemetry
 
 POLICY_VIOLATION: Final = 1008
 INTERNAL_ERROR: Final = 1011
+HELD_BACK_MAX: Final = 4
+"""Events that are read ahead while an earlier one waits for room, so that the client's leaving is noticed."""
 _RESERVED_CODES: Final = (1005, 1006)
 """These close codes mean that none was received. They must not be sent (RFC 6455 §7.4.1)."""
 
@@ -46,29 +50,48 @@ class Session:
         self._upstream = upstream
         self._limits = limits
         self._telemetry = telemetry
-        self._unfinished_responses = 0
-        self._reservations = reservations
+        self._reservations = reservations or SessionReservations(limits, Route(target.name, (Member(target),)))
+        self._waiting = trio.CancelScope()
+        self._has_client_left = False
 
     async def relay(self, client: WebSocket) -> None:
         """Relay events until either side closes. The client gets the provider's close code."""
         try:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._relay_from_client, client, nursery.cancel_scope)
+                to_relay, events = trio.open_memory_channel[str | bytes](HELD_BACK_MAX)
+                nursery.start_soon(self._read_client, client, to_relay)
+                nursery.start_soon(self._relay_from_client, client, events, nursery.cancel_scope)
                 await self._relay_from_provider(client)
                 nursery.cancel_scope.cancel("the session is over")
         finally:
             with trio.move_on_after(CLOSE_S, shield=True), suppress(ConnectionClosed):
                 await self._bill_unfinished()
                 await self._upstream.aclose()
+            while self._reservations.open_count:
+                self._end(None, Usage(is_estimated=True), self._reservations.likely_nano_usd())
 
-    async def _relay_from_client(self, client: WebSocket, session: trio.CancelScope) -> None:
-        async for message in client:
+    async def _read_client(self, client: WebSocket, to_relay: trio.MemorySendChannel[str | bytes]) -> None:
+        with to_relay:
+            async for message in client:
+                await to_relay.send(message)
+        self._has_client_left = True
+        self._waiting.cancel("the client has left")
+
+    async def _relay_from_client(
+        self, client: WebSocket, events: trio.MemoryReceiveChannel[str | bytes], session: trio.CancelScope
+    ) -> None:
+        async for message in events:
             key = await self._key_or_close(client)
-            if key is None:
+            if key is None or (self._has_client_left and key.has_budget):
                 break
             try:
-                await self._upstream.send_message(await self._checked(message, key))
+                with trio.CancelScope() as self._waiting:
+                    checked = await self._checked(message, key)
+                if not self._waiting.cancelled_caught:
+                    await self._upstream.send_message(checked)
             except ApiError as error:
+                if await self._key_or_close(client) is None:
+                    break
                 await _send_error(client, error)
             except ConnectionClosed:
                 # The other direction passes the close code on.
@@ -76,16 +99,19 @@ class Session:
         session.cancel("the client has left")
 
     async def _checked(self, message: str | bytes, key: Key) -> str | bytes:
-        """The event as the provider gets it. Raises `ApiError` when the key has reached a limit."""
+        """The event as the provider gets it, once what it can cost is reserved. Raises `ApiError` at a limit."""
         event = _event_in(message)
         if event.get("type") == "response.create":
             if key.has_limits:
                 await self._limits.charge(key, now_ms())
-            # Only a response outside the conversation can run beside another.
-            asked = event.get("response")
-            if self._reservations is not None and isinstance(asked, dict) and asked.get("conversation") == "none":
-                await self._reservations.add(key)
+            # The provider names this id if it refuses the event.
+            event["event_id"] = event.get("event_id") or f"event_{token_hex(8)}"
+            await self._reservations.ask(key, event["event_id"])
+            message = orjson.dumps(event).decode()
         settings = event.get("session")
+        is_sound = event.get("type") in ("input_audio_buffer.append", "input_audio_buffer.commit")
+        if is_sound or (settings and b'"idle_timeout_ms"' in orjson.dumps(settings)):
+            await self._reservations.listen(key)
         if isinstance(settings, dict) and "model" in settings:
             # Clients repeat the name that they connected with. The provider gets only the model that was checked.
             settings["model"] = self._target.model
@@ -98,54 +124,69 @@ class Session:
             try:
                 message = await self._upstream.get_message()
             except ConnectionClosed as closed:
+                self._reservations.asked.clear()
                 code, reason = (closed.reason.code, closed.reason.reason) if closed.reason else (INTERNAL_ERROR, None)
                 await client.close(INTERNAL_ERROR if code in _RESERVED_CODES else code, redact(reason or ""))
                 return
-            is_billed = self._bill(message)
+            event = _event_in(message)
+            self._follow(event)
             await client.send(redact(message) if isinstance(message, str) and '"error"' in message else message)
-            if is_billed and await self._key_or_close(client, after_response=True) is None:
+            if event.get("type") not in ("response.created", "response.done", "error"):
+                continue
+            if (key := await self._key_or_close(client)) is None:
                 return
+            self._exchange.team = key.team_name
+            if not await self._reservations.cover(key) and event["type"] == "response.created":
+                await _send_error(client, refusal(key, "budget" if key.is_spent else "reserved", 0))
+                with suppress(ConnectionClosed):
+                    await self._cancel(self._reservations.running[-1])
 
-    async def _key_or_close(self, client: WebSocket, *, after_response: bool = False) -> Key | None:
+    async def _key_or_close(self, client: WebSocket) -> Key | None:
         """The key, or None after closing the session because the key was revoked or its budget is used up."""
         try:
             key = self._authorize()
-            for account in key.accounts:
-                if account.spending.is_exhausted(period_of(account.budget_period)):
-                    raise refusal(account, "budget", 0)
-            if after_response and self._reservations is not None:
-                self._exchange.team = key.team_name
-                await self._reservations.renew(key)
+            self._reservations.check_budget(key)
         except ApiError as error:
             await _send_error(client, error)
             await client.close(POLICY_VIOLATION, error.code or "")
             return None
         return key
 
-    async def _bill_unfinished(self) -> None:
-        """Cancel a response in progress. The provider then reports its usage."""
-        if self._unfinished_responses > 0:
-            await self._upstream.send_message('{"type":"response.cancel"}')
-        while self._unfinished_responses > 0:
-            self._bill(await self._upstream.get_message())
+    async def _cancel(self, response_id: object) -> None:
+        named = {"response_id": response_id} if response_id else {}
+        await self._upstream.send_message(orjson.dumps({"type": "response.cancel", **named}).decode())
 
-    def _bill(self, message: str | bytes) -> bool:
-        """Bill the response that this event of the provider ends, if any. Returns whether there was one."""
-        event = _event_in(message)
-        if event.get("type") == "response.created":
-            self._unfinished_responses += 1
-        if event.get("type") != "response.done":
-            return False
-        self._unfinished_responses = max(0, self._unfinished_responses - 1)
-        response, exchange = event.get("response"), self._exchange
-        reported = response.get("usage") if isinstance(response, dict) else None
-        if isinstance(reported, dict):
-            usage, cost_nano_usd = billed(self._target, reported)
-            self._telemetry.billed(exchange.key, self._target, usage, cost_nano_usd, exchange.team)
-            before = exchange.usage or Usage()
-            exchange.usage = Usage(before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens)
-            exchange.cost_nano_usd += cost_nano_usd
-        return True
+    async def _bill_unfinished(self) -> None:
+        """Cancel the open responses, each once it has begun. The provider then reports their usage."""
+        for response_id in self._reservations.running:
+            await self._cancel(response_id)
+        while self._reservations.open_count:
+            event = _event_in(await self._upstream.get_message())
+            self._follow(event)
+            if event.get("type") == "response.created":
+                await self._cancel(self._reservations.running[-1])
+
+    def _follow(self, event: dict[str, Any]) -> None:
+        """Note an event of the provider, and bill the response that it ends."""
+        kind, response, error = event.get("type"), event.get("response"), event.get("error")
+        response = response if isinstance(response, dict) else {}
+        if kind == "response.created":
+            self._reservations.begin(response.get("id"))
+        elif kind == "error" and isinstance(error, dict):
+            self._reservations.refuse(error.get("event_id"))
+        elif kind == "response.done" and isinstance(response.get("usage"), dict):
+            self._end(response.get("id"), *billed(self._target, response["usage"]))
+        elif kind == "response.done":
+            cost_nano_usd = 0 if response.get("status") == "failed" else self._reservations.likely_nano_usd()
+            self._end(response.get("id"), Usage(is_estimated=True), cost_nano_usd)
+
+    def _end(self, response_id: object, usage: Usage, cost_nano_usd: int) -> None:
+        exchange = self._exchange
+        self._telemetry.billed(exchange.key, self._target, usage, cost_nano_usd, exchange.team)
+        before = exchange.usage or Usage()
+        exchange.usage = Usage(before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens)
+        exchange.cost_nano_usd += cost_nano_usd
+        self._reservations.end(response_id, cost_nano_usd)
 
 
 def _event_in(message: str | bytes) -> dict[str, Any]:

@@ -1,10 +1,10 @@
 """The tokens and the cost of a Realtime response. Audio has its own price."""
 
+import time
 from collections.abc import Mapping
 from typing import Any, Final
 
-from plugins.gateway.core.usage import NANO, Usage
-from plugins.gateway.providers.published_prices import published_price
+from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Target
 
 WINDOW_UNKNOWN: Final = 32_000
@@ -23,23 +23,13 @@ def billed(target: Target, reported: Mapping[str, Any]) -> tuple[Usage, int]:
         output_tokens=_count(reported, "output_tokens"),
         cached_tokens=_count(given, "cached_tokens"),
     )
-    known_as, model = target.provider.known_as, target.model
-    if not (_count(given, "audio_tokens") or _count(made, "audio_tokens")) or target.price != published_price(
-        known_as, model
-    ):
-        return usage, target.price.nano_usd(usage)
-    from genai_prices import Usage as Priced
-    from genai_prices import calc_price
-
-    priced = Priced(
-        input_tokens=usage.input_tokens,
-        output_tokens=usage.output_tokens,
-        cache_read_tokens=usage.cached_tokens,
-        input_audio_tokens=_count(given, "audio_tokens"),
-        cache_audio_read_tokens=_count(given.get("cached_tokens_details") or {}, "audio_tokens"),
-        output_audio_tokens=_count(made, "audio_tokens"),
-    )
-    return usage, round(float(calc_price(priced, model, provider_id=known_as).total_price) * NANO)
+    sound = {
+        "input_audio_tokens": _count(given, "audio_tokens"),
+        "cache_audio_read_tokens": _count(given.get("cached_tokens_details") or {}, "audio_tokens"),
+        "output_audio_tokens": _count(made, "audio_tokens"),
+    }
+    priced = usage._replace(kinds=tuple(sound.items())) if any(sound.values()) else usage
+    return usage, target.tariff.cost(priced, (), time.time())
 
 
 def response_cost_max(target: Target) -> int:

@@ -18,6 +18,7 @@ class Logged(BaseModel):
     """A logged request. `number` increases over time; `at` is Unix seconds; `target` answered it, if any.
 
     `prompt` and `answer` are the bodies as they went over the wire, cut where they were too long; None: not kept.
+    `cost_usd` is None if the price was unknown.
     """
 
     model_config = ConfigDict(frozen=True)
@@ -39,7 +40,7 @@ class Logged(BaseModel):
     first_token_ms: float
     input_tokens: int
     output_tokens: int
-    cost_usd: float
+    cost_usd: float | None
     prompt: str | None = None
     answer: str | None = None
 

@@ -7,12 +7,14 @@ from typing import Any, Final
 
 from pydantic_core import from_json
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response, operations_of
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
+from plugins.gateway.core.usage import Price
 from plugins.gateway.request_log.entries import Logged, Search, document_of
 from plugins.gateway.request_log.log import RequestLog
 
 PATH: Final = "/api/gateway/requests"
 _FRESH: Final = {"Cache-Control": "no-store"}
+_FROM_CACHE: Final = ("hit", "coalesced")
 _DATES: Final = ("since", "until")
 _DATE: Final = "%Y-%m-%dT%H:%M"
 
@@ -21,8 +23,14 @@ class RequestLogRoutes:
     """The request log's handlers and page data."""
 
     def __init__(
-        self, ctx: PluginContext, log: RequestLog, router: Router, is_admin: Callable[[Request], bool]
+        self,
+        ctx: PluginContext,
+        log: RequestLog,
+        router: Router,
+        is_admin: Callable[[Request], bool],
+        price_of: Callable[[str], Price] = lambda _: Price(),
     ) -> None:
+        self._price_of = price_of
         self._is_admin = is_admin
         self._ctx = ctx
         self._log = log
@@ -32,7 +40,7 @@ class RequestLogRoutes:
     async def search(self, request: Request) -> Response:
         """The entries that match the query."""
         self._ctx.require_admin(request.scope)
-        found = await self._log.search(request.query_as(Search))
+        found = await self._search(request.query_as(Search))
         return json_response({"requests": [document_of(each, with_bodies=False) for each in found]}, headers=_FRESH)
 
     @Operation(
@@ -53,7 +61,7 @@ class RequestLogRoutes:
         shown: dict[str, Any] = {"is_admin": self._is_admin(request), "asked": given, "settings": self._log.settings}
         if shown["is_admin"]:
             search = _search_of(given)
-            found = await self._log.search(search)
+            found = await self._search(search)
             shown["requests"] = [_shown(each) for each in found]
             shown["next"] = found[-1].number if len(found) == search.limit else None
         return shown
@@ -72,10 +80,17 @@ class RequestLogRoutes:
         logged = await self._log.one(int(number)) if number.isdecimal() and len(number) < 19 else None
         if logged is None:
             raise HttpProblem(404, "this request is not in the log, or not any more")
-        return logged
+        return self._judged(logged)
 
+    async def _search(self, search: Search) -> list[Logged]:
+        return [self._judged(each) for each in await self._log.search(search)]
 
-OPERATIONS: Final = operations_of(RequestLogRoutes)
+    def _judged(self, logged: Logged) -> Logged:
+        """The log stores an unknown cost as zero."""
+        was_billed = logged.target and logged.input_tokens + logged.output_tokens and logged.cache not in _FROM_CACHE
+        if logged.cost_usd or not was_billed or self._price_of(logged.target).is_free:
+            return logged
+        return logged.model_copy(update={"cost_usd": None})
 
 
 def pretty(body: str) -> str:

@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 
 MEMORY_BYTES_MAX: Final = 64 * 2**20
 """Without Postgres the responses that were used last are kept, up to this size."""
-KEPT_DAYS: Final = 30
-"""The default of `stored_responses.kept`, as at OpenAI."""
 CHAIN_MAX: Final = 1000
 """Maximum number of earlier turns to follow in a conversation."""
 PRUNE_INTERVAL_S: Final = 600.0
@@ -111,10 +109,6 @@ class ResponseStore:
             return []
         ids = dict.fromkeys(self._by_item[tenant, item] for item in items if (tenant, item) in self._by_item)
         return await self._find(tenant, "items && %s::text[]", items, ids)
-
-    async def belong_to_others(self, tenant: str, ids: Sequence[str]) -> bool:
-        """Whether another tenant owns a response or an item with one of these ids."""
-        return any(owner != tenant for owner in (await self.owners.of([*filter(is_id, ids)])).values())
 
     async def conversation(self, tenant: str, response_id: str) -> list[StoredResponse]:
         """The response of this id and all before it, from the first on; [] when it, or one of them, is not there."""

@@ -3,10 +3,13 @@
 The hot path adds to plain integers. The host reads them at each scrape.
 """
 
+import time
 from bisect import bisect_left
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
+
+from cachetools import LRUCache
 
 from host.api import Metric
 from plugins.gateway.core.errors import Failure
@@ -15,6 +18,9 @@ from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.live import Live
 
+UNPRICED_KEPT: Final = 100
+MODEL_CHARS_MAX: Final = 256
+"""Clients choose the names of models, so only so many are kept, and cut to this length."""
 LATEST_KEPT: Final = 200
 """Requests shown on the dashboard."""
 SECONDS_KEPT: Final = 60
@@ -38,6 +44,7 @@ def metrics() -> Iterable[Metric]:
     yield Metric("counter", "hedges_total", "Second requests sent because the first was slow to begin")
     yield Metric("counter", "tokens_total", "Tokens billed by upstreams, or estimated", ("provider", "kind"))
     yield Metric("counter", "cost_usd_total", "Cost of the billed tokens, in US dollars", ("provider",))
+    yield Metric("counter", "unpriced_requests_total", "Billed requests whose cost is unknown")
     yield Metric("counter", "saved_tokens_total", "Tokens served from the cache")
     yield Metric("counter", "saved_usd_total", "Cost of the tokens served from the cache")
     yield Metric("gauge", "cache_bytes", "Size of the cache in memory")
@@ -85,6 +92,8 @@ class Telemetry:
         self.totals: Counter[str] = Counter()
         self.tokens: Counter[tuple[str, str]] = Counter()
         self.cost: Counter[str] = Counter()
+        self.unpriced = LRUCache[str, float](UNPRICED_KEPT)
+        """When each model without a price was last used, in Unix seconds."""
         self.upstream_requests: Counter[str] = Counter()
         self.upstream_failures: Counter[tuple[str, str]] = Counter()
         self.durations = {state: RollingHistogram() for state in CACHE_STATES}
@@ -140,6 +149,10 @@ class Telemetry:
         self.tokens[provider, "input"] += usage.input_tokens
         self.tokens[provider, "output"] += usage.output_tokens
         self.cost[provider] += cost_nano_usd
+        if not target.price.is_known and usage.cost_nano_usd is None and usage.total_tokens:
+            usage = usage._replace(is_unpriced=True)
+            self.totals["unpriced_requests_total"] += 1
+            self.unpriced[target.name[:MODEL_CHARS_MAX]] = time.time()
         self.bill(tenant, target.name, usage, cost_nano_usd, team)
 
     def saved(self, usage: Usage, cost_nano_usd: int) -> None:

@@ -34,12 +34,10 @@ from plugins.gateway.core.reading import (
 from plugins.gateway.core.sse import EventTooLarge
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.billing import charge_for, note_unused
-from plugins.gateway.upstream.billing import usage_of as usage_of
 from plugins.gateway.upstream.calls import RELAYED as RELAYED
 from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink, Unused
 from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
 from plugins.gateway.upstream.embedding_batches import batches_of, joined_embeddings
-from plugins.gateway.upstream.refusals import ERROR_BYTES_MAX as ERROR_BYTES_MAX
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response

@@ -4,6 +4,7 @@ The bill is what the provider reported. Where the gateway hung up first, the pro
 is estimated, and so is the output.
 """
 
+import math
 import time
 from typing import Final
 
@@ -18,13 +19,13 @@ from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Unused
 from plugins.gateway.upstream.cost_bounds import cost_max, cost_of, output_max
+from plugins.gateway.upstream.likely_cost import TOKENS_PER_S, UNSEEN_TOKENS_MAX, LikelyCost
 from plugins.gateway.upstream.response import UpstreamResponse
 
-TOKENS_PER_S: Final = 100
-"""How fast a model is taken to write, or to think, while nothing of that arrives."""
-UNSEEN_TOKENS_MAX: Final = 16_384
 WHOLE_TOKENS_MIN: Final = 1000
 """Of an abandoned answer without a stream and without a limit."""
+PATIENCE_SHARE: Final = 0.95
+"""The wait ends after this share of the client's timeout, so that the client learns the reason."""
 _TEXTS: Final = frozenset({"chat", "completions", "messages", "responses", "responses/compact"})
 _NOT_SENT: Final = (None, "connect", "write", "pool")
 """Errors that are no timeout, and the timeouts that end before a provider has the request."""
@@ -40,13 +41,31 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
         return
     if call.reservation is not None:
         settle(telemetry, call)
+    likely = LikelyCost(call)
     if call.is_shadow:
-        call.reservation = await call.reserve(cost_max(call), 0, is_optional=True)
+        call.reservation = await call.reserve(cost_max(call), 0, is_optional=True, likely=likely)
     elif call.state is not None and call.state.is_background and not call.stream:
         # Its client has had its answer, and cannot retry.
-        call.reservation = await call.reserve(cost_max(call), 1, wait_s=call.deadline_s - trio.current_time())
+        wait_s = call.deadline_s - trio.current_time()
+        call.reservation = await call.reserve(cost_max(call), 1, wait_s=wait_s, likely=likely)
     else:
-        call.reservation = await call.reserve(cost_max(call), 1)
+        began_s = trio.current_time()
+        call.reservation = await call.reserve(cost_max(call), 1, wait_s=call.wait_s, likely=likely)
+        # The wait does not shorten the provider's time.
+        call.deadline_s += trio.current_time() - began_s
+    call.at = time.time()
+    likely.began_s = trio.current_time()
+
+
+def note_answer(call: Call, opened: UpstreamResponse) -> None:
+    """A target has begun to answer. What it reports improves the estimate for a kill."""
+    if call.reservation is not None and isinstance(likely := call.reservation.likely, LikelyCost):
+        likely.target, likely.reader = opened.target, opened.reader
+
+
+def patience_s(call: Call) -> float:
+    """How long the client waits for open reservations. Keep-alive comments stop the timeout of a stream."""
+    return math.inf if call.stream or call.expects_events else call.client_timeout_s * PATIENCE_SHARE
 
 
 def settle(telemetry: Telemetry, call: Call) -> None:
@@ -110,6 +129,8 @@ def bill_unused(telemetry: Telemetry, call: Call) -> None:
 def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_nano_usd: int) -> None:
     """Bill the call's key for what a target did."""
     call.usage = usage
+    if usage.cost_nano_usd is None and not target.tariff.is_exact(usage, call.at):
+        usage = usage._replace(is_estimated=True)
     call.cost_nano_usd += cost_nano_usd
     telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team)
 

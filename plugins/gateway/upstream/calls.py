@@ -1,6 +1,7 @@
 """The record of one call to providers, and the interface that receives its answer."""
 
 import math
+import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
@@ -20,6 +21,10 @@ RELAYED: Final = frozenset(path[1:] for path in PATHS)
 
 class Reservation(Protocol):
     """Money and a place among the parallel requests, set aside for one call."""
+
+    @property
+    def likely(self) -> Callable[[], int] | None:
+        """Returns what the call has cost if the process is killed now."""
 
     def release(self) -> None:
         """Give both back. What the call did cost is billed before."""
@@ -79,6 +84,10 @@ class Call:
     expects_events: bool = False
     team: str | None = None
     _caller: Caller | None = None
+    wait_s: float | None = None
+    """The longest wait for open reservations, where it is not `limits.wait`."""
+    at: float = field(default_factory=time.time)
+    """When the provider was asked, in Unix seconds. The prices of that time count."""
 
     def caller(self) -> Caller:
         """The call's description for breakers and rests. The first use reads the whole request."""

@@ -2,19 +2,21 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Final
+from typing import Any, Final, Literal, NamedTuple
 
 from plugins.gateway.core.counting import COUNTED
-from plugins.gateway.core.estimate import answer_count, has_unseen_input, is_plain_text, media_parts, output_limit
-from plugins.gateway.core.usage import BYTES_PER_TOKEN, Usage
-from plugins.gateway.providers.published_prices import (
-    LONG_PROMPT_TOKENS,
-    Tier,
-    published_ceiling,
-    published_cost,
-    published_price,
+from plugins.gateway.core.estimate import (
+    answer_count,
+    has_unseen_input,
+    is_plain_text,
+    media_parts,
+    merged_bytes,
+    output_limit,
 )
-from plugins.gateway.providers.targets import Target
+from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.usage import BYTES_PER_TOKEN, WRITTEN_1H, Tier, Usage, tier_of
+from plugins.gateway.providers.targets import Route, Target
+from plugins.gateway.providers.tariffs import MEDIA_IN, PRICE_STEP_S
 from plugins.gateway.upstream.calls import Call
 
 TEMPLATE_TOKENS: Final = 100
@@ -22,7 +24,7 @@ TEMPLATE_TOKENS: Final = 100
 TOOLS_TEMPLATE_TOKENS: Final = 1000
 """Its instructions for tools, or for an answer's schema."""
 WINDOW_UNKNOWN: Final = 200_000
-LENGTH_STEP: Final = 16_000
+LENGTH_STEP: Final = 8000
 OUTPUT_MAX: Final = 128_000
 """For a request without a limit, to a model whose longest answer is not known."""
 IMAGE_TOKENS_MAX: Final = 8192
@@ -41,34 +43,48 @@ _THINKS_BEYOND_LIMIT: Final = frozenset({"xai"})
 """Providers whose limit on tokens does not cover reasoning."""
 
 
+class _Prompt(NamedTuple):
+    """The most tokens of a call's prompt, and the longest that it asks a prompt cache to keep them."""
+
+    tokens: int
+    cache: Literal["", "5m", "1h"]
+
+
 def cost_max(call: Call) -> int:
     """The most that a call's open attempts can cost, in nano-dollars. A group may have two of them at once."""
-    route, body = call.route, call.body
+    if call.endpoint in COUNTED:
+        return 0
+    route, body, prompt = call.route, call.body, _prompt_of(call)
     if call.state is not None or not call.raw or not _PLAIN.issuperset(body) or not is_plain_text(call.raw):
-        return _bound_of_route(call)
+        return _bound_of_route(call, prompt)
     # Most requests differ only in these, so the route remembers their bounds.
-    tokens = call.prompt_tokens | (TOKENS_STEP - 1)
-    shape = call.endpoint, tokens, output_limit(call.endpoint, body)
+    prompt = _Prompt(prompt.tokens | (TOKENS_STEP - 1), prompt.cache)
+    shape = call.endpoint, prompt, output_limit(call.endpoint, body), call.at // PRICE_STEP_S
     bound = route.cost_bounds.get(shape)
     if bound is None:
         if len(route.cost_bounds) >= BOUNDS_KEPT_MAX:
             route.cost_bounds.clear()
-        bound = route.cost_bounds[shape] = _bound_of_route(replace(call, prompt_tokens=tokens))
+        bound = route.cost_bounds[shape] = _bound_of_route(call, prompt)
     return bound
+
+
+def free_part(call: Call) -> Route:
+    """The call's route with only the targets that cost nothing. The whole route if there is none."""
+    prompt = _prompt_of(call)
+    free = tuple(member for member in call.route.members if not _bound(call, member.target, prompt))
+    return replace(call.route, members=free, cost_bounds={}) if free else call.route
 
 
 def cost_of(call: Call, target: Target, usage: Usage) -> int:
     """What a target charges, in nano-dollars: by the configured price, else by its report, else by its price list."""
-    cost = None
-    if usage.cost_nano_usd is not None and (not target.price.is_known or _is_published(target)):
-        cost = usage.cost_nano_usd
-    elif _is_published(target):
-        if call.endpoint.startswith("images/") and "output_image_tokens" not in dict(usage.kinds):
-            usage = usage._replace(kinds=(*usage.kinds, ("output_image_tokens", usage.output_tokens)))
-        tier = _tier(call.route.overridden(target, call.endpoint, call.body))
-        if tier or usage.kinds or usage.input_tokens > LONG_PROMPT_TOKENS:
-            cost = published_cost(target.provider.known_as, target.model, usage, tier)
-    return min(target.price.nano_usd(usage) if cost is None else cost, COST_MAX)
+    if usage.cost_nano_usd is not None and target.tariff.takes_reported_cost:
+        return min(usage.cost_nano_usd, COST_MAX)
+    if call.endpoint.startswith("images/") and "output_image_tokens" not in dict(usage.kinds):
+        usage = usage._replace(kinds=(*usage.kinds, ("output_image_tokens", usage.output_tokens)))
+    # The tier that the answer names counts. The request's counts where the answer names none.
+    asked = _tier(call.route.overridden(target, call.endpoint, call.body))
+    tier = tuple((dict(asked) | dict(usage.tier)).items()) if asked else usage.tier
+    return min(target.tariff.cost(usage, tier, call.at), COST_MAX)
 
 
 def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
@@ -85,38 +101,52 @@ def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
     return min(filter(None, (limit or OUTPUT_MAX, longest, target.window))) * answer_count(body)
 
 
-def _bound_of_route(call: Call) -> int:
-    if call.endpoint in COUNTED:
-        return 0
-    return sum(sorted(_bound(call, member.target) for member in call.route.members)[-2:])
+def _prompt_of(call: Call) -> _Prompt:
+    raw = call.raw
+    tokens = call.prompt_tokens * BYTES_PER_TOKEN - merged_bytes(call.body, raw)
+    if call.state is not None and call.state.size:
+        history = {"input": call.state.history()}
+        written = normal_form(history)
+        tokens, raw = tokens - merged_bytes(history, written), raw + written
+    return _Prompt(max(1, tokens), _cache_of(raw))
 
 
-def _bound(call: Call, target: Target) -> int:
+def _cache_of(raw: bytes) -> Literal["", "5m", "1h"]:
+    """Quotes inside a text are escaped, so only members match."""
+    if b'"cache_control":' not in raw and b'"prompt_cache_' not in raw:
+        return ""
+    return "1h" if b'"ttl":"1h"' in raw else "5m"
+
+
+def _bound_of_route(call: Call, prompt: _Prompt) -> int:
+    return sum(sorted(_bound(call, member.target, prompt) for member in call.route.members)[-2:])
+
+
+def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     body = call.route.overridden(target, call.endpoint, call.body)
-    tokens = _input_max(call, target, body)
-    price = target.price
-    if _is_published(target):
-        # Rounded up, so that few lengths are looked up.
-        length = -(-tokens // LENGTH_STEP) * LENGTH_STEP
-        price = published_ceiling(target.provider.known_as, target.model, length, _tier(body))
+    tokens = _input_max(call, target, body, prompt.tokens)
+    cache = prompt.cache if body is call.body or prompt.cache == "1h" else _cache_of(normal_form(body)) or prompt.cache
+    kinds: tuple[str, ...] = (WRITTEN_1H,) if cache == "1h" else ()
+    # Claude writes to its cache only at a marker, or after a tool that the provider runs. Others write unasked.
+    if cache or "claude" not in target.model or has_unseen_input(body):
+        kinds += ("cache_write_tokens",)
+    # A model for sound also hears its earlier answers, which a request names only by id.
+    is_for_media = call.endpoint.startswith(("audio/", "images/")) or "audio" in target.model
+    if is_for_media or (call.state and call.state.size) or media_parts(body):
+        kinds += MEDIA_IN
+    # Rounded up, so that few lengths are looked up. Published surcharges begin above a whole step.
+    length = -(-tokens // LENGTH_STEP) * LENGTH_STEP
+    price = target.tariff.ceiling(length, _tier(body), call.at, kinds)
     return min(price.nano_usd(Usage(tokens, output_max(call, target, body))), COST_MAX)
 
 
-def _is_published(target: Target) -> bool:
-    known_as = target.provider.known_as
-    return bool(known_as) and target.price == published_price(known_as, target.model)
-
-
 def _tier(body: Mapping[str, Any]) -> Tier:
-    if "service_tier" not in body and "speed" not in body:
-        return ()
-    return tuple((name, str(body[name])[:32]) for name in ("service_tier", "speed") if body.get(name))
+    return tier_of(body.get("service_tier"), body.get("speed"))
 
 
-def _input_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
-    """No tokenizer makes more than one token of a byte."""
+def _input_max(call: Call, target: Target, body: Mapping[str, Any], tokens: int) -> int:
     has_template = "tools" in body or "response_format" in body or "output_config" in body
-    tokens = call.prompt_tokens * BYTES_PER_TOKEN + (TOOLS_TEMPLATE_TOKENS if has_template else TEMPLATE_TOKENS)
+    tokens += TOOLS_TEMPLATE_TOKENS if has_template else TEMPLATE_TOKENS
     if call.endpoint in _WITHOUT_OUTPUT or call.endpoint == "completions":
         # These take many texts, each with a window of its own. Reranking reads the question once for each.
         documents = body.get("documents")

@@ -17,11 +17,10 @@ from plugins.gateway.providers.targets import Route, plan
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.asking import Asker
 from plugins.gateway.upstream.attempt import Upstreams, relay
-from plugins.gateway.upstream.billing import bill, charge_for, settle
+from plugins.gateway.upstream.billing import bill, charge_for, note_answer, settle
 from plugins.gateway.upstream.calls import Call, Meta, Outcome, Sink, StreamInterrupted
 from plugins.gateway.upstream.overdue import OverdueChecks
 from plugins.gateway.upstream.response import UpstreamResponse
-from plugins.gateway.upstream.search import HEDGE_SAMPLES_MIN as HEDGE_SAMPLES_MIN
 from plugins.gateway.upstream.search import Means, Race, Search
 
 
@@ -91,6 +90,7 @@ class Pipeline:
     async def _hand_on(self, opened: UpstreamResponse, call: Call, sink: Sink) -> Outcome:
         target = opened.target
         meta = Meta(target, call.attempts, opened.passed_on(), opened.first_token_us, opened.content_type)
+        note_answer(call, opened)
         target.in_flight += 1
         is_billed = False
         try:

@@ -112,6 +112,8 @@ class Search:
                 return None
             if call.reserve is not None and len(self._lanes) < LANES_MAX:
                 await reserve(means.telemetry, call)
+                if self._state is not None:
+                    self._state.deadline_ms = round(call.deadline_s * 1000)
             now_s = trio.current_time()
             permit = self._admit(index, int(now_s * 1000))
             if permit is None:

@@ -13,7 +13,8 @@ import { withContents } from "../geometry/groups.js";
 /**
  * Where a pointer is: on the board in units, on the canvas in CSS pixels.
  * @typedef {{x: number, y: number, left: number, top: number, pressure: number, time: number, isPen: boolean, isMany: boolean,
- *   isStraight: boolean, isCopy: boolean, isFree?: boolean, isTouch?: boolean}} Spot `isFree`: without snapping and binding
+ *   isStraight: boolean, isCopy: boolean, isFree?: boolean, isTouch?: boolean, choices?: number}} Spot `isFree`: without snapping and binding;
+ *   `choices`: the editor's count at that moment
  */
 /**
  * A tool. `press` begins, `drag` goes on with all the places since, `lift` ends, `cancel` undoes what `press` began.
@@ -40,6 +41,8 @@ export class EditorState extends EventTarget {
   /** Functions that draw above the board, in CSS pixels. @type {Set<(context: CanvasRenderingContext2D) => void>} */
   layers = new Set();
   tool = "pen";
+  /** How often a tool has been chosen, also the one that was in use. */
+  choices = 0;
   /** What is being drawn, and does not belong to the board yet. @type {Shown[]} */
   draft = [];
   /** The same for others to see, and what is being moved or written. @type {Body[]} */
@@ -97,6 +100,7 @@ export class EditorState extends EventTarget {
 
   /** @param {string} tool */
   choose(tool) {
+    this.choices += 1;
     if (this.tool === tool) return;
     // The highlighter has a colour of its own.
     if ((tool === "highlighter") !== (this.tool === "highlighter")) [this.style.color, this.#otherColor] = [this.#otherColor, this.style.color];

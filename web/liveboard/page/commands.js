@@ -144,7 +144,7 @@ function place({ editor, toolOf }) {
     const [left, top] = [view.width / 2 + dx, view.height / 2 + dy];
     const [x, y] = view.toBoard(left, top);
     const hand = { pressure: 0.5, time: 0, isPen: false, isMany: false, isStraight: false, isCopy: false };
-    return { x, y, left, top, ...hand };
+    return { x, y, left, top, choices: editor.choices, ...hand };
   };
   const tool = toolOf(editor.tool);
   tool.press(spot(-PLACED_PX, -PLACED_PX / 2));

@@ -34,7 +34,6 @@ class MessagesOverBedrockCodec:
         self._others = TranslatingCodec("messages", "converse")
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         if not is_claude(model):
             return self._others.request(body, raw, model, stream=stream)
         own = for_claude(body)
@@ -50,11 +49,9 @@ class MessagesOverBedrockCodec:
         return Outgoing(path_of(model, operation), content, left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         return (self._claude if is_claude(seed.model) else self._others).whole(content, seed)
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return InvokedMessagesReader() if is_claude(seed.model) else self._others.reader(seed)
 
 
@@ -71,7 +68,6 @@ class InvokedMessagesReader(MessagesReader):
     """Reads the events of a message out of those of InvokeModelWithResponseStream."""
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if self.is_done:
             return []
         raise_if_exception(name, data)

@@ -27,7 +27,7 @@ from plugins.gateway.core.reading import (
     raise_if_error,
 )
 from plugins.gateway.core.sse import DONE, frame
-from plugins.gateway.core.usage import usage_of_openai
+from plugins.gateway.core.usage import reported_by_openai, served_as, usage_of_openai
 
 
 def with_model(body: dict[str, Any], raw: bytes, model: str) -> bytes:
@@ -57,7 +57,7 @@ class ChatCodec:
         is_changed, is_final = regulate_whole(document, seed.id)
         if is_changed:
             content = to_json(document)
-        return Whole(content, usage_of_openai(document.get("usage")), is_final)
+        return Whole(content, reported_by_openai(document), is_final)
 
     def reader(self, seed: Seed) -> Reader:
         return ChatReader(seed)
@@ -93,7 +93,7 @@ class CompletionsReader(ReaderState):
         raise_if_error(chunk)
         usage = chunk.pop("usage", None)
         if usage is not None:
-            self.usage = usage_of_openai(usage) or self.usage
+            self.usage = served_as(usage_of_openai(usage), chunk) or self.usage
             self.usage_frame = frame(to_json(chunk | {"choices": [], "usage": usage}))
         choices = chunk.get("choices")
         if not choices:
@@ -139,7 +139,7 @@ class EmbeddingsCodec(WholeCodec):
             raise Malformed(f"there is no {self.member} in it")
         if self.member == "data" and encode_embeddings(items, seed.encoding):
             content = to_json(document)
-        return Whole(content, usage_of_openai(document.get("usage")))
+        return Whole(content, reported_by_openai(document))
 
 
 class ModerationsCodec(EmbeddingsCodec):
@@ -172,7 +172,7 @@ class ResponsesCodec:
         if "output" not in document:
             raise Malformed("there is no output in it")
         is_final = document.get("status", "completed") == "completed"
-        return Whole(content, usage_of_openai(document.get("usage")), is_final)
+        return Whole(content, reported_by_openai(document), is_final)
 
     def reader(self, seed: Seed) -> Reader:
         return ResponsesReader()
@@ -192,7 +192,7 @@ class ResponsesReader(ReaderState):
             raise_if_error({"error": event.get("error") or event})
         if kind in _ENDS:
             response = event.get("response") or {}
-            self.usage = usage_of_openai(response.get("usage"))
+            self.usage = reported_by_openai(response)
             if not self.has_started:
                 raise_if_failed(response | {"status": "failed"} if kind == "response.failed" else response)
             self.is_done = True
@@ -220,7 +220,7 @@ def raise_if_failed(response: dict[str, Any]) -> None:
                 error.type = error.type or MODEL_ERROR
             raise
     if status in ("failed", "cancelled"):
-        raise broken_off(status, usage_of_openai(response.get("usage")))
+        raise broken_off(status, reported_by_openai(response))
 
 
 def error_of(content: bytes) -> tuple[str | None, str, str, str | None]:

@@ -92,11 +92,9 @@ class Collector:
         self.usage: Usage | None = None
 
     def begin(self, answer_id: str, model: str) -> None:
-        """See `AnswerWriter`."""
         self.id, self.model = answer_id, model
 
     def text(self, text: str, *, is_refusal: bool = False) -> None:
-        """See `AnswerWriter`."""
         last = self.parts[-1] if self.parts else None
         if isinstance(last, Said) and last.is_refusal == is_refusal:
             last.text += text
@@ -105,11 +103,9 @@ class Collector:
         self._count(text)
 
     def refusal(self, text: str) -> None:
-        """See `AnswerWriter`."""
         self.text(text, is_refusal=True)
 
     def thought(self, text: str) -> None:
-        """See `AnswerWriter`."""
         last = self.parts[-1] if self.parts else None
         if isinstance(last, Thought) and not last.signature:
             last.text += text
@@ -118,7 +114,6 @@ class Collector:
         self._count(text)
 
     def signed(self, thought: Thought) -> None:
-        """See `AnswerWriter`."""
         last = self.parts[-1] if self.parts else None
         if isinstance(last, Thought) and not last.signature and not thought.is_redacted:
             last.signature, last.maker = thought.signature, thought.maker
@@ -126,7 +121,6 @@ class Collector:
             self.parts.append(Thought("", thought.signature, thought.maker, thought.is_redacted))
 
     def citation(self, citation: Citation) -> None:
-        """See `AnswerWriter`."""
         said = next((part for part in reversed(self.parts) if isinstance(part, Said)), None)
         if said is not None:
             end = len(said.text)
@@ -134,7 +128,6 @@ class Collector:
             said.citations.append((since if citation.length is None else end - citation.length, end, citation))
 
     def call(self, call_id: str, name: str) -> int:
-        """See `AnswerWriter`."""
         call = Call(call_id, name, "")
         self.calls.append(call)
         self.parts.append(call)
@@ -142,17 +135,10 @@ class Collector:
         return len(self.calls) - 1
 
     def arguments(self, number: int, text: str) -> None:
-        """See `AnswerWriter`."""
         self.calls[number].arguments += text
         self._count(text)
 
-    @property
-    def is_filtered(self) -> bool:
-        """Whether a filter ended it."""
-        return self.stop == "filter"
-
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
-        """See `AnswerWriter`."""
         self.stop, self.sequence, self.usage = stop, sequence, usage
 
     def _count(self, text: str) -> None:

@@ -9,7 +9,7 @@ from plugins.gateway.core.reading import Malformed, Seed, parse_object
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.translation.answer import AnswerWriter, Citation, Stop
 from plugins.gateway.core.translation.signatures import thoughts_in
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import Usage, reported_by_openai
 
 STOPS: Final[dict[str, Stop]] = {
     "stop": "end",
@@ -34,8 +34,7 @@ class ChatAnswers:
         self._reason: str | None = None
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
-        self.usage = usage_of_openai(document.get("usage"))
+        self.usage = reported_by_openai(document)
         _, self.is_final = regulate_whole(document, self._seed_id)
         choices = document["choices"]
         message = choices[0]["message"]
@@ -50,7 +49,6 @@ class ChatAnswers:
         return self._chunks.text_known(framed)
 
     def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         if data.startswith(b"[DONE]"):
             self._chunks.finish()
             self._finish(writer)
@@ -73,7 +71,6 @@ class ChatAnswers:
             self._chunks.learn(chunk["choices"], frame(data))
 
     def end(self, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         self._chunks.end()
         self._finish(writer)
 

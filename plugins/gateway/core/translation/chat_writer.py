@@ -115,7 +115,6 @@ class ChatWriter:
         return b'%b%b"},"logprobs":null,"finish_reason":null}]}\n\n' % (self._quick, text.encode())
 
     def begin(self, answer_id: str, model: str) -> None:
-        """See `AnswerWriter`."""
         seed = self._seed
         self._head = {
             "id": answer_id or seed.id,
@@ -126,18 +125,15 @@ class ChatWriter:
         self._say({"role": "assistant", "content": ""})
 
     def text(self, text: str) -> None:
-        """See `AnswerWriter`."""
         self._count(text)
         self._letters += len(text)
         self._say({"content": text})
 
     def refusal(self, text: str) -> None:
-        """See `AnswerWriter`."""
         self._count(text)
         self._say({"refusal": text})
 
     def thought(self, text: str) -> None:
-        """See `AnswerWriter`."""
         self._count(text)
         if self._thoughts and not self._thoughts[-1].signature:
             self._thoughts[-1].text += text
@@ -146,7 +142,6 @@ class ChatWriter:
         self._say({"reasoning_content": text})
 
     def signed(self, thought: Thought) -> None:
-        """See `AnswerWriter`."""
         last = self._thoughts[-1] if self._thoughts else None
         if last is not None and not last.signature and not thought.is_redacted:
             last.signature, last.maker = thought.signature, thought.maker
@@ -154,13 +149,11 @@ class ChatWriter:
             self._thoughts.append(thought)
 
     def citation(self, citation: Citation) -> None:
-        """See `AnswerWriter`."""
         start = self._cited if citation.length is None else self._letters - citation.length
         self._cited = self._letters
         self._say({"annotations": [_annotation(start, self._letters, citation)]})
 
     def call(self, call_id: str, name: str) -> int:
-        """See `AnswerWriter`."""
         number = self._calls
         self._calls += 1
         self.has_started = True
@@ -176,7 +169,6 @@ class ChatWriter:
         return number
 
     def arguments(self, number: int, text: str) -> None:
-        """See `AnswerWriter`."""
         self._count(text)
         if number in self._inputs:
             self._inputs[number] += text
@@ -184,7 +176,6 @@ class ChatWriter:
             self._say({"tool_calls": [{"index": number, "function": {"arguments": text}}]})
 
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
-        """See `AnswerWriter`."""
         self.is_filtered = stop == "filter"
         for number, arguments in self._inputs.items():
             self._say({"tool_calls": [{"index": number, "custom": {"input": input_of(arguments)}}]})

@@ -62,7 +62,6 @@ class TranslatingCodec:
         self._headers = headers
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`."""
         try:
             conversation = READERS[self.endpoint](body)
             path, request = written_for(self.api, conversation, model, stream=stream)
@@ -74,7 +73,6 @@ class TranslatingCodec:
         return Outgoing(path, to_json(request), self._headers, left_out, conversation.names)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        """See `Codec`."""
         answer = Collector()
         reader = _ANSWERS[self.api](seed)
         try:
@@ -86,7 +84,6 @@ class TranslatingCodec:
         return Whole(to_json(document), reader.usage, reader.is_final)
 
     def reader(self, seed: Seed) -> Reader:
-        """See `Codec`."""
         return TranslatedReader(_ANSWERS[self.api](seed), _WRITERS[self.endpoint](seed))
 
 
@@ -148,7 +145,6 @@ class TranslatedReader:
         return None if text is None else [self._writer.quick(text)]
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        """See `Reader`."""
         if self._source.is_done:
             return []
         if self._quick is not None and (frames := self.quick(frame(data, name.encode()))) is not None:
@@ -157,7 +153,6 @@ class TranslatedReader:
         return self._writer.take()
 
     def end(self) -> list[bytes]:
-        """See `Reader`."""
         if self._source.is_done:
             return []
         self._source.end(self._writer)

@@ -10,7 +10,7 @@ from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, parse_object
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
 from plugins.gateway.core.translation.signatures import thought_of_converse
-from plugins.gateway.core.usage import Usage, usage_of_converse
+from plugins.gateway.core.usage import Usage, served_as, usage_of_converse
 
 STOPS: Final[dict[str, Stop]] = {
     "end_turn": "end",
@@ -39,8 +39,7 @@ class ConverseAnswers:
         self._reason: str | None = None
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
-        self.usage = usage_of_converse(document.get("usage"))
+        self.usage = served_as(usage_of_converse(document.get("usage")), document)
         stop = self._stop_of(document["stopReason"])
         writer.begin("", "")
         calls = 0
@@ -64,7 +63,6 @@ class ConverseAnswers:
         self.is_done = True
 
     def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         raise_if_exception(name, data)
         event = parse_object(data)
         if name == "contentBlockDelta":
@@ -82,7 +80,7 @@ class ConverseAnswers:
         elif name == "messageStop":
             self._reason = event["stopReason"]
         elif name == "metadata":
-            self.usage = usage_of_converse(event.get("usage"))
+            self.usage = served_as(usage_of_converse(event.get("usage")), event)
             self.end(writer)
 
     def end(self, writer: AnswerWriter) -> None:

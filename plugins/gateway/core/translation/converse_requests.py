@@ -5,6 +5,7 @@ Converse's own members (guardrails, fields of single models) pass as they are wh
 """
 
 import re
+from dataclasses import replace
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -15,6 +16,7 @@ from plugins.gateway.core.translation.conversation import (
     Call,
     Conversation,
     Format,
+    Media,
     Part,
     Reasoning,
     Result,
@@ -42,6 +44,10 @@ _OF_MODELS: Final = ("thinking", "anthropic_beta", "top_k")
 _SAMPLING: Final = {"temperature": "temperature", "top_p": "topP"}
 """Claude refuses these beside a thinking budget."""
 _SERVICE_TIERS: Final = ("default", "flex", "priority", "reserved")
+_METADATA: Final = re.compile(r"[a-zA-Z0-9\s:_@$#=/+,.-]{1,256}", re.ASCII)
+METADATA_PAIRS_MAX: Final = 16
+_WITHOUT_STRICT: Final = re.compile(r"claude-(3|(opus|sonnet)-4-(1-)?2025)|amazon\.nova-[a-z]|meta\.llama")
+"""Models from before structured outputs, which refuse a strict tool."""
 
 
 def is_claude(model: str) -> bool:
@@ -59,6 +65,9 @@ def path_of(model: str, operation: str) -> str:
 def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     """The request of Converse. Raises `ApiError` 400."""
     system, turns = split_system(conversation.turns, "amazon")
+    tools = _tools(conversation, model)
+    if not tools:
+        turns = [_without_tools(turn) for turn in turns]
     settings = conversation.settings
     media = MediaBlocks()
     request: dict[str, Any] = {
@@ -69,12 +78,13 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     request |= {name: value for name in _OWN if (value := settings.pop(name, None))}
     if settings.get("service_tier") in _SERVICE_TIERS:
         request["serviceTier"] = {"type": settings.pop("service_tier")}
+    if "requestMetadata" not in request and _is_metadata(settings.get("metadata")):
+        request["requestMetadata"] = settings.pop("metadata")
     fields: dict[str, Any] = {}
     output = {} if conversation.format is None else _text_format(conversation.format, conversation)
     own = {name: value for name in _OF_MODELS if is_claude(model) and (value := settings.pop(name, None))}
     more = settings.pop("additionalModelRequestFields", None) or {}
     put_settings(conversation, request, "converse")
-    tools = _tools(conversation, turns)
     # Claude cannot think after a call whose thoughts are lost, or when it must call a tool.
     cannot_think = is_claude(model) and (has_lost_thoughts(turns) or "toolChoice" in tools)
     reasoning = conversation.reasoning
@@ -92,6 +102,37 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     if fields := fields | own | more:
         request["additionalModelRequestFields"] = fields
     return request
+
+
+def _is_metadata(given: Any) -> bool:
+    """Whether Converse takes this as `requestMetadata`."""
+    if not isinstance(given, dict) or not 0 < len(given) <= METADATA_PAIRS_MAX:
+        return False
+    return all(isinstance(text, str) and _METADATA.fullmatch(text) for text in (*given, *given.values()))
+
+
+def _without_tools(turn: Turn) -> Turn:
+    """The turn with its calls and results as text.
+
+    Converse takes their blocks only beside tools that the model may call, and cannot forbid further calls.
+    """
+    if not any(isinstance(part, Call | Result) for part in turn.parts):
+        return turn
+    parts: list[Part] = []
+    for part in turn.parts:
+        if isinstance(part, Call):
+            parts.append(Text(f"[Tool call {part.id}: {part.name}({part.arguments})]", cache=part.cache))
+        elif isinstance(part, Result):
+            head = Text(f"[{'Error' if part.is_error else 'Result'} of tool call {part.call_id}]")
+            said: list[Text | Media] = [head]
+            said += [each for each in part.parts if not isinstance(each, Text) or each.text.strip()]
+            if part.cache is not None:
+                said[-1] = replace(said[-1], cache=part.cache)
+            parts += said
+        elif not isinstance(part, Thought):
+            # A thought is signed for the call that followed it.
+            parts.append(part)
+    return Turn(turn.role, parts)
 
 
 def _text_format(form: Format, conversation: Conversation) -> dict[str, Any]:
@@ -159,31 +200,35 @@ def _tool_id(given: str) -> str:
     return _NOT_OF_IDS.sub("_", given)[:TOOL_ID_LENGTH_MAX]
 
 
-def _tools(conversation: Conversation, turns: list[Turn]) -> dict[str, Any]:
+def _tools(conversation: Conversation, model: str) -> dict[str, Any]:
     choice = conversation.tool_choice
     if not conversation.tools or (choice is not None and choice.mode == "none"):
-        if any(isinstance(part, Call | Result) for turn in turns for part in turn.parts):
-            # It takes no calls without the tools that were called, and has no way to forbid further ones.
-            raise unsupported("tool_choice" if conversation.tools else "messages", "converse")
         return {}
+    names = () if choice is None else choice.names
+    is_forced = choice is not None and choice.mode == "required"
+    is_one_forced = is_forced and len(names) == 1
+    can_be_strict = _WITHOUT_STRICT.search(model) is None
+    if not can_be_strict and any(tool.is_strict for tool in conversation.tools):
+        conversation.left_out.append("tools.strict")
     tools: list[dict[str, Any]] = []
     for tool in conversation.tools:
         if tool.kind == "web_search":
             conversation.leave_out_search("converse")
-        else:
-            tools += [_tool_spec(tool), *_cache_point(tool)]
+        elif not names or is_one_forced or tool.name in names:
+            # Converse has no list of allowed tools. Offering only those has the same effect.
+            tools += [_tool_spec(tool, can_be_strict=can_be_strict), *_cache_point(tool)]
     made: dict[str, Any] = {"tools": tools}
-    if choice is not None and choice.names:
-        if len(choice.names) > 1 or choice.mode != "required":
-            raise unsupported("tool_choice", "converse")
-        made["toolChoice"] = {"tool": {"name": choice.names[0]}}
-    elif choice is not None and choice.mode == "required":
+    if is_one_forced:
+        made["toolChoice"] = {"tool": {"name": names[0]}}
+    elif is_forced:
         made["toolChoice"] = {"any": {}}
     return made if tools else {}
 
 
-def _tool_spec(tool: Tool) -> dict[str, Any]:
+def _tool_spec(tool: Tool, *, can_be_strict: bool) -> dict[str, Any]:
     made: dict[str, Any] = {"name": tool.name, "inputSchema": {"json": schema_of(tool)}}
+    if tool.is_strict and can_be_strict:
+        made["strict"] = True
     return {"toolSpec": made | ({"description": tool.description} if tool.description else {})}
 
 

@@ -38,18 +38,15 @@ class GeminiAnswers:
         self._stop: Stop | None = None
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         self._read(document, writer)
         if not self._has_begun:
             raise Malformed("there are no candidates in it")
         self._finish(writer)
 
     def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         self._read(parse_object(data), writer)
 
     def end(self, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         self._finish(writer)
 
     def _finish(self, writer: AnswerWriter) -> None:

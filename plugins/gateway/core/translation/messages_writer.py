@@ -118,29 +118,24 @@ class MessagesWriter:
         return made
 
     def begin(self, answer_id: str, model: str) -> None:
-        """See `AnswerWriter`."""
         self._event({"type": "message_start", "message": _message(self._seed, model)})
 
     def text(self, text: str) -> None:
-        """See `AnswerWriter`."""
         if self._open != "text":
             self._begin("text", {"type": "text", "text": ""})
         self._count(text)
         self._delta(self._blocks, {"type": "text_delta", "text": text})
 
     def refusal(self, text: str) -> None:
-        """See `AnswerWriter`."""
         self.text(text)
 
     def thought(self, text: str) -> None:
-        """See `AnswerWriter`."""
         if self._open != "thinking":
             self._begin("thinking", {"type": "thinking", "thinking": "", "signature": ""})
         self._count(text)
         self._delta(self._blocks, {"type": "thinking_delta", "thinking": text})
 
     def signed(self, thought: Thought) -> None:
-        """See `AnswerWriter`."""
         if thought.is_redacted and thought.maker == "anthropic":
             self._begin("redacted", thinking_block(thought))
         else:
@@ -150,24 +145,20 @@ class MessagesWriter:
         self._end()
 
     def citation(self, citation: Citation) -> None:
-        """See `AnswerWriter`."""
         if self._open == "text":
             self._delta(self._blocks, {"type": "citations_delta", "citation": _citation(citation, "")})
 
     def call(self, call_id: str, name: str) -> int:
-        """See `AnswerWriter`."""
         self._begin("tool_use", {"type": "tool_use", "id": call_id, "name": name, "input": {}})
         self._calls.append(self._blocks)
         self.has_started = True
         return len(self._calls) - 1
 
     def arguments(self, number: int, text: str) -> None:
-        """See `AnswerWriter`."""
         self._count(text)
         self._delta(self._calls[number], {"type": "input_json_delta", "partial_json": text})
 
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
-        """See `AnswerWriter`."""
         self.is_filtered = stop == "filter"
         self._end()
         delta = {"stop_reason": _STOPS[stop], "stop_sequence": sequence}

@@ -9,7 +9,7 @@ from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, parse_object, raise_if_error
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
 from plugins.gateway.core.translation.conversation import CUSTOM_INPUT, Thought
-from plugins.gateway.core.usage import Usage, usage_of_openai
+from plugins.gateway.core.usage import Usage, reported_by_openai
 
 _ENDS: Final = ("response.completed", "response.incomplete", "response.failed")
 _READ: Final = ("message", "reasoning", "function_call", "custom_tool_call", "web_search_call")
@@ -29,8 +29,7 @@ class ResponsesAnswers:
         self._has_thought = False
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
-        self.usage = usage_of_openai(document.get("usage"))
+        self.usage = reported_by_openai(document)
         raise_if_failed(document)
         writer.begin(document.get("id") or "", document.get("model") or "")
         for item in document["output"]:
@@ -47,7 +46,6 @@ class ResponsesAnswers:
         self._finish(document, writer)
 
     def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         event = parse_object(data)
         kind = event.get("type") or name
         if kind == "response.output_text.delta":
@@ -78,7 +76,6 @@ class ResponsesAnswers:
             raise_if_error({"error": event.get("error") or event})
 
     def end(self, writer: AnswerWriter) -> None:
-        """See `AnswerReader`."""
         if not self.is_done:
             raise Malformed("its stream ended before response.completed")
 
@@ -104,7 +101,7 @@ class ResponsesAnswers:
             writer.signed(Thought("", item["encrypted_content"], "openai"))
 
     def _finish(self, response: dict[str, Any], writer: AnswerWriter) -> None:
-        self.usage = usage_of_openai(response.get("usage"))
+        self.usage = reported_by_openai(response)
         raise_if_failed(response)
         status = response.get("status") or "completed"
         stop: Stop = "tool_calls" if self._calls else "end"

@@ -153,14 +153,12 @@ class ResponsesWriter(Collector):
         return made
 
     def begin(self, answer_id: str, model: str) -> None:
-        """See `AnswerWriter`."""
         super().begin(answer_id, model)
         begun = empty_response(self._seed, "in_progress") | {"model": model or self._seed.model}
         self._event("response.created", response=begun)
         self._event("response.in_progress", response=begun)
 
     def text(self, text: str, *, is_refusal: bool = False) -> None:
-        """See `AnswerWriter`."""
         if not self._is_said(is_refusal=is_refusal):
             self._close()
             super().text("", is_refusal=is_refusal)
@@ -175,7 +173,6 @@ class ResponsesWriter(Collector):
             self._event(f"response.{kind}.delta", **self._at, content_index=0, **more, delta=text)
 
     def thought(self, text: str) -> None:
-        """See `AnswerWriter`."""
         last = self.parts[-1] if self.parts else None
         if not isinstance(last, Thought) or last.signature:
             self._begin_thought()
@@ -183,7 +180,6 @@ class ResponsesWriter(Collector):
         self._event("response.reasoning_summary_text.delta", **self._at, summary_index=0, delta=text)
 
     def signed(self, thought: Thought) -> None:
-        """See `AnswerWriter`."""
         last = self.parts[-1] if self.parts else None
         if not isinstance(last, Thought) or last.signature or thought.is_redacted:
             self._close()
@@ -194,7 +190,6 @@ class ResponsesWriter(Collector):
         self._close()
 
     def citation(self, citation: Citation) -> None:
-        """See `AnswerWriter`."""
         self._join()
         super().citation(citation)
         said = self.parts[-1] if self.parts else None
@@ -204,7 +199,6 @@ class ResponsesWriter(Collector):
             self._event("response.output_text.annotation.added", **place, annotation=_annotation(*said.citations[at]))
 
     def call(self, call_id: str, name: str) -> int:
-        """See `AnswerWriter`."""
         self._close()
         number = super().call(call_id, name)
         self._open({"input": ""} if name in self._custom else {"arguments": ""})
@@ -212,13 +206,11 @@ class ResponsesWriter(Collector):
         return number
 
     def arguments(self, number: int, text: str) -> None:
-        """See `AnswerWriter`."""
         super().arguments(number, text)
         if self.calls[number].name not in self._custom:
             self._event("response.function_call_arguments.delta", **self._calls_at[number], delta=text)
 
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
-        """See `AnswerWriter`."""
         super().finish(stop, sequence, usage)
         self._close()
         response = response_of(self, self._seed)

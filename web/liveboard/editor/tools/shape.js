@@ -62,8 +62,8 @@ export class ShapeTool {
     this.drag([spot]);
     this.#rest();
     const [key] = commit(this.#editor);
-    // Where this script came late, another tool may have been taken up since.
-    if (!key || this.#editor.tool !== this.#form) return;
+    // Where this script came late, the person may have chosen a tool since, also this one for the next shape.
+    if (!key || this.#editor.tool !== this.#form || (spot.choices ?? Infinity) < this.#editor.choices) return;
     this.#editor.choose("select");
     this.#editor.select([key]);
   }

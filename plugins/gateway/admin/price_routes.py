@@ -1,0 +1,114 @@
+"""Prices for administrators: which list counts, which models lack a price, and how to load new ones."""
+
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from importlib.metadata import version
+from typing import Final
+
+from host.api import HostError, HttpProblem, Operation, PluginContext, Request, Response, ServiceError, json_response
+from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.providers.price_list import REMEDY
+from plugins.gateway.providers.price_updates import LIST_BYTES_MAX, PriceListError, PriceUpdates
+from plugins.gateway.providers.targets import Targets
+from plugins.gateway.telemetry.counters import Telemetry
+
+PRICES: Final = "/api/gateway/prices"
+RECENT: Final = timedelta(days=1)
+"""A model without a price is reported for so long after its last use."""
+NAMES_SHOWN: Final = 5
+_STATE: Final = {200: "The prices in use"}
+_CHANGED: Final = _STATE | {422: "The list cannot be had or read; nothing has changed"}
+
+
+class PriceRoutes:
+    """The handlers and the health check."""
+
+    def __init__(
+        self,
+        ctx: PluginContext,
+        updates: PriceUpdates,
+        targets: Callable[[], Targets],
+        ledger: Ledger,
+        telemetry: Telemetry,
+    ) -> None:
+        self._ctx = ctx
+        self._updates = updates
+        self._targets = targets
+        self._ledger = ledger
+        self._used = telemetry.unpriced
+
+    @Operation("GET", PRICES, "The price list in use, and the models without a price", responses=_STATE, admin=True)
+    async def show(self, request: Request) -> Response:
+        """The prices in use."""
+        self._ctx.require_admin(request.scope)
+        await self.recall()
+        targets, loaded = self._targets(), self._updates.loaded
+        unpriced = sorted(targets.unpriced().union(self._unpriced()))
+        document: dict[str, object] = {"installed": f"genai-prices {version('genai-prices')}", "loaded": None}
+        if loaded.content:
+            models = sum(len(provider.models) for provider in targets.price_list.loaded)
+            document["loaded"] = {
+                "source": loaded.source,
+                "at": datetime.fromtimestamp(loaded.at, UTC),
+                "models": models,
+            }
+        document["models_without_price"] = unpriced
+        if warning := self._warning(unpriced):
+            document["warning"] = warning
+        return json_response(document, headers={"Cache-Control": "no-store"})
+
+    @Operation("POST", f"{PRICES}/update", "Load prices from the configured source", responses=_CHANGED, admin=True)
+    async def update(self, request: Request) -> Response:
+        """Load the newest list."""
+        self._ctx.require_admin(request.scope)
+        return await self._changed(request, self._updates.update())
+
+    @Operation(
+        "PUT", PRICES, "Load the body, a price list in the format of genai-prices", responses=_CHANGED, admin=True
+    )
+    async def upload(self, request: Request) -> Response:
+        """Load the list in the body."""
+        self._ctx.require_admin(request.scope)
+        return await self._changed(request, self._updates.load("the uploaded file", await request.body(LIST_BYTES_MAX)))
+
+    @Operation("DELETE", PRICES, "Go back to the prices of the installed package", responses=_STATE, admin=True)
+    async def reset(self, request: Request) -> Response:
+        """Forget the loaded list."""
+        self._ctx.require_admin(request.scope)
+        return await self._changed(request, self._updates.reset())
+
+    async def check(self) -> None:
+        """A health check: every model in use has a price, and the prices are up to date."""
+        if warning := self._warning(self._unpriced()):
+            raise HostError(warning)
+
+    async def recall(self) -> None:
+        """Learn from the ledger which models earlier runs and other hosts have used without a price."""
+        now = datetime.now(UTC)
+        with suppress(ServiceError):
+            for line in await self._ledger.by_day((now - RECENT).date(), now.date()):
+                if line.unpriced_requests:
+                    # The ledger knows only the day.
+                    day_end = datetime.combine(line.day + timedelta(days=1), datetime.min.time(), UTC)
+                    self._used[line.model] = max(self._used.get(line.model, 0), min(day_end, now).timestamp())
+
+    async def _changed(self, request: Request, change: Awaitable[None]) -> Response:
+        try:
+            await change
+        except PriceListError as error:
+            raise HttpProblem(422, str(error)) from None
+        return await self.show(request)
+
+    def _unpriced(self) -> list[str]:
+        targets, since = self._targets(), time.time() - RECENT.total_seconds()
+        recent = [name for name, at in self._used.items() if at > since and name.partition("/")[0] in targets.providers]
+        return sorted(name for name in recent if not targets.price_of(name).is_known)
+
+    def _warning(self, unpriced: list[str]) -> str:
+        if not unpriced:
+            return self._updates.fault
+        more = f" and {len(unpriced) - NAMES_SHOWN} more" if len(unpriced) > NAMES_SHOWN else ""
+        names = ", ".join(unpriced[:NAMES_SHOWN])
+        return f"The price is unknown for {names}{more}. {REMEDY} {self._updates.fault}".strip()

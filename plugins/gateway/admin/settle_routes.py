@@ -1,0 +1,58 @@
+"""`/api/gateway/keys/{name}/settle` and the same for teams: book what killed processes left open."""
+
+from typing import Final
+
+from pydantic import BaseModel, ConfigDict, Field
+
+from host.api import Operation, PluginContext, Request, Response, json_response
+from plugins.gateway.core.usage import NANO
+from plugins.gateway.keys.admission import TEAM
+from plugins.gateway.keys.manager import KeyManager
+
+_ANSWERS: Final = {200: "What was unsettled, and what was booked", 404: "No such name", 409: "Nothing to settle"}
+
+
+class Settlement(BaseModel):
+    """What the interrupted requests really cost."""
+
+    model_config = ConfigDict(extra="forbid", frozen=True)
+
+    usd: float | None = Field(default=None, ge=0, le=1_000_000, description="By default the gateway's estimate.")
+
+
+class SettleRoutes:
+    """The handlers."""
+
+    def __init__(self, ctx: PluginContext, keys: KeyManager) -> None:
+        self._ctx = ctx
+        self._keys = keys
+
+    @Operation(
+        "POST",
+        "/api/gateway/keys/{name}/settle",
+        "Book a key's unsettled money",
+        request=Settlement,
+        responses=_ANSWERS,
+        admin=True,
+    )
+    async def settle_key(self, request: Request) -> Response:
+        """Settle a key, and its part of its team."""
+        return await self._settle(request, request.params["name"])
+
+    @Operation(
+        "POST",
+        "/api/gateway/teams/{name}/settle",
+        "Book a team's unsettled money",
+        request=Settlement,
+        responses=_ANSWERS,
+        admin=True,
+    )
+    async def settle_team(self, request: Request) -> Response:
+        """Settle what a team's keys without a budget left open."""
+        return await self._settle(request, TEAM + request.params["name"])
+
+    async def _settle(self, request: Request, tenant: str) -> Response:
+        self._ctx.require_admin(request.scope)
+        usd = (await request.json(Settlement)).usd
+        unsettled, booked = await self._keys.settle(tenant, None if usd is None else round(usd * NANO))
+        return json_response({"was_unsettled_usd": unsettled / NANO, "booked_usd": booked / NANO})

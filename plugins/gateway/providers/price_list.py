@@ -1,0 +1,111 @@
+"""Finds models in the price lists: the one that an operator has loaded, then the one in the package `genai-prices`.
+
+The package takes 0.2 s to load, so it is imported only when a real provider is asked.
+"""
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+from decimal import Decimal
+from functools import lru_cache
+from typing import TYPE_CHECKING, Annotated, Any, Final
+
+from pydantic import ConfigDict, Field, TypeAdapter, ValidationError
+from pydantic_core import from_json
+
+from plugins.gateway.providers.tariffs import ListedTariff
+
+if TYPE_CHECKING:
+    from genai_prices.types import ModelInfo, Provider
+
+MODELS_KEPT_MAX: Final = 4096
+"""Clients choose the names that are looked up."""
+_NAMES: Final = {"gemini": "google", "bedrock": "aws", "xai": "x-ai"}
+"""Where the package has another name for a provider."""
+REMEDY: Final = "Run `quartet gateway prices update`, or set the price in plugins.gateway.prices."
+
+
+class PriceList:
+    """The providers of a loaded list, over those of the installed package. It never changes."""
+
+    def __init__(self, loaded: Sequence["Provider"] = ()) -> None:
+        self.loaded = list(loaded)
+        self.find = lru_cache(MODELS_KEPT_MAX)(self._find)
+
+    def tariff(self, provider: str, model: str) -> ListedTariff | None:
+        """A model's tariff, by its provider's known name. None if the lists have no price for its tokens."""
+        found = self.find(provider, model)
+        if found is None:
+            return None
+        periods = [each.prices for each in found.prices] if isinstance(found.prices, list) else [found.prices]
+        names = {name for name, price in vars(periods[-1]).items() if price is not None} if periods else {""}
+        # Speech is sold by the minute or the letter. A model without any price is listed as free.
+        return ListedTariff(model=found) if not names or names & {"input_mtok", "output_mtok"} else None
+
+    def window(self, provider: str, model: str) -> int | None:
+        """A model's context window in tokens (prompt plus response), or None if unknown."""
+        found = self.find(provider, model)
+        window = None if found is None else found.context_window
+        return window or (INSTALLED.window(provider, model) if self.loaded else None)
+
+    def _find(self, provider: str, model: str) -> "ModelInfo | None":
+        if not provider:
+            return None
+        from genai_prices.data import providers
+        from genai_prices.data_snapshot import find_provider_by_id
+
+        for listed in (self.loaded, providers):
+            seller = find_provider_by_id(listed, _NAMES.get(provider, provider))
+            found = None if seller is None else seller.find_model(model.lower(), all_providers=listed)
+            if seller is not None and found is not None:
+                # A reseller has the maker's prices, but not the maker's tiers.
+                return found if any(found is own for own in seller.models) else replace(found, price_variants=None)
+        return None
+
+
+INSTALLED: Final = PriceList()
+
+
+def read_price_list(content: bytes) -> PriceList:
+    """Parse JSON in the format of `genai-prices`. Raises `ValueError` with the place of the first fault."""
+    from genai_prices.types import ModelPrice, Provider, TieredPrices
+
+    amount = TypeAdapter[Decimal](Annotated[Decimal, Field(ge=0, le=10**9)])
+    stepped = TypeAdapter(TieredPrices)
+
+    def price(given: Any) -> Decimal | TieredPrices:
+        if not isinstance(given, dict):
+            return amount.validate_python(given)
+        steps = stepped.validate_python(given)
+        for each in (steps.base, *(step.price for step in steps.tiers)):
+            amount.validate_python(each)
+        return steps
+
+    def prepared(given: Any, name: str = "") -> Any:
+        if isinstance(given, list):
+            return [prepared(each) for each in given]
+        if name == "regex":
+            re.compile(given)
+        if not isinstance(given, dict):
+            return given
+        if name == "prices":
+            if given and not any("_" in key for key in given):
+                raise ValueError(f"prices have names such as input_mtok, not {next(iter(given))[:40]}")
+            return ModelPrice(**{key: price(each) for key, each in given.items() if each is not None})
+        # The gateway reads the usage of answers itself.
+        return {key: prepared(each, key) for key, each in given.items() if key != "extractors"}
+
+    try:
+        document = from_json(content.removeprefix(b"\xef\xbb\xbf"))
+        listed = document.get("providers") if isinstance(document, dict) else document
+        if not isinstance(listed, list):
+            raise ValueError("it has no list of providers")
+        named = [{"name": "", "api_pattern": ""} | each for each in listed]
+        schema = TypeAdapter(list[Provider], config=ConfigDict(arbitrary_types_allowed=True))
+        return PriceList(schema.validate_python(prepared(named)))
+    except ValidationError as error:
+        first = error.errors()[0]
+        place = ".".join(map(str, first["loc"])) or f"the price {str(first['input'])[:40]}"
+        raise ValueError(f"{place}: {first['msg']}") from None
+    except (TypeError, re.error) as error:
+        raise ValueError(f"a provider or a model's `match` is malformed: {error}") from None

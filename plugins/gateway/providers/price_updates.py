@@ -1,0 +1,211 @@
+"""Loads new prices, on command or by a timer, and brings them to every worker and host.
+
+Postgres has the list for all hosts. Each host also keeps it in a file, so that it starts with the right prices when
+Postgres is away or switched off.
+"""
+
+import os
+import time
+from collections.abc import Callable
+from contextlib import aclosing, suppress
+from pathlib import Path
+from secrets import token_hex
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import httpx
+import trio
+from pydantic import TypeAdapter
+
+from host.api import HostError, OutageLog, PluginContext, ServiceError, next_tick, open_client
+from plugins.gateway.config.prices import PriceUpdateSettings
+from plugins.gateway.providers.price_list import INSTALLED, PriceList, read_price_list
+from plugins.gateway.workers import Workers
+
+if TYPE_CHECKING:
+    from host.api import Postgres
+
+LIST_BYTES_MAX: Final = 16 * 2**20
+FETCH_S_MAX: Final = 20.0
+FOLLOW_INTERVAL_S: Final = 5.0
+"""How often a process asks Postgres for a list that another host has loaded."""
+RETRY_S: Final = 300.0
+"""The timer's longest pause after a failure."""
+_OTHER: Final = "SELECT source, at, content FROM gateway.price_list WHERE at <> %s"
+_STORE: Final = """
+INSERT INTO gateway.price_list (source, at, content) VALUES (%s, %s, %s)
+    ON CONFLICT (is_the_one) DO UPDATE SET source = excluded.source, at = excluded.at, content = excluded.content
+"""
+
+
+class PriceListError(HostError):
+    """A price list cannot be had or read. The prices stay as they were."""
+
+
+class Loaded(NamedTuple):
+    """A list as it is stored. `at` is when it was loaded, in Unix seconds. Without content there is no list."""
+
+    source: str = ""
+    at: float = 0.0
+    content: bytes = b""
+
+
+_FILE: Final = TypeAdapter(Loaded)
+
+
+class PriceUpdates:
+    """`use` gets each new list. `fault` says why the prices may be out of date."""
+
+    def __init__(
+        self,
+        ctx: PluginContext,
+        postgres: "Postgres | None",
+        workers: Workers,
+        settings: Callable[[], PriceUpdateSettings],
+        use: Callable[[PriceList], None],
+    ) -> None:
+        self._ctx = ctx
+        self._postgres = postgres
+        self._workers = workers
+        self._settings = settings
+        self._use = use
+        self._path = ctx.shared_dir / "price-list.json"
+        self._lock = trio.Lock()
+        self._retry_at = 0.0
+        self.loaded = Loaded()
+        self.fault = ""
+        workers.register("follow prices", self.follow)
+
+    async def run(self, may_load_later: bool, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Take over the stored list, then follow other hosts and the timer until cancelled."""
+        outage = OutageLog(self._ctx.log, "new prices wait for Postgres")
+        try:
+            await self._take(_FILE.validate_json(await trio.Path(self._path).read_bytes()))
+        except FileNotFoundError:
+            pass
+        except (OSError, ValueError):
+            self.fault = f"{self._path.name} in the data folder is damaged. Run `quartet gateway prices update`."
+        if not may_load_later:
+            with suppress(ServiceError):
+                await self.follow()
+        task_status.started()
+        while True:
+            await next_tick(FOLLOW_INTERVAL_S)
+            try:
+                await self.follow()
+                await self._update_if_due()
+                outage.recovered()
+            except ServiceError as error:
+                outage.failed(error)
+
+    async def update(self) -> None:
+        """Load the list from the configured source. Raises `PriceListError` or `ServiceError`."""
+        from genai_prices.update_prices import DEFAULT_UPDATE_URL
+
+        settings = self._settings()
+        source = settings.file or (DEFAULT_UPDATE_URL if settings.url is None else str(settings.url.shown()))
+        try:
+            with trio.fail_after(FETCH_S_MAX):
+                if settings.file:
+                    async with await trio.open_file(settings.file, "rb") as file:
+                        content = await file.read(LIST_BYTES_MAX + 1)
+                else:
+                    content = await _download(DEFAULT_UPDATE_URL if settings.url is None else settings.url.reveal())
+        except (OSError, httpx.HTTPError, httpx.InvalidURL, trio.TooSlowError) as error:
+            remedy = "Check plugins.gateway.price_updates, or load a file with `quartet gateway prices update --file`."
+            raise PriceListError(f"Cannot get {source}: {str(error) or type(error).__name__}. {remedy}") from None
+        await self.load(source, content)
+
+    async def load(self, source: str, content: bytes) -> None:
+        """Check a list, store it, and use it in all workers. Raises `PriceListError` or `ServiceError`."""
+        if len(content) > LIST_BYTES_MAX:
+            raise PriceListError(f"{source} has more than {LIST_BYTES_MAX >> 20} MiB.")
+        prices = await self._read(source, content)
+        if not any(provider.models for provider in prices.loaded):
+            raise PriceListError(f"{source} lists no model.")
+        await self._publish(Loaded(source, time.time(), content), prices)
+
+    async def reset(self) -> None:
+        """Go back to the prices of the installed package."""
+        await self._publish(Loaded(at=time.time()), INSTALLED)
+
+    async def follow(self) -> None:
+        """Take over the list in Postgres, if it is another one."""
+        async with self._lock:
+            row = None if self._postgres is None else await self._postgres.fetch_one(_OTHER, (self.loaded.at,))
+            if row is not None:
+                await self._take(loaded := Loaded(row[0], row[1], bytes(row[2])))
+                # Postgres has the list, so the file is only a spare.
+                with suppress(OSError):
+                    await self._keep(loaded)
+
+    async def _update_if_due(self) -> None:
+        interval_s, now = self._settings().interval, time.time()
+        if interval_s and self._ctx.siblings.is_leader and now >= max(self.loaded.at + interval_s, self._retry_at):
+            try:
+                await self.update()
+            except PriceListError as error:
+                self.fault, self._retry_at = (
+                    f"The timer cannot update the prices. {error}",
+                    now + min(interval_s, RETRY_S),
+                )
+                self._ctx.log.warning("the prices were not updated", error=str(error))
+        elif not interval_s and self._retry_at:
+            self.fault, self._retry_at = "", 0.0
+
+    async def _publish(self, loaded: Loaded, prices: PriceList) -> None:
+        async with self._lock:
+            if self._postgres is not None:
+                await self._postgres.execute(_STORE, loaded)
+            try:
+                await self._keep(loaded)
+            except OSError as error:
+                if self._postgres is None:
+                    raise PriceListError(f"Cannot store the prices in the data folder: {error.strerror}.") from None
+            self._use(prices)
+            self.loaded, self.fault = loaded, ""
+        await self._workers.call_others("follow prices")
+
+    async def _take(self, loaded: Loaded) -> None:
+        try:
+            if loaded.content != self.loaded.content or self.fault:
+                self._use(await self._read(loaded.source, loaded.content) if loaded.content else INSTALLED)
+            self.fault = ""
+        except PriceListError as error:
+            # Another host may have a newer version of the package.
+            self.fault = f"This host cannot use the stored prices. {error} Upgrade the package genai-prices."
+        self.loaded = loaded
+
+    async def _read(self, source: str, content: bytes) -> PriceList:
+        try:
+            return await trio.to_thread.run_sync(read_price_list, content, limiter=self._ctx.threads)
+        except ValueError as error:
+            raise PriceListError(f"{source} is not a price list in the format of genai-prices: {error}.") from None
+
+    async def _keep(self, loaded: Loaded) -> None:
+        await trio.to_thread.run_sync(_replace, self._path, _FILE.dump_json(loaded), limiter=self._ctx.threads)
+
+
+async def _download(url: str) -> bytes:
+    """The body, cut soon after `LIST_BYTES_MAX`."""
+    content = bytearray()
+    async with open_client(follow_redirects=True) as client, client.stream("GET", url) as answer:
+        if not answer.is_success:
+            raise httpx.HTTPError(f"status {answer.status_code}")
+        async with aclosing(answer.aiter_bytes()) as parts:  # type: ignore[type-var]  # It is a generator.
+            async for part in parts:
+                content += part
+                if len(content) > LIST_BYTES_MAX:
+                    break
+    return bytes(content)
+
+
+def _replace(path: Path, content: bytes) -> None:
+    draft = path.with_suffix(f".{token_hex(4)}")
+    try:
+        with draft.open("wb") as file:
+            file.write(content)
+            file.flush()
+            os.fsync(file.fileno())
+        draft.replace(path)
+    finally:
+        draft.unlink(missing_ok=True)
