@@ -2,12 +2,13 @@ PYTHON ?= python3
 # `make test PYTHON=python3.13`: another Python has an environment of its own, beside .venv.
 VENV := $(if $(filter command,$(origin PYTHON)),.venv-$(notdir $(PYTHON)),.venv)
 BIN := $(VENV)/bin
-# tests/conftest.py sets the number of workers. The tests of a file stay together, since they share a host.
-EVERY_CORE := --numprocesses logical --dist loadfile
+# tests/conftest.py sets the number of workers. The tests of a file stay together, and the files of a folder follow each
+# other, since they share a host.
+EVERY_CORE := --numprocesses logical --dist loadfile --no-loadscope-reorder
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life soak-cluster
+.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life soak-month soak-cluster
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -15,15 +16,15 @@ run: $(VENV)/.run
 
 ## test: set everything up and go once through every feature, on real servers and in a browser
 test: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not slow"
+	@QUARTET_TEST_EXAMPLES=few $(BIN)/python -m pytest $(EVERY_CORE) -m "not slow"
 
-## test-slow: all other tests: further browser tests, soaks, long simulations and installations on a clean machine
+## test-slow: all other tests: further browser tests, soaks, long simulations, all generated examples and installations on a clean machine
 test-slow: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) -m slow
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m "slow or hypothesis"
 
 ## test-quick: the tests of `make test` that need no browser and are not marked `chaos`
 test-quick: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) -m "not slow and not browser and not chaos"
+	@QUARTET_TEST_EXAMPLES=few $(BIN)/python -m pytest $(EVERY_CORE) -m "not slow and not browser and not chaos"
 
 ## test-pythons: all tests on every Python that is supported, each in an environment of its own
 test-pythons:
@@ -65,13 +66,17 @@ audit: setup
 MINUTES ?= 10
 SEED ?= 0
 
-## soak: FrontRow's judge with kills, then load on all plugins while things are broken at random, which writes docs/reports/soak.md
-soak: soak-life
+## soak: FrontRow's judge with kills and the gateway's month, then load on all plugins while things are broken at random, which writes docs/reports/soak.md
+soak: soak-life soak-month
 	@$(BIN)/python -m tests.soak --minutes $(MINUTES) --seed $(SEED) --workers 2 --report docs/reports/soak.md
 
 ## soak-life: the judge alone: random lives of performances on two workers, with kill -9 (needs libfaketime)
 soak-life: setup
 	@$(BIN)/python -m tests.plugins.frontrow.life --minutes $(MINUTES) --seed $(SEED) --workers 2 --kills
+
+## soak-month: the gateway's judge: a team's month on two workers, with new prices, an upgrade and kill -9 (needs libfaketime)
+soak-month: setup
+	@$(BIN)/python -m tests.plugins.gateway.month --workers 2
 
 ## soak-cluster: five minutes of load on the deployment of deploy/cluster while each part fails once, which writes docs/reports/soak-cluster.md (needs nginx and PgBouncer)
 soak-cluster: MINUTES = 5

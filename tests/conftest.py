@@ -4,9 +4,13 @@
 behind PgBouncer in transaction mode. Either word works alone.
 """
 
+import fcntl
 import functools
+import logging
 import os
+import re
 import sys
+from importlib.metadata import entry_points
 
 import httpx
 import pytest
@@ -14,9 +18,14 @@ import structlog
 from hypothesis import HealthCheck, settings
 
 from host.system.process import spare_the_collector
+from host.testing_servers import fresh_database
+from tests.databases import copied_database, migrate_frontrow
+from tests.examples import examples
 
 # A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
-settings.register_profile("quartet", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile(
+    "quartet", settings(), max_examples=examples(100), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 settings.load_profile("quartet")
 
 SERVERS = set(filter(None, os.environ.get("QUARTET_TEST_SERVERS", "").split(",")))
@@ -44,6 +53,20 @@ if "pgbouncer" in SERVERS:
         yield from _behind_pgbouncer(module_postgres_url)
 
 
+@pytest.fixture(scope="session")
+def template_postgres_url(postgres_server_url):
+    with fresh_database(postgres_server_url) as url:
+        migrate_frontrow(url)
+        yield url
+
+
+@pytest.fixture
+def migrated_postgres_url(postgres_server_url, template_postgres_url):
+    """A database for this test alone, in which FrontRow's migrations have run."""
+    with copied_database(postgres_server_url, template_postgres_url) as url:
+        yield from _behind_pgbouncer(url) if "pgbouncer" in SERVERS else [url]
+
+
 def _behind_pgbouncer(url):
     from tests.servers.pgbouncer import pgbouncer
 
@@ -58,12 +81,39 @@ def pytest_xdist_auto_num_workers():
     return count if "PYTEST_XDIST_AUTO_NUM_WORKERS" in os.environ else count + 1
 
 
+def pytest_ignore_collect(collection_path, config):
+    """`make test` does not import the files of which it would run nothing."""
+    if config.option.markexpr.startswith("not slow") and collection_path.match("test_*.py"):
+        source = collection_path.read_text(encoding="utf-8")
+        if re.search(r"^pytestmark = \[?pytest\.mark\.(slow|browser)\b", source, re.M) and "journey" not in source:
+            return True
+    return None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector):
+    """Let one worker at a time import a test file. The first rewrites its assertions, and the others reuse that."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with collector.path.open() as source:
+        fcntl.flock(source, fcntl.LOCK_EX)
+        return (yield)
+
+
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
-    """Leave the browser tests to `make test-slow`, except for the journeys. This runs before `-m` selects."""
+    """Leave two kinds of tests to `make test-slow`. This runs before `-m` selects.
+
+    These are the browser tests that are no journeys, and the further cases of a test that copies a database for each.
+    """
+    copying = set()
     for item in items:
         if item.get_closest_marker("browser") and not item.get_closest_marker("journey"):
             item.add_marker(pytest.mark.slow)
+        elif "migrated_postgres_url" in item.fixturenames and not item.get_closest_marker("slow"):
+            if item.function in copying:
+                item.add_marker(pytest.mark.slow)
+            copying.add(item.function)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -78,6 +128,19 @@ def pytest_runtest_call():
         if not skip.msg and isinstance(original, pytest.skip.Exception):
             raise original from None
         raise
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)
+def pytest_runtest_protocol():
+    """Undo the level and the handlers that a command gave to the logs of this process."""
+    root = logging.getLogger()
+    level, handlers = root.level, list(root.handlers)
+    try:
+        return (yield)
+    finally:
+        if (root.level, root.handlers) != (level, handlers):
+            root.setLevel(level)
+            root.handlers[:] = handlers
 
 
 def pytest_collection_finish():
@@ -112,6 +175,19 @@ def shared_trust_store():
     with pytest.MonkeyPatch.context() as patch:
         for transport in (httpx.HTTPTransport, httpx.AsyncHTTPTransport):
             patch.setattr(transport, "__init__", sharing(transport.__init__))
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def shared_entry_points():
+    """Read the installed distributions once, and not at each start of a host, unless a test has changed `sys.path`."""
+    path, remembered = list(sys.path), functools.cache(entry_points)
+
+    def find(group):
+        return (remembered if sys.path == path else entry_points)(group=group)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("host.loader.discovery.entry_points", find)
         yield
 
 

@@ -21,6 +21,7 @@ EXCEPTIONS = {
 """This list only gets shorter: nothing may be added, and what is not used any more must go."""
 
 
+@pytest.mark.slow
 def test_no_source_uses_a_private_name_of_a_dependency() -> None:
     found = private_names(sources_in(ROOT, FOLDERS))
     new = "\n".join(f"{path}: {name}" for path, name in sorted(found - EXCEPTIONS))

@@ -6,16 +6,21 @@ import time
 import trio
 
 PATIENCE_S = 90.0
+# The pauses grow, so that a long wait does not keep a core busy with requests.
+FIRST_PAUSE_S = 0.002
+PAUSE_S_MAX = 0.05
 
 
 async def eventually(check, timeout_s=PATIENCE_S):
     """Call `check`, which may be async, until its answer is true. Return that answer."""
+    pause_s = FIRST_PAUSE_S
     with trio.fail_after(timeout_s):
         while True:
             answer = check()
             if answer := await answer if inspect.isawaitable(answer) else answer:
                 return answer
-            await trio.sleep(0.002)
+            await trio.sleep(pause_s)
+            pause_s = min(1.2 * pause_s, PAUSE_S_MAX)
 
 
 def wait_until(check, what="the condition", timeout_s=PATIENCE_S, interval_s=0.02):

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
 import pytest
-from playwright.sync_api import Browser, Page, Request, expect, sync_playwright
+from playwright.sync_api import Browser, ConsoleMessage, Page, Request, expect, sync_playwright
 
 from host.testing import host_process
 from host.testing_servers import fresh_database
@@ -25,6 +25,12 @@ ARGUMENTS = [
     "--disable-sync",
 ]
 TIMEOUT_MS = 20_000
+FRUGAL = {"reduced_motion": "reduce", "service_workers": "block"}
+"""Without a GPU, motion takes most of a core. A board's service worker fetches all scripts a second time."""
+MOVING = {"reduced_motion": "no-preference"}
+KEEPING = {"service_workers": "allow"}
+"""For a test in which a page must work without its host."""
+_WORKER_IS_BLOCKED = "Service Worker registration blocked by Playwright"
 
 
 def find_chromium() -> str | None:
@@ -86,6 +92,8 @@ Open = Callable[..., Visit]
 def open_page(browser: Browser, host_url: str) -> Iterator[Open]:
     """Opens paths of the host, in a window of `width` and `height` and whatever else a context takes.
 
+    Pages are `FRUGAL` unless the test passes `MOVING` or `KEEPING`.
+
     After the test every page must have met no error, of which `allowed` may hold parts, and asked nobody but the host.
     """
     visits: list[tuple[Visit, tuple[str, ...]]] = []
@@ -93,7 +101,8 @@ def open_page(browser: Browser, host_url: str) -> Iterator[Open]:
     def open_it(
         path: str, *, width: int = 1280, height: int = 800, allowed: tuple[str, ...] = (), **options: object
     ) -> Visit:
-        context = browser.new_context(base_url=host_url, viewport={"width": width, "height": height}, **options)
+        viewport = {"width": width, "height": height}
+        context = browser.new_context(base_url=host_url, viewport=viewport, **FRUGAL | options)
         context.set_default_timeout(TIMEOUT_MS)
         visit = Visit(context.new_page())
         visits.append((visit, allowed))
@@ -118,9 +127,10 @@ def watch(visit: Visit) -> None:
     def note(request: Request) -> None:
         visit.requests.append(request)
 
+    def hear(message: ConsoleMessage) -> None:
+        if message.type in ("error", "warning") and message.text != _WORKER_IS_BLOCKED:
+            visit.faults.append(message.text)
+
     page.on("request", note)
     page.on("pageerror", lambda error: visit.faults.append(f"error: {error}"))
-    page.on(
-        "console",
-        lambda message: visit.faults.append(message.text) if message.type in ("error", "warning") else None,
-    )
+    page.on("console", hear)

@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import httpx
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
@@ -87,3 +88,7 @@ def add_note(page: Page, text: str, x: int = 600, y: int = 300) -> None:
     page.keyboard.insert_text(text)
     page.keyboard.press("Escape")
     expect(page.locator(BOARD)).to_have_attribute("data-tool", "select")
+
+
+def make_room(host_url: str, **wish: object) -> Any:
+    return httpx.post(f"{host_url}/api/liveboard/rooms", json=wish).raise_for_status().json()

@@ -1,5 +1,6 @@
 """Gives files to a board's page, and takes its exports."""
 
+import base64
 from pathlib import Path
 
 from playwright.sync_api import Page, expect
@@ -29,3 +30,8 @@ def exported(page: Page, command: str) -> str:
     with page.expect_download() as download:
         page.locator(f"#menu [data-command={command}]").dispatch_event("click")
     return Path(download.value.path()).read_bytes().decode()
+
+
+PNG = base64.b64decode(
+    "iVBORw0KGgoAAAANSUhEUgAAAAIAAAACCAIAAAD91JpzAAAAEElEQVR4nGP4z8AARAwQCgAf7gP9i18U1AAAAABJRU5ErkJggg=="
+)

@@ -1,7 +1,6 @@
 """The door on a phone: a ticket before its camera lets one person in, with a network and without."""
 
 import base64
-import io
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -9,19 +8,18 @@ from random import Random
 
 import httpx
 import pytest
-import segno
 from PIL import Image, ImageChops, ImageFilter
 from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from plugins.frontrow.door.pictures import code_in
 from plugins.frontrow.tickets.qr import runs
-from tests.browser.conftest import ARGUMENTS, TIMEOUT_MS, Open, find_chromium
+from tests.browser.conftest import TIMEOUT_MS, Open
+from tests.browser.frontrow_kit import FRAME, with_camera
 from tests.browser.liveboard import wait_until
 from tests.browser.tour import ACCOUNT
 
 pytestmark = pytest.mark.browser
 
-FRAME = (640, 480)
 TOKEN = re.compile(r'name="form_token" value="([^"]+)"')
 
 
@@ -34,30 +32,6 @@ def buy(url: str, count: int) -> tuple[int, list[dict[str, str]]]:
         order = client.post("/orders", json={"token": token, "name": "Zoë Ångström"}).json()["id"]
         client.post(f"/orders/{order}/payment", json={"card": "ok"}).raise_for_status()
         return event, client.get(f"/orders/{order}/tickets").json()["tickets"]
-
-
-def film(code: str, file: Path) -> None:
-    """What the camera sees: Chromium plays a file of JPEG pictures again and again."""
-    drawn = io.BytesIO()
-    segno.make(code, error="m").save(drawn, kind="png", scale=8)
-    picture = Image.new("RGB", FRAME, "white")
-    with Image.open(drawn) as image:
-        picture.paste(image, ((FRAME[0] - image.width) // 2, (FRAME[1] - image.height) // 2))
-    with file.open("wb") as frames:
-        for _ in range(5):
-            picture.save(frames, "jpeg", quality=90)
-
-
-def with_camera(browser: Browser, code: str, tmp_path: Path) -> Browser:
-    """Another Chromium, with a ticket in front of its camera."""
-    film(code, tmp_path / "camera.mjpeg")
-    camera = [
-        "--use-fake-ui-for-media-stream",
-        "--use-fake-device-for-media-stream",
-        f"--use-file-for-fake-video-capture={tmp_path / 'camera.mjpeg'}",
-    ]
-    # What a camera sees is an argument of the whole browser.
-    return browser.browser_type.launch(executable_path=find_chromium(), args=[*ARGUMENTS, *camera])
 
 
 def sign_in(context: BrowserContext, url: str) -> None:

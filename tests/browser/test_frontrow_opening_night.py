@@ -18,8 +18,7 @@ from playwright.sync_api import Browser, Page, Route, expect
 from host.testing import host_process
 from plugins.frontrow.door.pictures import code_in
 from tests.browser.conftest import TIMEOUT_MS, Open
-from tests.browser.test_frontrow_door_page import with_camera
-from tests.browser.test_office_page import draw_rows
+from tests.browser.frontrow_kit import draw_rows, with_camera
 from tests.browser.tour import OFFICE, sign_in
 from tests.plugins.frontrow.mail_server import MailServer, serve_mail
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
-from tests.browser.conftest import Open
+from tests.browser.conftest import MOVING, Open
 
 pytestmark = pytest.mark.browser
 
@@ -39,7 +39,7 @@ def main_verdict(page: Page) -> Locator:
 
 @pytest.mark.journey
 def test_pressing_the_button_shows_that_the_promise_holds(open_page: Open) -> None:
-    page = open_page("/frontrow").page
+    page = open_page("/frontrow", **MOVING).page
     fire(page)
     expect(main_verdict(page)).to_have_text("Passed")
     expect_result(page, booked=1, rejected=999)
@@ -51,7 +51,7 @@ def test_pressing_the_button_shows_that_the_promise_holds(open_page: Open) -> No
 
 
 def test_replay_says_how_much_slower_it_is_and_ends_where_the_run_ended(open_page: Open) -> None:
-    page = open_page("/frontrow").page
+    page = open_page("/frontrow", **MOVING).page
     fire(page)
     expect(page.locator(".pace")).to_have_text(re.compile(r"shown [\d,]+× slower|as fast as it happened"))
     clock = page.locator("[data-moment=rejected]")

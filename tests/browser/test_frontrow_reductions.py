@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import Page, Route, expect
 
 from tests.browser.conftest import Open
-from tests.browser.test_frontrow_sale_page import ready, said
+from tests.browser.frontrow_kit import ready, said
 from tests.browser.tour import OFFICE, sign_in
 from tests.plugins.frontrow.small_venue import PLAN
 

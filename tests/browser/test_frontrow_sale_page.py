@@ -7,9 +7,10 @@ from typing import Any
 
 import httpx
 import pytest
-from playwright.sync_api import Locator, Page, Route, expect
+from playwright.sync_api import Page, Route, expect
 
 from tests.browser.conftest import Open
+from tests.browser.frontrow_kit import ready, said
 from tests.browser.tour import ARENA, THEATRE, event
 
 pytestmark = pytest.mark.browser
@@ -30,10 +31,6 @@ def visit(open_page: Open, path: str, **options: Any) -> Page:
     page = open_page(path, **options).page
     ready(page)
     return page
-
-
-def ready(page: Page) -> None:
-    expect(page.locator("#event")).to_have_attribute("data-ready", "yes")
 
 
 def free_seats(page: Page, count: int) -> list[int]:
@@ -67,10 +64,6 @@ def pay(page: Page, card: str) -> None:
         page.get_by_label("Your e-mail address").fill("zoe@example.org")
     page.locator(f'input[name=card][value="{card}"]').check(force=True)
     page.get_by_role("button", name=re.compile("^Pay ")).click()
-
-
-def said(page: Page) -> Locator:
-    return page.locator("#say")
 
 
 @pytest.mark.journey

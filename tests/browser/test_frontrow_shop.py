@@ -11,7 +11,7 @@ from playwright.sync_api import Page, expect
 from host.testing import host_process
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
-from tests.browser.test_office_page import draw_rows
+from tests.browser.frontrow_kit import draw_rows
 from tests.browser.tour import OFFICE, sign_in
 from tests.plugins.frontrow.mail_server import MailServer, serve_mail
 

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
 from host.testing import host_process
-from tests.browser.conftest import Open
+from tests.browser.conftest import MOVING, Open
 from tests.browser.network import without_sockets
 
 pytestmark = pytest.mark.browser
@@ -128,6 +128,7 @@ def test_playground_names_the_provider_of_a_stream_that_began_with_keep_alives(o
 
 
 def test_stream_of_requests_goes_on_while_the_primary_dies_and_comes_back(page: Page) -> None:
+    page.emulate_media(**MOVING)
     page.get_by_role("button", name=STEADY).click()
     expect_count(page, "answered", 5)
     break_primary(page, "Kill")

@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import Browser, Route, expect
 
-from tests.browser.conftest import TIMEOUT_MS, Open
+from tests.browser.conftest import FRUGAL, TIMEOUT_MS, Open
 from tests.browser.tour import STOPS, Stop, ready
 
 pytestmark = pytest.mark.browser
@@ -23,7 +23,7 @@ USELESS = f"""[...document.querySelectorAll("{SCRIPTED}")]
 
 @pytest.mark.parametrize("stop", STOPS, ids=lambda stop: stop.name)
 def test_no_button_leads_astray_before_its_script_is_there(browser: Browser, host_url: str, stop: Stop) -> None:
-    context = browser.new_context(base_url=host_url)
+    context = browser.new_context(base_url=host_url, **FRUGAL)
     context.set_default_timeout(TIMEOUT_MS)
     page = context.new_page()
     held: list[Route] = []

@@ -11,10 +11,10 @@ from PIL import Image, ImageChops
 from playwright.sync_api import Page, WebSocketRoute, expect
 
 from host.testing import host_process
-from tests.browser.conftest import Open
+from tests.browser.conftest import KEEPING, Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
 from tests.browser.liveboard import draw, enter, expect_revision, picture, settle, wait_until
-from tests.browser.test_liveboard_files import PNG
+from tests.browser.liveboard_files import PNG
 
 pytestmark = pytest.mark.browser
 
@@ -151,7 +151,7 @@ KEPT = """async (wanted) => {
 
 
 def test_what_was_drawn_offline_is_saved_by_the_page_after_it(open_page: Open) -> None:
-    page = open_page("/-/plugins", allowed=CUT_OFF).page
+    page = open_page("/-/plugins", allowed=CUT_OFF, **KEEPING).page
     is_off = True
 
     def socket(route: WebSocketRoute) -> None:
@@ -185,7 +185,7 @@ def test_what_was_drawn_offline_is_saved_by_the_page_after_it(open_page: Open) -
 def test_four_pages_draw_through_kills_of_the_host_and_end_pixel_equal(
     open_page: Open, killed_host: KilledHost
 ) -> None:
-    pages = [open_page("/liveboard/storm", allowed=CUT_OFF).page for _ in range(PAGES)]
+    pages = [open_page("/liveboard/storm", allowed=CUT_OFF, **KEEPING).page for _ in range(PAGES)]
     random = Random(0)
     actions = iter([*random.sample(DRAWING, len(DRAWING)), *random.sample(CHANGING, len(CHANGING))])
     for page in pages:

@@ -1,6 +1,5 @@
 """Files and the clipboard between boards, and between a board and Excalidraw."""
 
-import base64
 import json
 from pathlib import Path
 
@@ -9,12 +8,10 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
 from tests.browser.liveboard import choose, draw, enter, expect_revision, marks, picture, wait_until
+from tests.browser.liveboard_files import PNG
 
 pytestmark = pytest.mark.browser
 
-PNG = base64.b64decode(
-    "iVBORw0KGgoAAAANSUhEUgAAAAIAAAACCAIAAAD91JpzAAAAEElEQVR4nGP4z8AARAwQCgAf7gP9i18U1AAAAABJRU5ErkJggg=="
-)
 HAS_IMAGE = "async () => (await navigator.clipboard.readText()).includes('base64')"
 BASE = {"angle": 0, "strokeColor": "#1e1e1e", "backgroundColor": "transparent", "strokeWidth": 2, "opacity": 100}
 ELEMENTS = [

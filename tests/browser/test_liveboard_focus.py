@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import Page, Route, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, add_note, draw, enter, marks
+from tests.browser.liveboard import BOARD, add_note, draw, enter, expect_revision, marks
 
 pytestmark = pytest.mark.browser
 
@@ -42,15 +42,18 @@ def test_keys_reach_the_board_after_clicks_and_escape_closes_menus(open_page: Op
     expect(page.get_by_role("button", name="Dotted")).to_be_focused()
 
 
-def choose_slow_tool(open_page: Open, key: str) -> tuple[Page, list[Route]]:
+def choose_slow_tool(open_page: Open, key: str, room: str = "focus-early") -> tuple[Page, list[Route]]:
     """A page whose tool waits for its script, and the request for that script."""
-    page = enter(open_page, f"focus-early-{key}", service_workers="block", allowed=("Service Worker",))
+    page = open_page("about:blank").page
     held: list[Route] = []
 
     def hold(route: Route) -> None:
         held.append(route)
 
+    # Before the board loads: switching interception on would race with the page's requests and its workers' start.
     page.route("**/editing_tools.js", hold)
+    page.goto(f"/liveboard/{room}-{key}")
+    expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
     with page.expect_request("**/editing_tools.js"):
         page.keyboard.press(key)
     return page, held
@@ -75,6 +78,18 @@ def test_enter_labels_a_shape_that_was_drawn_before_its_script_came(open_page: O
     expect(page.locator("#words")).to_have_value("Order")
     page.keyboard.press("Escape")
     assert [mark["set"]["words"] for mark in marks(page, tmp_path)] == ["Order"]
+
+
+@pytest.mark.parametrize("key", ["l", "r"])
+def test_a_tool_chosen_again_before_its_script_came_draws_the_next_shape(open_page: Open, key: str) -> None:
+    page, held = choose_slow_tool(open_page, key, room="focus-again")
+    draw(page, (300, 300), (360, 320))
+    page.keyboard.press(key)
+    held[0].continue_()
+    expect_revision(page, 1)
+    draw(page, (300, 400), (360, 420))
+    expect_revision(page, 2)
+    expect(page.locator(BOARD)).to_have_attribute("data-tool", "select")
 
 
 def test_a_link_badge_leaves_the_label_of_a_short_arrow_free(open_page: Open) -> None:

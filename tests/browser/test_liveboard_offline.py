@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from host.testing import host_process
-from tests.browser.conftest import Open
+from tests.browser.conftest import KEEPING, Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
 from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, wait_until
 
@@ -66,7 +66,7 @@ def marks_saved(page: Page, file: Path) -> int:
 def test_all_that_needs_no_host_works_without_it_after_a_reload_too(
     open_page: Open, killed_host: KilledHost, tmp_path: Path
 ) -> None:
-    page = enter(open_page, "away", allowed=CUT_OFF)
+    page = enter(open_page, "away", allowed=CUT_OFF, **KEEPING)
     draw(page, (300, 300), (400, 350))
     digest = expect_revision(page, 1)
     wait_until_kept(page)

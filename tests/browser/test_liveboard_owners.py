@@ -11,8 +11,18 @@ from playwright.sync_api import Page, expect
 from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, add_note, choose, draw, enter, expect_revision, marks, settle, wait_until
-from tests.browser.test_liveboard_rooms import make_room
+from tests.browser.liveboard import (
+    BOARD,
+    add_note,
+    choose,
+    draw,
+    enter,
+    expect_revision,
+    make_room,
+    marks,
+    settle,
+    wait_until,
+)
 
 pytestmark = pytest.mark.browser
 
@@ -146,7 +156,7 @@ def test_owner_stays_the_owner_when_the_answer_to_a_renewal_is_lost(
 ) -> None:
     room = make_room(host_url)
     sql(database, f"UPDATE liveboard.rooms SET owned_by = '{link}' WHERE id = %s", room["room"])
-    page = visit(open_page, room[f"{link}_url"], allowed=("Failed to load resource",), service_workers="block")
+    page = visit(open_page, room[f"{link}_url"], allowed=("Failed to load resource",))
     page.route("**/links/*", lambda route: (route.fetch(), route.abort()))
     press(page, "Share")
     page.locator(f"#renew-{link}").click()

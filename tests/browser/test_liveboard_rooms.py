@@ -3,20 +3,14 @@
 import json
 import re
 from pathlib import Path
-from typing import Any
 
-import httpx
 import pytest
 from playwright.sync_api import expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, picture
+from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, make_room, picture
 
 pytestmark = pytest.mark.browser
-
-
-def make_room(host_url: str, **wish: object) -> Any:
-    return httpx.post(f"{host_url}/api/liveboard/rooms", json=wish).raise_for_status().json()
 
 
 def test_view_link_shows_the_board_and_changes_nothing(open_page: Open, host_url: str) -> None:

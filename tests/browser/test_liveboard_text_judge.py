@@ -11,7 +11,7 @@ from playwright.sync_api import Page, expect
 from tests.browser.conftest import Open
 from tests.browser.liveboard import BOARD, add_note, enter, marks, settle
 from tests.browser.liveboard_text import cut, edit, heal, prepare_faults
-from tests.web.test_node import find_node
+from tests.web.kit import find_node
 
 pytestmark = pytest.mark.browser
 

@@ -8,6 +8,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
+from tests.browser.frontrow_kit import draw_rows
 from tests.browser.tour import OFFICE, sign_in
 
 pytestmark = pytest.mark.browser
@@ -24,20 +25,6 @@ def enter(open_page: Open):
         return page
 
     return enter_it
-
-
-def draw_rows(page: Page, *, rows: int) -> None:
-    """Drag along the front row, over three fifths of the canvas."""
-    page.get_by_role("button", name="Draw rows").click()
-    page.get_by_label("Rows", exact=True).fill(str(rows))
-    box = page.locator("#plan-canvas").bounding_box()
-    assert box is not None
-    y = box["y"] + box["height"] * 0.7
-    page.mouse.move(box["x"] + box["width"] * 0.2, y)
-    page.mouse.down()
-    page.mouse.move(box["x"] + box["width"] * 0.8, y, steps=4)
-    page.mouse.up()
-    expect(page.locator("#plan-selected")).to_contain_text(f"in {rows} rows")
 
 
 def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from host.site.writing import ARTICLES
 from tests.browser.axe import Axe
-from tests.browser.conftest import TIMEOUT_MS, Visit, watch
+from tests.browser.conftest import FRUGAL, TIMEOUT_MS, Visit, watch
 from tests.browser.network import Traffic
 from tests.browser.tour import STOPS, Stop, is_in_the_shop, ready
 
@@ -94,7 +94,7 @@ def test_nothing_moves_in_narrower_and_wider_windows(arrival: Arrival) -> None:
     browser = arrival.page.context.browser
     assert browser is not None
     for width in (360, 768, 1920):
-        context = browser.new_context(viewport={"width": width, "height": 800}, reduced_motion="reduce")
+        context = browser.new_context(viewport={"width": width, "height": 800}, **FRUGAL)
         context.add_init_script(WATCH_SHIFTS)
         page = context.new_page()
         page.goto(arrival.page.url)

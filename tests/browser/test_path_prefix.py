@@ -18,8 +18,9 @@ from host.testing_servers import fresh_database
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
 from tests.browser.liveboard import wait_until
 from tests.browser.tour import ADMIN_TOKEN, STOPS, Stop, ready
-from tests.host.http.server.test_proxies import free_port, nginx_conf
+from tests.host.http.server.proxies_kit import nginx_conf
 from tests.needs import needed
+from tests.servers.postgres import free_port
 
 pytestmark = pytest.mark.browser
 
@@ -85,7 +86,7 @@ def wait_for(url: str) -> None:
 
 @pytest.fixture
 def context(browser: Browser) -> Iterator[BrowserContext]:
-    context = browser.new_context(viewport={"width": 1280, "height": 800})
+    context = browser.new_context(viewport={"width": 1280, "height": 800}, reduced_motion="reduce")
     context.set_default_timeout(TIMEOUT_MS)
     context.add_init_script(f"sessionStorage.setItem('quartet-admin-token', '{ADMIN_TOKEN}')")
     yield context

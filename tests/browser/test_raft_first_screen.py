@@ -10,7 +10,7 @@ from playwright.sync_api import Page, expect
 from host.testing import host_process
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
-from tests.browser.test_raft_page import REFUSED
+from tests.browser.raft_kit import REFUSED
 from tests.browser.tour import prove
 
 pytestmark = pytest.mark.browser

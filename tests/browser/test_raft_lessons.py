@@ -9,7 +9,7 @@ from playwright.sync_api import Route, expect
 
 from host.testing import host_process
 from tests.browser.conftest import Open
-from tests.browser.test_raft_page import REFUSED
+from tests.browser.raft_kit import REFUSED
 
 RELEASED = Path(__file__).parents[1] / "plugins" / "raft" / "lab" / "released" / "lab.raft"
 PAUSE_WHEN_ELECTED = """() => new MutationObserver((_, observer) => {

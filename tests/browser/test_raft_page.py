@@ -11,11 +11,9 @@ from playwright.sync_api import Locator, Page, Route, expect
 from host.testing import host_process
 from tests.browser.conftest import Open
 from tests.browser.network import without_sockets
+from tests.browser.raft_kit import REFUSED
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(300)]
-
-REFUSED = ("status of 409", "status of 503")
-"""What Chromium says of an answer that is a refusal, which the page tells in words."""
 
 
 @pytest.fixture(scope="module")

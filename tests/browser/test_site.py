@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from host.testing import host_process
-from tests.browser.conftest import Open, Visit, watch
+from tests.browser.conftest import MOVING, Open, Visit, watch
 from tests.browser.killed_host import CUT_OFF, KilledHost
 from tests.browser.tour import STOPS, prove, ready
 from tests.closed_port import CLOSED
@@ -61,7 +61,7 @@ def test_proof_on_the_overview_leads_to_its_evidence(open_page: Open) -> None:
 
 @pytest.mark.parametrize("plugin", ["frontrow", "raft", "liveboard", "gateway"])
 def test_card_plays_its_proof_up_to_the_check(open_page: Open, plugin: str) -> None:
-    page = open_page("/", allowed=("status of 409", "status of 503")).page
+    page = open_page("/", allowed=("status of 409", "status of 503"), **MOVING).page
     card = page.locator(f'proof-card[plugin="{plugin}"]')
     expect(card.locator("[data-captions] > [data-reached]")).to_have_count(0)
     prove(card)

@@ -47,6 +47,7 @@ def test_all_installations_get_the_same_versions() -> None:
     assert declared <= {requirement.name for requirement in tested}
 
 
+@pytest.mark.slow
 def test_every_import_is_declared() -> None:
     """One that comes only with another package's dependencies is gone when that package drops it."""
     extras = [line for name in ("otel", "mcp", "kafka") for line in PROJECT["optional-dependencies"][name]]

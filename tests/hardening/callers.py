@@ -73,6 +73,8 @@ GET /gateway/requests
 GET /gateway/requests/{number}
 GET /gateway/spend
 GET /healthz
+OPTIONS /healthz
+OPTIONS /readyz
 GET /liveboard
 GET /liveboard/{room}
 GET /livez
@@ -210,6 +212,7 @@ ADMINISTRATOR: Final = """
 DELETE /api/frontrow/events/{event_id}/queue
 DELETE /api/frontrow/subscriptions/{subscription_id}
 DELETE /api/gateway/keys/{name}
+DELETE /api/gateway/prices
 DELETE /api/gateway/teams/{name}
 DELETE /api/liveboard/storage/{room}
 DELETE /api/raft/kv/{key}
@@ -218,6 +221,7 @@ GET /api/frontrow/operations
 GET /api/frontrow/orders.csv
 GET /api/frontrow/subscriptions
 GET /api/gateway/keys
+GET /api/gateway/prices
 GET /api/gateway/requests
 GET /api/gateway/requests/{number}
 GET /api/gateway/spend
@@ -236,6 +240,9 @@ POST /api/frontrow/venues
 POST /api/gateway/cache/clear
 POST /api/gateway/heal
 POST /api/gateway/keys
+POST /api/gateway/keys/{name}/settle
+POST /api/gateway/teams/{name}/settle
+POST /api/gateway/prices/update
 POST /api/gateway/providers/lines
 POST /api/gateway/providers/{name}/test
 POST /api/liveboard/faults/crash
@@ -244,6 +251,7 @@ POST /api/raft/actions
 POST /api/raft/kv/sessions
 PUT /api/frontrow/events/{event_id}/queue
 PUT /api/frontrow/events/{event_id}/sale
+PUT /api/gateway/prices
 PUT /api/gateway/teams/{name}
 PUT /api/raft/kv/{key}
 """
@@ -252,3 +260,14 @@ PUT /api/raft/kv/{key}
 def routes(table: str) -> list[tuple[str, str]]:
     """The methods and paths of one of these tables."""
     return [(method, path) for method, _, path in (line.partition(" ") for line in table.split("\n") if line)]
+
+
+LEFT_OUT = {
+    # Event streams: they do not end by themselves.
+    r"/events$": "GET",
+    r"/changes$": "GET",
+    # Whole experiments, of seconds each, some of which kill servers. Their bodies are tested with what is hostile.
+    r"^/api/frontrow/(stampede|chaos|comparisons)$": "POST",
+    r"^/api/(gateway|liveboard)/proof$": "POST",
+    r"^/api/raft/(failover|rules/.*)$": "POST",
+}

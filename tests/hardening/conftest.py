@@ -10,7 +10,8 @@ from host.testing_servers import fresh_database
 
 PLUGINS = {
     "frontrow": {"samples": True},
-    "gateway": {"providers_from_environment": False},
+    # These tests call every route. An update of the prices must not leave the machine.
+    "gateway": {"providers_from_environment": False, "price_updates": {"file": "no-such-prices.json"}},
     # Nobody may kill it, and the lab takes whatever comes: here it is not a visitor's pace that is tested.
     "liveboard": {"crash_interval": "0s"},
     "raft": {"actions_per_s": 1000, "actions_burst": 1000},

@@ -3,12 +3,14 @@
 import re
 
 import httpx
+import pytest
 
 PARAMETER = "0"
 STRANGER = {"x-forwarded-for": "203.0.113.7"}
 REFUSAL = "admin token"
 
 
+@pytest.mark.slow
 def test_strangers_are_refused_what_is_marked_and_nothing_else(http: httpx.Client) -> None:
     document = http.get("/openapi.json").json()
     marked, refused = set(), set()

@@ -13,6 +13,7 @@ import httpx
 import pytest
 
 from host.testing import HostProcess
+from tests.hardening.callers import LEFT_OUT
 
 CHECKS = (
     "status_code_conformance",
@@ -22,15 +23,6 @@ CHECKS = (
 )
 EXAMPLES = 4
 SEED = 7
-LEFT_OUT = {
-    # Event streams: they do not end by themselves.
-    r"/events$": "GET",
-    r"/changes$": "GET",
-    # Whole experiments, of seconds each, some of which kill servers. Their bodies are tested with what is hostile.
-    r"^/api/frontrow/(stampede|chaos|comparisons)$": "POST",
-    r"^/api/(gateway|liveboard)/proof$": "POST",
-    r"^/api/raft/(failover|rules/.*)$": "POST",
-}
 
 
 @pytest.mark.timeout(300)

@@ -101,6 +101,7 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.slow
 async def test_each_route_is_for_those_of_its_table(host: RunningHost) -> None:
     wrong = []
     async with (
@@ -146,6 +147,7 @@ async def test_what_is_an_owners_is_for_whoever_knows_its_secret(host: RunningHo
             assert byes == ([] if reason is None else [reason])
 
 
+@pytest.mark.slow
 async def test_the_door_is_for_accounts_of_the_office(host: RunningHost) -> None:
     assert "Sign in with an account for the door" in (await host.http.get("/frontrow/door")).text
     url = "/frontrow/office/first-account"
@@ -158,6 +160,7 @@ async def test_the_door_is_for_accounts_of_the_office(host: RunningHost) -> None
     assert [route for route, status in statuses.items() if status in REFUSED] == []
 
 
+@pytest.mark.slow
 async def test_a_websocket_carries_event_streams_for_those_who_may_read_them(host: RunningHost) -> None:
     for path, status in ((b"-/events", 200), (b"-/admin", 401)):
         async with Peer(await trio.open_tcp_stream("127.0.0.1", int(host.url.rpartition(":")[2]))) as peer:

@@ -69,6 +69,7 @@ def new_key(worker: httpx.Client, name: str, **limits: Any) -> dict[str, str]:
     return {"authorization": f"Bearer {answer.json()['key']}"}
 
 
+@pytest.mark.slow
 def test_keys_and_teams_take_effect_in_every_worker_at_once(workers: Workers) -> None:
     one, other = workers
     one.put("/api/gateway/teams/search", json={}, headers=ADMIN).raise_for_status()
@@ -82,6 +83,7 @@ def test_keys_and_teams_take_effect_in_every_worker_at_once(workers: Workers) ->
             assert other.request(method, path, json={}, headers=key).status_code == 401, path
 
 
+@pytest.mark.slow
 def test_files_batches_and_responses_belong_to_their_key(workers: Workers) -> None:
     one, other = workers
     alice, bob = new_key(one, "alice", models=["demo"]), new_key(one, "bob")

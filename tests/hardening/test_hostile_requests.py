@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 import httpx
 import pytest
 
-from tests.hardening.test_api_document import LEFT_OUT
+from tests.hardening.callers import LEFT_OUT
 
 # Some tests send more than a thousand requests, and the first one also starts the host.
 pytestmark = pytest.mark.timeout(600)
@@ -163,6 +163,7 @@ def test_every_member_may_hold_anything(http: httpx.Client, documented: Document
     assert asked > 500
 
 
+@pytest.mark.slow
 def test_a_prompt_may_hold_anything(http: httpx.Client) -> None:
     """The gateway's requests have no model in the document: they are others' formats."""
     paths = ("chat/completions", "completions", "embeddings", "responses", "messages", "moderations")
@@ -184,6 +185,7 @@ def test_a_prompt_may_hold_anything(http: httpx.Client) -> None:
                 assert str(answer.status_code) in documented, f"{told}: {answer.status_code} {answer.text[:300]}"
 
 
+@pytest.mark.slow
 def test_no_body_is_larger_than_its_route_takes(http: httpx.Client, documented: Documented) -> None:
     body = b'{"name": "' + b"x" * (17 * 2**20) + b'"}'
     for method, path, operation in documented.operations:

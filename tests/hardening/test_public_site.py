@@ -57,6 +57,7 @@ def site(tmp_path, postgres_url, redis_url, provider_url):
         f"redis.url={redis_url}",
         "plugins.gateway.providers_from_environment=false",
         f"plugins.gateway.providers.real.base_url={provider_url}",
+        "plugins.gateway.prices.m.input=1",
     )
     with started_host(tmp_path / "config.toml", sets=sets) as host:
         yield host

@@ -6,6 +6,7 @@ import tomllib
 from pathlib import Path
 
 import httpx
+import pytest
 
 from host.config.loading import load_settings
 
@@ -22,6 +23,7 @@ def exported(host_url: str) -> set[str]:
     return names
 
 
+@pytest.mark.slow
 def test_every_metric_of_the_dashboard_and_the_alerts_is_exported(host_url: str) -> None:
     known = exported(host_url)
     for file, at_least in (("grafana.json", 20), ("alerts.yml", 10)):
@@ -84,3 +86,10 @@ def test_container_sets_keys_that_exist() -> None:
     assert settings.server.host == "0.0.0.0"
     # The container's own check asks at this port.
     assert f"127.0.0.1:{settings.server.port}/livez" in text
+
+
+def test_the_manual_sets_the_token_and_the_data_folder_before_it_starts_the_service():
+    before = (ROOT / "docs/operating/install.md").read_text().partition("systemctl enable --now quartet\n")[0]
+    keys = tomllib.loads(re.search(r"```toml\n(.*?)```", before, re.DOTALL)[1])
+    assert f"{keys['admin']['token']['env']}=" in before
+    assert keys["data"]["dir"].startswith("/var/lib/quartet/")

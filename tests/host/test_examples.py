@@ -55,6 +55,7 @@ def test_example_imports_nothing_of_the_host_but_its_api_and_its_test_kit(name: 
                 assert line.split()[1] in ("host.api", "host.testing"), f"{path}: {line}"
 
 
+@pytest.mark.slow
 def test_examples_run_side_by_side_and_a_job_calls_a_hook(scratch: Scratch, postgres_url: str) -> None:
     scratch.config.write_text(CONFIG.format(postgres_url=postgres_url, data=scratch.folder / "data"))
     for name in ("guestbook", "webhook_inbox", "scheduler"):

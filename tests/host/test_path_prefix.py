@@ -22,9 +22,10 @@ from host.http.pages.static import StaticFolder
 from host.path_prefix.app import FORWARDED, PathPrefix
 from host.path_prefix.links import Links, is_prefix
 from host.testing import running_host
-from tests.host.http.server.test_proxies import caddyfile, free_port, nginx_conf, running
+from tests.host.http.server.proxies_kit import caddyfile, nginx_conf, running
 from tests.host.http.serving import serving
 from tests.needs import needed
+from tests.servers.postgres import free_port
 
 MOUNTS = ("/", "/tide", "/api/tide", "/assets", "/-/live")
 LINKS = Links("/quartet", MOUNTS)

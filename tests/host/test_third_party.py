@@ -147,6 +147,7 @@ def test_edit_of_the_plugin_is_seen_when_the_host_has_started_again(scratch: Scr
         assert client.get("/api/tide").json()["greeting"] == "Hello, again"
 
 
+@pytest.mark.slow
 def test_crash_of_the_plugin_restarts_it_and_nothing_else_notices(scratch: Scratch) -> None:
     configure(scratch)
     package = scratch.folder / "tide" / "quartet_tide"
@@ -217,6 +218,7 @@ def test_plugin_that_cannot_be_imported_is_reported_and_the_host_serves(scratch:
         assert check.returncode == 4
 
 
+@pytest.mark.slow
 def test_plugin_is_disabled_while_the_host_runs(scratch: Scratch) -> None:
     configure(scratch)
     with scratch.host() as host, talking_to(host) as client:

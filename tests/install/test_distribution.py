@@ -103,6 +103,7 @@ def running_in(folder: Path, scratch: Scratch) -> Iterator[tuple["subprocess.Pop
                 process.kill()
 
 
+@pytest.mark.slow
 def test_wheel_runs_without_the_checkout(scratch: Scratch) -> None:
     where = scratch.run(
         "-c", "from host import api; import quartet.plugins.raft as raft; print(api.__file__, raft.__file__)"
@@ -187,6 +188,13 @@ def test_every_released_module_imports_and_none_is_loaded_twice(installation: st
     assert int(done.stdout) > 700
 
 
+@pytest.mark.slow
+def test_wheel_keeps_every_released_name_and_public_signature(scratch: Scratch) -> None:
+    done = scratch.run("-P", str(RELEASED_MODULES.parent / "interface.py"))
+    assert (done.returncode, done.stdout) == (0, ""), done.stderr
+
+
+@pytest.mark.slow
 def test_downloader_of_the_wheel_works_in_a_folder_with_packages_of_our_names(scratch: Scratch, tmp_path: Path) -> None:
     for name in ("host", "quartet"):
         (tmp_path / name).mkdir()
@@ -210,6 +218,7 @@ def test_wheel_differs_from_the_checkout_only_in_import_statements(built: Built)
             assert short == path.read_text("utf-8"), name
 
 
+@pytest.mark.slow
 def test_no_string_names_a_module_that_the_wheel_renames(built: Built) -> None:
     """Build such a name from `__package__`. A project's own `host` or `plugins` would answer to the short one."""
     found = set()

@@ -71,7 +71,8 @@ def test_the_simulation_takes_only_the_names_of_linux_away():
 
 
 @pytest.mark.chaos
-@pytest.mark.parametrize("workers", [1, pytest.param(2, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("workers", [1, 2])
 def test_a_host_passes_all_four_proofs_and_starts_again_after_kill_9(data_dir, events, workers):
     sets = (f"server.workers={workers}",)
     servers: list[int] = []
@@ -106,6 +107,7 @@ def test_frontrow_recognises_its_own_servers_and_kills_them(data_dir, fault):
 
 
 @pytest.mark.chaos
+@pytest.mark.slow
 def test_a_raft_group_keeps_a_write_over_kill_9_and_flushes_the_drive(tmp_path, events):
     with local_group(tmp_path) as group, httpx.Client(follow_redirects=True, timeout=30) as http:
         http.put(f"{group.urls[group.leader()]}/kv/colour", json={"value": "red"}).raise_for_status()

@@ -51,6 +51,7 @@ def test_every_command_says_in_one_line_to_use_wsl(tmp_path, program, words):
     assert (done.returncode, done.stdout) == (1, "")
 
 
+@pytest.mark.slow
 def test_unrelated_tests_pass_and_tests_that_need_a_host_say_to_use_wsl(tmp_path, monkeypatch):
     (tmp_path / "test_user.py").write_text(TESTS_OF_A_USER)
     monkeypatch.delenv("TEST_REDIS_URL", raising=False)

@@ -5,8 +5,6 @@ A server that starts again from an earlier snapshot is in the state of a promote
 
 import threading
 import time
-from contextlib import asynccontextmanager
-from functools import partial
 
 import pytest
 import structlog
@@ -15,7 +13,6 @@ import trio
 from host.api import OutcomeUnknown, ServiceUnavailable
 from host.services.migrations import migrate
 from host.services.postgres import Postgres
-from host.services.redis import Redis
 from plugins import frontrow
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.outbox import relay as relay_module
@@ -30,14 +27,14 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.shared_redis import SharedRedis
-from tests.plugins.frontrow.outbox.test_outbox import WRITE
-from tests.plugins.gateway.keys.test_limits import ask, outcome, shared_host
-from tests.plugins.gateway.test_redis_away import says
+from tests.plugins.frontrow.outbox.kit import WRITE
+from tests.plugins.gateway.keys.limits_kit import ask, outcome, shared_host
+from tests.plugins.gateway.outages_kit import says
+from tests.plugins.kit import connected, until
 from tests.plugins.liveboard.conftest import Client
 from tests.plugins.liveboard.open_rooms import open_host
 from tests.servers.redis_cluster import redis_cluster
 from tests.servers.redis_sentinel import redis_server
-from tests.waiting import eventually
 
 LOG = structlog.get_logger("test")
 STREAM = "frontrow:test:events"
@@ -56,23 +53,10 @@ async def postgres(postgres_url):
         yield opened
 
 
-@asynccontextmanager
-async def connected(url):
-    async with trio.open_nursery() as nursery:
-        redis = Redis(url, name="test")
-        await nursery.start(redis.run)
-        yield redis, nursery
-        nursery.cancel_scope.cancel()
-
-
 async def go_back(server):
     """Lose all writes since SAVE."""
     server.kill()
     await trio.to_thread.run_sync(server.start)
-
-
-async def until(is_true):
-    await eventually(partial(trio.to_thread.run_sync, is_true), 40)
 
 
 def account(name):

@@ -3,7 +3,6 @@
 import json
 import subprocess
 import tarfile
-import urllib.request
 from pathlib import Path
 
 import httpx
@@ -14,6 +13,9 @@ from host.services.embedded.owner import server_user
 from host.testing import host_process
 from plugins.raft.process.local import local_group
 from tests.released.reading import CENTURY, quartet
+from tests.waiting import wait_until
+
+pytestmark = pytest.mark.slow
 
 FILES = Path(__file__).parent / "format_1"
 BOARD = "workshop-1-1797573639"
@@ -101,12 +103,15 @@ def test_configuration_is_accepted():
     quartet("check-config", "--config", FILES / "config.toml")
 
 
+def read(http, path):
+    """A busy machine can unseat the leader, and the node answers 503 until there is a new one."""
+    return wait_until(lambda: (answer := http.get(path)).status_code != 503 and answer)
+
+
 def test_raft_group_has_its_keys(tmp_path):
     with tarfile.open(FILES / "raft-group.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
-    with local_group(tmp_path) as group:
-        url = group.urls[group.leader()]
+    with local_group(tmp_path) as group, httpx.Client(base_url=group.urls[group.leader()], timeout=60) as http:
         for number in range(1, 300):
             if number % 10:
-                with urllib.request.urlopen(f"{url}/kv/key-{number}", timeout=60) as answer:
-                    assert json.load(answer)["value"] == f"value-{number}"
+                assert read(http, f"/kv/key-{number}").json()["value"] == f"value-{number}"

@@ -12,7 +12,6 @@ from contextlib import contextmanager
 from datetime import UTC, datetime
 from hashlib import sha256
 from operator import itemgetter
-from pathlib import Path
 
 import httpx
 import psycopg
@@ -26,15 +25,12 @@ from plugins.liveboard.core.operations import Move
 from plugins.liveboard.core.picture import Picture
 from plugins.liveboard.core.properties import Insert, Write
 from tests.plugins.liveboard.conftest import Client
+from tests.released.format_2_kit import API, BOARDS, FILES, FRONTROW, GATEWAY, OFFICE, ORDERS, RAFT
 from tests.released.reading import CENTURY, known_part, pdf_texts, quartet, workbook_sheets
 
-FILES = Path(__file__).parent / "format_2"
-FRONTROW, BOARDS, GATEWAY, RAFT = (
-    json.loads((FILES / f"{name}.json").read_bytes()) for name in ("frontrow", "liveboard", "gateway", "raft")
-)
-ORDERS = FRONTROW["orders"]
+pytestmark = pytest.mark.slow
+
 PREMIERE = FRONTROW["events"]["premiere"]
-API, OFFICE = "/api/frontrow", "/frontrow/office"
 DOOR_LISTS = [path for path in FRONTROW["answers"] if path.startswith("/frontrow/door/")]
 DAYS = "from=2026-01-01&to=2026-12-31"
 EXPORTS = {

@@ -16,6 +16,8 @@ from tests.needs import needed
 from tests.released.reading import known_part, quartet
 from tests.waiting import wait_until
 
+pytestmark = pytest.mark.slow
+
 FILES = Path(__file__).parent / "format_2"
 BOARDS = json.loads((FILES / "liveboard.json").read_bytes())
 GROUP = json.loads((FILES / "raft.json").read_bytes())["group"]

@@ -7,8 +7,8 @@ import psycopg
 import pytest
 
 from host.testing import started_host
+from tests.released.format_2_kit import API, FILES, ORDERS
 from tests.released.reading import quartet
-from tests.released.test_format_2 import API, FILES, ORDERS
 
 PARTLY, WHOLLY, AT_THE_DESK = (ORDERS[name] for name in ("one seat refunded", "refunded", "desk, refunded"))
 # The sample has only finished refunds. These statements undo the last step of three of them, in the tables of format 2.

@@ -5,6 +5,7 @@ The calls block, and need no pytest. They find a server's processes in Linux's /
 
 import contextlib
 import os
+import random
 import shutil
 import signal
 import socket
@@ -159,10 +160,15 @@ def replicated_postgres(
         yield ReplicatedPostgres(primary, standby)
 
 
+_PORTS = iter(random.SystemRandom().sample(range(10_000, 30_000), 5_000))
+
+
 def free_port() -> int:
-    """A port of 127.0.0.1 that is free at the moment."""
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
+    """A free port of 127.0.0.1, below those that the system gives to outgoing connections at any moment."""
+    for port in _PORTS:
+        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
+            return port
+    raise AssertionError("this process has used all of its ports")
 
 
 @contextlib.contextmanager

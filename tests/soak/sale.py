@@ -176,7 +176,7 @@ async def sell(folder: Path, seconds: float, seed: int) -> dict[str, Any]:
     house = House(folder, sections)
     await house.start()
     try:
-        events = [await _open(house, most) for most in (None, PER_BUYER_MAX)]
+        events = [await open_event(house, most) for most in (None, PER_BUYER_MAX)]
         token = await open_office(house)
         offered = [(event.id, event.names, event.area) for event in events]
         async with trio.open_nursery() as nursery:
@@ -203,7 +203,7 @@ async def sell(folder: Path, seconds: float, seed: int) -> dict[str, Any]:
     return {"seed": seed, "seconds": seconds, "counts": dict(sorted(tally.counts.items())), "wrong": wrong}
 
 
-async def _open(house: House, most: int | None) -> Event:
+async def open_event(house: House, most: int | None) -> Event:
     venue = await house.http.post(f"{API}/venues", json=PLAN | {"name": f"Small, {most}"})
     body = {"name": "By lot", "venue_id": venue.json()["id"], "places_per_buyer_max": most}
     made = await house.http.post(f"{API}/events", json=body)

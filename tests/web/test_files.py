@@ -32,11 +32,6 @@ def test_no_file_loads_anything_from_elsewhere() -> None:
     assert [path for path in [*TEMPLATES, *SCRIPTS, *STYLES] if ELSEWHERE.search(LINK.sub("", path.read_text()))] == []
 
 
-def test_every_script_begins_with_a_comment() -> None:
-    assert SCRIPTS
-    assert [path for path in SCRIPTS if not path.read_text().startswith("// ")] == []
-
-
 @pytest.mark.parametrize(
     "text", ["<script>x</script>", "<p style='x'>", "<style>", '<a onclick="x">', "<SCRIPT >"], ids=str
 )

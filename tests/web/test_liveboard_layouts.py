@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from tests.web.test_node import TIMEOUT_S, find_node
+from tests.web.kit import TIMEOUT_S, find_node
 from tests.web.xkb import Press, presses_of
 
 SHORTCUTS = Path(__file__).parents[2] / "web" / "liveboard" / "page" / "shortcuts.js"
@@ -46,6 +46,7 @@ Event = dict[str, Any]
 
 
 @pytest.mark.parametrize("system", ["linux", "windows", "macos"])
+@pytest.mark.slow
 def test_every_key_of_every_layout_does_what_the_help_says_and_nothing_else(system: str) -> None:
     cases = [(name, *case) for name in f"{LATIN} {OTHER_SCRIPTS}".split() for case in cases_of(name, system)]
     answers = ask([event for _, event, _ in cases])

@@ -1,36 +1,31 @@
 """The scripts of the pages, by Node's own test runner."""
 
-import shutil
+import os
+import re
 import subprocess
-from importlib.resources import files
 from pathlib import Path
 
 import pytest
 
-from tests.needs import missing
+from tests.web.kit import ROOT, TIMEOUT_S, find_node
 
-ROOT = Path(__file__).parents[2]
 SCRIPTS = sorted((ROOT / "tests" / "web").glob("*.test.js"))
-TIMEOUT_S = 110
-NODE_MAJOR_MIN = 20
+LONG = [ROOT / "tests" / "web" / f"liveboard_{name}.test.js" for name in ("growth", "previews")]
+SEEDED = [script for script in SCRIPTS if re.search(r"process\.env\.SEEDS|_judge\.js", script.read_text())]
 
 
-def find_node() -> str:
-    """The machine's Node when it is recent enough, else the one in Playwright's wheel."""
-    node = shutil.which("node")
-    if node is not None:
-        version = subprocess.run([node, "--version"], capture_output=True, text=True, check=True, timeout=TIMEOUT_S)
-        if int(version.stdout.lstrip("v").split(".")[0]) >= NODE_MAJOR_MIN:
-            return node
-    bundled = files("playwright") / "driver" / "node"
-    if not bundled.is_file():
-        missing(f"there is no Node here: install {NODE_MAJOR_MIN} or later")
-    return str(bundled)
-
-
-@pytest.mark.parametrize("script", SCRIPTS, ids=lambda script: script.name)
+@pytest.mark.parametrize("script", [each for each in SCRIPTS if each not in LONG], ids=lambda script: script.name)
 def test_scripts_of_the_pages_pass_their_own_tests(script: Path) -> None:
-    run = subprocess.run(
-        [find_node(), "--test", script], capture_output=True, text=True, timeout=TIMEOUT_S, cwd=ROOT, check=False
-    )
+    run_tests(script, SEEDS="6")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("script", SEEDED + LONG, ids=lambda script: script.name)
+def test_scripts_of_the_pages_pass_their_long_tests(script: Path) -> None:
+    run_tests(script)
+
+
+def run_tests(script: Path, **variables: str) -> None:
+    command, env = [find_node(), script], os.environ | variables
+    run = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, cwd=ROOT, env=env, check=False)
     assert run.returncode == 0, run.stdout[-8000:] + run.stderr[-2000:]

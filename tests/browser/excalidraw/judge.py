@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 
 from playwright.sync_api import Browser, Route
 
+from tests.web.kit import find_node
 from tests.web.node_packages import installed
-from tests.web.test_node import find_node
 
 Element = dict[str, Any]
 Traces = dict[str, list[list[float]]]

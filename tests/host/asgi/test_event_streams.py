@@ -6,10 +6,7 @@ import pytest
 import trio
 import trio.testing
 
-from host.asgi import (
-    EventStream,
-    encode_event,
-)
+from host.asgi import EventStream, encode_event
 from host.base.errors import ServiceUnavailable
 from tests.host.asgi_peer import Peer, http_scope
 

@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from websockets.extensions.permessage_deflate import PerMessageDeflate
 from websockets.frames import Frame, Opcode
 
 from host.asgi.frames import (
@@ -26,15 +25,10 @@ from host.asgi.frames import (
     encode_close,
     encode_frame,
 )
+from tests.examples import examples
+from tests.host.asgi.kit import client_frame, deflate, payloads
 
 MAX = 100_000
-
-
-def client_frame(opcode: int, payload: bytes, *, fin: bool = True, first: int = 0) -> bytes:
-    """A masked frame as `websockets` sends it; `first` adds bits."""
-    frame = bytearray(Frame(Opcode(opcode), payload, fin).serialize(mask=True))
-    frame[0] |= first
-    return bytes(frame)
 
 
 def read(pieces: list[bytes], reader: MessageReader | None = None) -> list[Any]:
@@ -51,15 +45,8 @@ def read(pieces: list[bytes], reader: MessageReader | None = None) -> list[Any]:
     return found
 
 
-sizes = st.sampled_from([0, 1, 125, 126, 127, 4096, 4097, 65535, 65536, 70000])
-payloads = st.one_of(
-    st.tuples(st.just(BINARY), st.one_of(st.binary(max_size=300), sizes.map(bytes))),
-    st.tuples(st.just(TEXT), st.text(max_size=300)),
-)
-
-
 @given(st.lists(payloads, max_size=4), st.lists(st.integers(0, 10**6), max_size=10), st.integers(1, 5))
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=examples(150), deadline=None)
 def test_messages_are_the_same_in_any_fragments_and_split(
     messages: list[Any], places: list[int], fragments: int
 ) -> None:
@@ -80,7 +67,7 @@ def test_messages_are_the_same_in_any_fragments_and_split(
 
 
 @given(st.lists(st.binary(max_size=50), max_size=20))
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 def test_garbage_fails_the_same_way_in_any_split(pieces: list[bytes]) -> None:
     found = read(pieces)
     assert read([b"".join(pieces)]) == found
@@ -176,18 +163,14 @@ def test_a_long_reason_is_cut_between_characters() -> None:
 
 
 @given(st.integers(0, 70000), st.sampled_from([TEXT, BINARY, PONG]))
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=examples(50), deadline=None)
 def test_our_frames_are_those_of_websockets(size: int, opcode: int) -> None:
     payload = bytes(size if opcode != PONG else size % 126)
     assert encode_frame(opcode, payload) == Frame(Opcode(opcode), payload).serialize(mask=False)
 
 
-def deflate() -> PerMessageDeflate:
-    return PerMessageDeflate(False, False, 12, 12, {"memLevel": 5})
-
-
 @given(st.lists(payloads, max_size=4))
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=examples(50), deadline=None)
 def test_compressed_messages(messages: list[Any]) -> None:
     client, sent = deflate(), []
     for opcode, payload in messages:
@@ -206,6 +189,7 @@ def test_compression_that_is_none_is_1007() -> None:
     assert read([client_frame(BINARY, b"\xff\xff\xff", first=0x40)], MessageReader(MAX, deflate())) == [1007]
 
 
+@pytest.mark.slow
 def test_frames_need_no_compiled_mask() -> None:
     """`websockets` has a wheel without its C module: for machines that none is compiled for."""
     code = """

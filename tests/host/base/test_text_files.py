@@ -106,6 +106,7 @@ def test_invisible_character_in_a_valid_value_gets_a_note(tmp_path: Path, capsys
     assert f"data.dir ({file}:2): the value has an invisible character (no-break space)" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_ascii_locale_prints_any_text_and_refuses_a_path_that_it_cannot_hold(tmp_path: Path) -> None:
     file = tmp_path / "site.toml"
     file.write_text('[data]\ndir = "Löwen"\n')

@@ -228,6 +228,7 @@ sys.exit(main(["version"]))
     assert (done.returncode, done.stderr) == (Exit.INTERRUPTED, "")
 
 
+@pytest.mark.slow
 def test_reader_that_leaves_early_gets_no_traceback(config: Path) -> None:
     with subprocess.Popen(
         [sys.executable, "-m", "host.cli", "schema"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
@@ -264,6 +265,7 @@ def test_a_mistake_is_told_once(config: Path, capsys: Capture) -> None:
     assert (code, err.count("plugins.frontrow.enabled")) == (Exit.CONFIG, 1)
 
 
+@pytest.mark.slow
 def test_the_host_loads_for_a_user_without_a_home_folder(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("HOME", "XDG_CACHE_HOME"):
         monkeypatch.delenv(name, raising=False)

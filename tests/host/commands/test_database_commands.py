@@ -1,8 +1,5 @@
 """`quartet dump`, `restore` and `psql`, run as an operator runs them, on the embedded database and one with a URL."""
 
-import os
-import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -11,19 +8,8 @@ import pytest
 
 from host.commands.database import Database
 from host.testing import host_process
+from tests.host.commands.kit import ORDERS, RELEASED, quartet
 from tests.host.services.embedded_kit import only_postgres, public_directory, query, running
-
-ORDERS = "SELECT count(*) FROM frontrow.orders"
-RELEASED = Path(__file__).parents[2] / "released" / "format_1" / "format-1.dump"
-
-
-def quartet(*words: str | Path, data_dir: Path, postgres_url: str = "embedded") -> subprocess.CompletedProcess[str]:
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
-    sets = ["--set", f"data.dir={data_dir}", "--set", f"postgres.url={postgres_url}"]
-    return subprocess.run(
-        [sys.executable, "-m", "host.cli", str(words[0]), *sets, *map(str, words[1:])],
-        capture_output=True, text=True, check=False, env=environment, stdin=subprocess.DEVNULL, cwd="/",
-    )  # fmt: skip
 
 
 @pytest.fixture
@@ -185,6 +171,7 @@ async def test_dump_of_a_server_with_other_roles_and_extensions_opens_in_a_new_f
         assert query(url, "SELECT has_table_privilege('pg_monitor', 'notes', 'SELECT')") is True
 
 
+@pytest.mark.slow
 async def test_column_marks_of_a_newer_minor_release_do_not_fail_a_restore(directory: Path) -> None:
     """The catalog is edited to look like that of 15.20, so that this test does not depend on the system's release."""
     statements = """

@@ -262,6 +262,7 @@ def test_packages_other_than_the_tested_ones_are_listed(monkeypatch: pytest.Monk
     assert list(packages.differences()) == [f"psycopg 99.0 (tested with {versions['psycopg']})"]
 
 
+@pytest.mark.slow
 def test_plugin_that_cannot_start_is_a_failure_though_it_loads(tmp_path: Path) -> None:
     install(tmp_path, "fragile", FRAGILE)
     others = [word for name in ("frontrow", "gateway", "liveboard", "raft") for word in off(name)]

@@ -264,6 +264,7 @@ def test_plugin_that_prints_exits_and_raises_is_reported(
     ],
     ids=["metadata", "library"],
 )
+@pytest.mark.slow
 def test_damaged_package_is_named(tmp_path: Path, command: str, name: str, text: str, cause: str) -> None:
     (tmp_path / name).parent.mkdir()
     (tmp_path / name).write_text(text)

@@ -7,10 +7,7 @@ from typing import Any
 
 import pytest
 
-from host.config.loading import (
-    changed_plugins,
-    load_settings,
-)
+from host.config.loading import changed_plugins, load_settings
 from host.config.toml_text import dotted, toml_lines
 
 

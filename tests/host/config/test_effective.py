@@ -5,16 +5,11 @@ from hypothesis import given
 from hypothesis import settings as settings_of_hypothesis
 from hypothesis import strategies as st
 
-from host.config.loading import (
-    changed_plugins,
-    effective,
-    json_schema,
-    load_settings,
-    plugin_config,
-)
+from host.config.loading import changed_plugins, effective, json_schema, load_settings, plugin_config
 from host.config.settings import SECTIONS, PluginSettings, Settings
 from host.config.toml_text import dotted, toml_lines
-from tests.host.config.test_loading import Upstream, Weather
+from tests.examples import examples
+from tests.host.config.kit import Upstream, Weather
 
 toml_text = st.text(st.characters(codec="utf-8", exclude_characters="\0"))
 
@@ -33,7 +28,7 @@ configs = st.builds(
 )
 
 
-@settings_of_hypothesis(max_examples=40)
+@settings_of_hypothesis(max_examples=examples(40))
 @given(
     config=configs, port=st.integers(min_value=0, max_value=65535), hosts=st.lists(st.from_regex(r"\A[a-z0-9.-]+\Z"))
 )

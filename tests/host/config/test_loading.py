@@ -1,57 +1,18 @@
 """What is said about a configuration that cannot be used, to the letter; and what becomes of one that can."""
 
 from pathlib import Path
-from typing import Annotated, Literal
 
 import pytest
-from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
+from pydantic import BaseModel, ConfigDict, ValidationError
 
 from host.base.errors import ConfigError
-from host.base.secret import Secret
-from host.base.units import Duration, Size
-from host.config.loading import (
-    load_settings,
-    plugin_config,
-    read_settings,
-    unknown_plugins,
-)
+from host.config.loading import load_settings, plugin_config, read_settings, unknown_plugins
 from host.config.settings import PluginSettings
 from host.http.server.engine import ENGINES
+from tests.host.config.kit import Weather
 
 DURATION = 'a duration such as "250ms", "5s" or "1h30m", or a number of seconds'
 SECRET = 'a secret by reference: { env = "NAME" } or { file = "PATH" }'
-
-
-class Upstream(BaseModel):
-    url: str
-    weight: Annotated[int, Field(ge=1)] = 1
-    api_key: Secret | None = None
-
-
-class Weather(BaseModel):
-    model_config = ConfigDict(frozen=True)
-
-    station: str = "home"
-    every: Duration = 60.0
-    cache: Size = 1024
-    mode: Literal["now", "later"] = "now"
-    retries: int | Literal["none"] = 3
-    upstreams: list[Upstream] = []
-    named: dict[str, Upstream] = {}
-    api_key: Secret | None = None
-
-    @field_validator("station")
-    @classmethod
-    def _is_not_mars(cls, value: str) -> str:
-        if value == "mars":
-            raise ValueError("a station on Earth is needed")
-        return value
-
-    @model_validator(mode="after")
-    def _later_needs_cache(self) -> "Weather":
-        if self.mode == "later" and self.cache == 0:
-            raise ValueError('mode "later" needs a cache')
-        return self
 
 
 def write(folder: Path, text: str) -> Path:

@@ -20,8 +20,10 @@ ENGINES = ["hypercorn", "native"]
 CERTIFICATE = TLS(Path(__file__).with_name("localhost-cert.pem"), Path(__file__).with_name("localhost-key.pem"))
 # Every engine passes the same tests; those that go by `Server.connect` or `Server.url`, over TLS too.
 OVER_TLS = "native over TLS"
-every_engine = pytest.mark.parametrize("engine_name", ENGINES)
-every_engine_and_tls = pytest.mark.parametrize("engine_name", [*ENGINES, OVER_TLS])
+# `make test` tries hypercorn and TLS only in the few tests that name them.
+_HYPERCORN, _OVER_TLS = (pytest.param(name, marks=pytest.mark.slow) for name in ("hypercorn", OVER_TLS))
+every_engine = pytest.mark.parametrize("engine_name", [_HYPERCORN, "native"])
+every_engine_and_tls = pytest.mark.parametrize("engine_name", [_HYPERCORN, "native", _OVER_TLS])
 
 GET = b"GET /%b HTTP/1.1\r\nHost: localhost\r\n\r\n"
 UPGRADE = (

@@ -1,8 +1,7 @@
 """A host whose configuration is read again while it runs, inside the test."""
 
 import threading
-from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -16,11 +15,11 @@ import host.runtime.embedded_servers
 from host.application import Application, Options
 from host.base.errors import HostError
 from host.config.loading import load_settings
-from host.config.settings import Settings
 from host.loader.discovery import find_candidates
 from host.runtime.supervisor import PluginState
 from host.testing import engine_sets
 from tests.host.fake_plugins import install
+from tests.host.loader.kit import running
 
 PLUGIN = """
 from pydantic import BaseModel
@@ -75,27 +74,6 @@ def config(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     path = tmp_path / "config.toml"
     path.write_text("")
     return path
-
-
-@asynccontextmanager
-async def running(
-    config: Path, before: Callable[[Application], None] = lambda application: None, **options: Any
-) -> AsyncIterator[Application]:
-    """A host for the block that reads `config` anew at each reload; `before` is called before it starts."""
-    sets = [*engine_sets(), "server.port=0", f"data.dir={config.parent / 'data'}"]
-    sets += [f"plugins.{name}.enabled=false" for name in find_candidates(safe_mode=True)[0]]
-
-    def read() -> Settings:
-        return load_settings(config, {}, sets)
-
-    application = Application(read(), Options(reload=read, **{"owns_process": False, **options}))
-    before(application)
-    async with trio.open_nursery() as nursery:
-        await nursery.start(application.run)
-        try:
-            yield application
-        finally:
-            application.stop()
 
 
 def write(config: Path, text: str) -> None:

@@ -172,6 +172,7 @@ async def test_each_plugin_fails_alone_and_ctrl_c_drains_the_host(host: HostProc
     assert host.wait() == 0
 
 
+@pytest.mark.slow
 def test_ctrl_c_during_the_import_of_a_plugin_interrupts_a_command(tmp_path: Path) -> None:
     install(tmp_path, "slow", SLOW_IMPORT)
     command = [sys.executable, "-P", "-m", "quartet", "plugins", "check", "slow"]

@@ -12,7 +12,7 @@ from cryptography import x509
 from prometheus_client.parser import text_string_to_metric_families
 from structlog.testing import capture_logs
 
-from tests.host.loader.test_reload import running
+from tests.host.loader.kit import running
 
 
 async def test_the_metric_follows_the_chain_that_is_served(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

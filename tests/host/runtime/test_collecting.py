@@ -36,8 +36,10 @@ def no_collector() -> Iterator[None]:
 
 
 async def test_a_run_that_crashed_is_freed_before_the_next_begins(
-    tmp_path: Path, no_collector: None, autojump_clock: MockClock
+    tmp_path: Path, no_collector: None, autojump_clock: MockClock, caplog
 ) -> None:
+    # Once an earlier test has configured the host's logging, pytest would keep the crashes in its records.
+    caplog.set_level("CRITICAL")
     held: list[weakref.ref[Held]] = []
     alive_at_start: list[int] = []
 

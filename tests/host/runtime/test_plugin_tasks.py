@@ -237,3 +237,10 @@ async def test_a_task_may_be_annotated_with_names_that_only_the_type_checker_imp
     bench.supervisor.add(plugin, SupervisedConfig(on_failure="stop"))
     await trio.sleep(10)
     assert bench.state("a") is PluginState.READY
+
+
+async def test_a_plugin_is_not_up_before_its_required_check_has_a_result(bench):
+    bench.add("a", quartet_health=lambda: [HealthCheck("hangs", trio.sleep_forever, timeout_s=0.1, required=True)])
+    unit = bench.supervisor.units["a"]
+    await bench.supervisor.wait_settled()
+    assert unit.fails_a_check

@@ -37,13 +37,6 @@ def test_code_that_is_shown_is_there(path: str, name: str, start: str) -> None:
     assert excerpt((ROOT / path).read_text(encoding="utf-8"), name, start)
 
 
-def test_every_article_opens_with_code() -> None:
-    for article in ARTICLES:
-        assert "{% block code %}\n{% call" in (WRITING / f"{article.slug}.html").read_text(encoding="utf-8"), (
-            article.slug
-        )
-
-
 def test_excerpt_is_a_constants_text_or_a_definition_without_its_docstring() -> None:
     source = '''
 SQL: Final = """

@@ -12,10 +12,11 @@ from host.commands.doctor import check_front_door, front_door
 from host.commands.running_host import open_host_client
 from host.config.loading import load_settings
 from host.testing import running_host
-from tests.host.http.server.test_proxies import free_port, running
+from tests.host.http.server.proxies_kit import running
 from tests.host.http.serving import CERTIFICATE
 from tests.host.services.proxy import open_proxy
 from tests.needs import needed
+from tests.servers.postgres import free_port
 
 TOKEN = "a-token-that-nobody-guesses"
 NGINX = """daemon off;

@@ -182,6 +182,7 @@ def test_signals_that_come_before_the_host_hears_them_wait_for_it(tmp_path: Path
 
 
 @pytest.mark.parametrize(("format", "plain"), [("json", 0), ("auto", 1)])
+@pytest.mark.slow
 def test_json_logs_have_no_plain_line_but_the_one_that_scripts_wait_for(
     tmp_path: Path, format: str, plain: int
 ) -> None:

@@ -148,6 +148,7 @@ async def metric(host: HostProcess, pattern: str) -> float:
         return sum(map(float, re.findall(rf"^{pattern} (\S+)$", (await http.get("/metrics")).text, re.MULTILINE)))
 
 
+@pytest.mark.slow
 async def test_each_worker_answers_for_plugins_that_run_in_one(host: HostProcess) -> None:
     pids = await workers_of(host)
     answers = r'quartet_http_responses_total.*plugin="single",status="2xx".'
@@ -159,6 +160,7 @@ async def test_each_worker_answers_for_plugins_that_run_in_one(host: HostProcess
     assert await metric(host, answers) == before + 2
 
 
+@pytest.mark.slow
 async def test_a_websocket_reaches_the_plugin_through_each_worker(host: HostProcess) -> None:
     pids = await workers_of(host)
     address = host.url.removeprefix("http://")

@@ -170,6 +170,7 @@ async def test_a_stampede_under_way_can_be_followed_at_the_other_worker(host: Ho
             assert (result["verdict"], result["booked"]) == ("holds", 100)
 
 
+@pytest.mark.slow
 async def test_a_sale_goes_back_and_forth_and_its_mail_arrives(host: HostProcess, mailbox: Mailbox) -> None:
     pids = await whole(host)
     first, second = pids.values()
@@ -190,6 +191,7 @@ async def test_a_sale_goes_back_and_forth_and_its_mail_arrives(host: HostProcess
     assert mailbox.recipients == ["ada@example.org"]
 
 
+@pytest.mark.slow
 async def test_an_office_session_is_valid_in_each_worker(host: HostProcess) -> None:
     command = [sys.executable, "-m", "quartet", "frontrow", "account", "ada", "--config", str(host.config)]
     await trio.run_process(command, stdin=b"correct horse battery\n")

@@ -1,4 +1,4 @@
-"""FrontRow opened over real servers: a fresh database and an emptied Redis for each test."""
+"""FrontRow opened over real servers: a copy of a migrated database and an emptied Redis for each test."""
 
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
@@ -16,6 +16,7 @@ from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
 from host.services.postgres import Postgres
 from host.services.redis import Redis
+from host.testing_servers import fresh_database
 from plugins import frontrow
 from plugins.frontrow.service import FrontRow
 from plugins.frontrow.service import open_front_row as open_parts
@@ -57,6 +58,18 @@ async def open_front_row(
         async with open_parts(ctx, Router()) as front_row:
             yield front_row
         nursery.cancel_scope.cancel("the test is over")
+
+
+@pytest.fixture
+def postgres_url(migrated_postgres_url):
+    return migrated_postgres_url
+
+
+@pytest.fixture
+def empty_postgres_url(postgres_server_url):
+    """A database for a test of the migrations themselves."""
+    with fresh_database(postgres_server_url) as url:
+        yield url
 
 
 @pytest.fixture

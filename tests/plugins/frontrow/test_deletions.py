@@ -19,8 +19,16 @@ from plugins.frontrow.orders.simulated.server import serve_loopback
 from plugins.frontrow.orders.store import NewOrder, NoOrder
 from plugins.frontrow.seats.claims import Claim
 from plugins.frontrow.stampede.strategies import comparison
-from tests.plugins.frontrow.sale.test_sample_reset import make_due
-from tests.plugins.frontrow.sale.test_samples import ALL_REPORTED, OPENING_NIGHT, book, buy, hold, site, theatre
+from tests.plugins.frontrow.sale.samples_kit import (
+    ALL_REPORTED,
+    OPENING_NIGHT,
+    book,
+    buy,
+    hold,
+    make_due,
+    site,
+    theatre,
+)
 from tests.plugins.frontrow.visitors import client_of
 from tests.waiting import eventually
 

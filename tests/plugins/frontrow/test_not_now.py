@@ -9,7 +9,7 @@ from tests.host.services.redis_kit import own_redis
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.small_venue import hold
-from tests.plugins.gateway.test_redis_away import OUTAGES
+from tests.plugins.gateway.outages_kit import OUTAGES
 from tests.waiting import eventually
 
 

@@ -81,6 +81,7 @@ async def shop(front_row):
     return await opened(front_row)
 
 
+@pytest.mark.slow
 async def test_every_answer_is_one_that_the_document_tells_of(shop, front_row):
     routes = frontrow.quartet_routes(front_row.ctx, frontrow.quartet_setup(front_row.ctx))
     mounts = [each for each in routes if isinstance(each, Mount)]

@@ -12,7 +12,7 @@ from plugins.frontrow import queue_watch
 from plugins.frontrow.outbox import relay
 from plugins.frontrow.outbox.service import stream_key
 from plugins.frontrow.queue_watch import QUIET_TICKS, TICK_S, QueueWatch
-from tests.plugins.frontrow.outbox.test_outbox import WRITE, sent, stream_of
+from tests.plugins.frontrow.outbox.kit import WRITE, sent, stream_of
 from tests.waiting import eventually
 
 

@@ -5,7 +5,10 @@ Without a port it speaks stdio.
 
 import os
 import sys
+from pathlib import Path
 
+import anyio
+from mcp import MCPError
 from mcp.server import MCPServer
 from mcp.server.mcpserver import Context
 
@@ -38,7 +41,33 @@ def crash() -> str:
     os._exit(1)
 
 
+def refuse(code: int) -> str:
+    """Answer with an error of the protocol."""
+    raise MCPError(code, "no such ticket")
+
+
+def large(size: int) -> str:
+    """A long text."""
+    return "x" * size
+
+
+async def wait(notes: str) -> str:
+    """Run until the file says "go", and note there how the call went."""
+    file = Path(notes)
+    file.write_text("began")  # noqa: ASYNC240
+    try:
+        while file.read_text() != "go":  # noqa: ASYNC110, ASYNC240
+            await anyio.sleep(0.02)
+    except anyio.get_cancelled_exc_class():
+        file.write_text("stopped")  # noqa: ASYNC240
+        raise
+    return "finished"
+
+
 if __name__ == "__main__":
+    if os.environ.get("MORE_TOOLS"):
+        for more in (refuse, large, wait):
+            server.add_tool(more)
     if len(sys.argv) > 1:
         server.run("streamable-http", port=int(sys.argv[1]))
     else:

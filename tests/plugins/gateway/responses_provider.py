@@ -12,7 +12,7 @@ from pydantic_core import from_json, to_json
 from plugins.gateway.core.sse import frame
 from plugins.gateway.simulated import wire
 from plugins.gateway.simulated.answers import reply_to
-from tests.plugins.gateway.keys.test_keys import make
+from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import House, events_of
 
 USAGE = {"input_tokens": 7, "output_tokens": 3, "total_tokens": 10}

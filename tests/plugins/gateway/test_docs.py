@@ -13,7 +13,7 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.recorded import open_recorded
-from tests.web.test_node import ROOT, find_node
+from tests.web.kit import ROOT, find_node
 
 PAGES = "".join(page.read_text() for page in sorted((ROOT / "docs/gateway").glob("*.md")))
 GUIDE = (ROOT / "docs/gateway/guide.md").read_text()

@@ -76,6 +76,7 @@ def test_every_request_is_answered_and_only_a_paused_primary_is_skipped(has_brea
         assert all(path.is_in_outage for path in run.requests if path.primary == "failed")
 
 
+@pytest.mark.slow
 def test_budget_bounds_the_retries_and_each_chart_fits_its_scale() -> None:
     for rate in RATES:
         run = run_retries(rate)

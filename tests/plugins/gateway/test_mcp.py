@@ -16,8 +16,10 @@ from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 
 from plugins.gateway.request_log.entries import Search
-from tests.plugins.gateway.keys.test_keys import make
+from tests.closed_port import CLOSED
+from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import House, open_house
+from tests.waiting import eventually
 
 PEER = [sys.executable, "-m", "tests.plugins.gateway.mcp_peer"]
 ROOT = Path(__file__).parents[3]
@@ -51,11 +53,13 @@ def local(**more: Any) -> dict[str, Any]:
 
 
 @asynccontextmanager
-async def connected(house: House, key: str = "") -> AsyncIterator[Client]:
+async def connected(house: House, key: str = "", mode: str = "auto") -> AsyncIterator[Client]:
     headers = {"authorization": f"Bearer {key}"} if key else {}
     async with (
-        httpx2.AsyncClient(headers=headers, timeout=START_S) as http,
-        Client(streamable_http_client(f"{house.url}/mcp", http_client=http)) as client,
+        httpx2.AsyncClient(headers=headers, timeout=START_S, trust_env=False) as http,
+        Client(
+            streamable_http_client(f"{house.url}/mcp", http_client=http, max_sse_event_size=None), mode=mode
+        ) as client,
     ):
         yield client
 
@@ -74,7 +78,10 @@ def text_of(result: Any) -> str:
     return "".join(part.text for part in result.content)
 
 
-async def test_tools_of_several_servers_are_called_at_one_address(tmp_path: Path, port: int) -> None:
+async def test_tools_of_several_servers_are_called_at_one_address(tmp_path: Path, port: int, monkeypatch) -> None:
+    # A server on this machine is asked directly, whatever the environment says.
+    monkeypatch.setenv("http_proxy", f"http://{CLOSED}")
+    monkeypatch.setenv("no_proxy", "")
     servers = {"far": {"url": f"http://127.0.0.1:{port}/mcp"}, "near": local(tools=["a*", "variable", "count"])}
     with http_peer(port):
         async with open_house(tmp_path, tool_servers=servers) as house, connected(house) as client:
@@ -133,6 +140,7 @@ async def test_a_server_that_ends_is_an_error_for_the_model_and_comes_back(tmp_p
                     await trio.sleep(0.1)
 
 
+@pytest.mark.slow
 async def test_errors_quote_no_secret_and_an_unreachable_server_delays_nobody(tmp_path: Path) -> None:
     near = local()
     near["env"]["TOKEN"] = "the-operators-token"
@@ -147,6 +155,7 @@ async def test_errors_quote_no_secret_and_an_unreachable_server_delays_nobody(tm
 
 
 @pytest.mark.parametrize("bodies", [False, True])
+@pytest.mark.slow
 async def test_calls_are_in_the_request_log(tmp_path: Path, bodies: bool) -> None:
     servers = {"near": local(), "broken": {"command": ["false"]}}
     async with open_house(tmp_path, tool_servers=servers, request_log={"bodies": bodies}) as house:
@@ -166,6 +175,48 @@ async def test_calls_are_in_the_request_log(tmp_path: Path, bodies: bool) -> Non
         assert logged[0].duration_ms > 0
         assert logged[0].prompt == ('{"a":20,"b":22}' if bodies else None)
         assert ("42" in (logged[0].answer or "")) == bodies
+
+
+@pytest.mark.slow
+async def test_one_calls_trouble_leaves_the_others_alone(tmp_path: Path, port: int, monkeypatch) -> None:
+    monkeypatch.setenv("MORE_TOOLS", "1")
+    near = local()
+    near["env"]["MORE_TOOLS"] = "1"
+    servers = {"far": {"url": f"http://127.0.0.1:{port}/mcp"}, "near": near}
+
+    async def wait(client: Client, name: str, notes: Path, task_status: Any) -> None:
+        notes.write_text("")  # noqa: ASYNC240
+        with trio.CancelScope() as scope:
+            task_status.started(scope)
+            assert text_of(await client.call_tool(f"{name}_wait", {"notes": str(notes)})) == "finished"
+
+    async def noted(notes: Path, word: str) -> None:
+        await eventually(lambda: notes.read_text() == word)
+
+    with http_peer(port):
+        async with open_house(tmp_path, tool_servers=servers) as house:
+            for name, mode in (("near", "legacy"), ("far", "legacy"), ("near", "auto"), ("far", "auto")):
+                kept, left = tmp_path / "kept", tmp_path / "left"
+                async with connected(house) as watcher:
+                    await names_of(watcher, 14)
+                # Both clients have one key, and give their calls the same id.
+                async with (
+                    connected(house, mode=mode) as ann,
+                    connected(house, mode=mode) as ben,
+                    trio.open_nursery() as nursery,
+                ):
+                    await nursery.start(wait, ann, name, kept)
+                    bens = await nursery.start(wait, ben, name, left)
+                    await noted(kept, "began")
+                    await noted(left, "began")
+                    bens.cancel()
+                    await noted(left, "stopped")
+                    for code in (-32000, -32600, -32602):
+                        with pytest.raises(MCPError, match="no such ticket") as refused:
+                            await ben.call_tool(f"{name}_refuse", {"code": code})
+                        assert refused.value.code == code
+                    assert len(text_of(await ben.call_tool(f"{name}_large", {"size": 2**20}))) == 2**20
+                    kept.write_text("go")
 
 
 async def test_without_tool_servers_there_is_no_endpoint(tmp_path: Path) -> None:

@@ -1,38 +1,17 @@
 """A Redis that does not serve, whatever its reason: the gateway goes on alone, says so, and comes back by itself."""
 
-import signal
-import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import httpx
 import pytest
 import trio
 
 from tests.host.services.redis_kit import OwnRedis, own_redis
-from tests.plugins.gateway.keys.test_keys import make
-from tests.plugins.gateway.keys.test_limits import outcome, shared_host
+from tests.plugins.gateway.keys.kit import make
+from tests.plugins.gateway.keys.limits_kit import outcome, shared_host
 from tests.plugins.gateway.kit import House
-
-PATIENCE_S = 30
-Outage = tuple[Callable[[OwnRedis], Any], Callable[[OwnRedis], Any]]
-
-
-def demote(server: OwnRedis) -> None:
-    with socket.create_server(("127.0.0.1", 0)) as primary:
-        server.order("REPLICAOF", *primary.getsockname())
-
-
-OUTAGES: dict[str, Outage] = {
-    "full": (
-        lambda server: server.order("CONFIG", "SET", "maxmemory", "1"),
-        lambda server: server.order("CONFIG", "SET", "maxmemory", "0"),
-    ),
-    "read-only": (demote, lambda server: server.order("REPLICAOF", "NO", "ONE")),
-    "paused": (lambda server: server.signal(signal.SIGSTOP), lambda server: server.signal(signal.SIGCONT)),
-    "gone": (OwnRedis.kill, OwnRedis.start),
-}
+from tests.plugins.gateway.outages_kit import OUTAGES, says
 
 
 @pytest.fixture
@@ -45,13 +24,6 @@ async def ask(house: House, key: str) -> httpx.Response:
     body = {"model": "simulated/echo", "temperature": 0, "messages": [{"role": "user", "content": "the same"}]}
     headers = {"authorization": f"Bearer {key}"}
     return await house.http.post("/v1/chat/completions", json=body, headers=headers)
-
-
-async def says(house: House, path: str, words: str) -> None:
-    """Wait until the host says so there."""
-    with trio.fail_after(PATIENCE_S):
-        while words not in (await house.http.get(path)).text:  # noqa: ASYNC110
-            await trio.sleep(0.05)
 
 
 @pytest.mark.parametrize("outage", OUTAGES)

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 import trio
 
 from host.testing import host_process
@@ -95,6 +96,7 @@ async def test_what_a_run_is_built_on_needs_another_run(tmp_path: Path) -> None:
         assert house.gateway.current is old
 
 
+@pytest.mark.slow
 async def test_a_real_host_reloads_and_every_stream_ends_whole(tmp_path: Path) -> None:
     """SIGHUP, with the configuration file changed, while streams are in their middle and new requests keep coming."""
     words = " ".join(f"word{number}" for number in range(60))

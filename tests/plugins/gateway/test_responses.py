@@ -19,8 +19,8 @@ TOOL = {"type": "function", "name": "look", "parameters": {"type": "object", "pr
 
 
 @pytest.fixture(params=[False, True], ids=["memory", "postgres"])
-async def house(tmp_path: Path, request: pytest.FixtureRequest) -> AsyncIterator[House]:
-    async with open_house(tmp_path, use_postgres=request.param) as opened:
+async def house(tmp_path: Path, postgres_url: str, request: pytest.FixtureRequest) -> AsyncIterator[House]:
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=request.param) as opened:
         yield opened
 
 

@@ -7,7 +7,7 @@ import pytest
 from openai.types.responses import CompactedResponse, ResponseCompactionItem, ResponseStreamEvent
 from pydantic import TypeAdapter
 
-from tests.plugins.gateway.keys.test_keys import make
+from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import events_of, open_house
 from tests.plugins.gateway.responses_provider import USAGE, Caller, open_provider
 

@@ -9,7 +9,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.config.settings import StoredResponsesSettings
 from plugins.gateway.responses.store import StoredResponse
-from tests.plugins.gateway.keys.test_guards import STRANGER
+from tests.plugins.gateway.keys.kit import STRANGER
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.responses_provider import USAGE, Caller, Provider, open_provider
 

@@ -86,6 +86,7 @@ def test_bad_input_is_refused_with_the_reason(words: tuple[str, ...], reason: st
     assert "Traceback" not in result.stderr
 
 
+@pytest.mark.slow
 def test_command_that_the_page_gives_shows_the_failure_that_the_page_found(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("plugins.raft.lab.api.rule_routes.BOUT_S", 100)
     found = bout(rule_named("successor-leaves-joint"), 147)

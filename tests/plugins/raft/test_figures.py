@@ -6,7 +6,7 @@ from typing import Any
 
 from plugins.raft.figures.logs import ENTRIES_MAX, commit, partition
 from plugins.raft.figures.vote import DELAY_MS_MAX, delayed_vote
-from tests.plugins.raft.lab.api.test_routes import API, lab
+from tests.plugins.raft.lab.api.kit import API, lab
 
 
 def possible(run: Any) -> list[str]:

@@ -8,7 +8,7 @@ import trio
 from quartet_raft.core.messages import AppendEntries
 from quartet_raft.health import Health
 from quartet_raft.requests import Call
-from tests.plugins.raft.test_runner import PUT, STEADY, Group, group_of
+from tests.plugins.raft.kit import PUT, STEADY, Group, group_of
 from tests.waiting import eventually
 
 PATIENCE = 4 * STEADY.election_timeout_us // 200_000

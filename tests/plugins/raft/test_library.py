@@ -11,7 +11,8 @@ import pytest
 import trio
 
 from plugins.raft.process.local import free_addresses
-from quartet_raft import Machine, MembershipError, NotTaken, Replica, open_replica, proposer
+from quartet_raft import MembershipError, NotTaken, Replica, open_replica, proposer
+from tests.plugins.raft.kit import three
 from tests.plugins.raft.process.nodes import PATIENT
 
 ROOT = Path(__file__).parents[3]
@@ -25,12 +26,6 @@ def example(name: str) -> Any:
     module = module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
-
-
-async def three(stack: AsyncExitStack, folder: Path, machine: type[Machine]) -> list[Replica]:
-    peers = {number: str(address) for number, address in enumerate(free_addresses(3), start=1)}
-    replicas = [open_replica(n, peers, folder / f"n{n}", machine(), settings=PATIENT, snapshot_every=5) for n in peers]
-    return [await stack.enter_async_context(replica) for replica in replicas]
 
 
 @pytest.mark.parametrize("again", [False, True])
@@ -124,11 +119,10 @@ async def test_mistakes_are_reported_before_the_node_starts(tmp_path: Path) -> N
 def test_earlier_names_are_the_same_modules() -> None:
     import plugins.raft.core.node
     import plugins.raft.process.lane
-    from plugins.raft.shell import Shell
-
     import quartet_raft.core.node
     import quartet_raft.network.lane
     import quartet_raft.runner
+    from plugins.raft.shell import Shell
 
     assert Shell is quartet_raft.runner.NodeRunner
     assert plugins.raft.core.node is quartet_raft.core.node

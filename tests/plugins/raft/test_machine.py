@@ -13,7 +13,7 @@ from quartet_raft.core.messages import COMMAND, Entry
 from quartet_raft.core.sessions import session_command
 from quartet_raft.machine import CheckedSessions, result_of
 from quartet_raft.network.wire import FRAME_BYTES_MAX
-from tests.plugins.raft.test_library import three
+from tests.plugins.raft.kit import three
 
 RESULTS = {b"none": None, b"text": "text", b"array": bytearray(b"array")}
 

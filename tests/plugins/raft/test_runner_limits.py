@@ -18,7 +18,7 @@ from quartet_raft.inbox import INBOX_BYTES_MAX, Inbox
 from quartet_raft.requests import Call, Outcome
 from quartet_raft.runner import LogContradicted, NodeRunner
 from quartet_raft.storage import Storage
-from tests.plugins.raft.test_runner import STEADY, GatedFiles, Wires
+from tests.plugins.raft.kit import STEADY, GatedFiles, Wires
 from tests.waiting import eventually
 
 KIB = session_command(-1, 0, bytes(1008))

@@ -39,6 +39,11 @@ class Program:
             self._options |= {"user": owner.uid, "group": owner.gid, "extra_groups": []}
         self._process: subprocess.Popen[bytes] | None = None
 
+    @property
+    def pid(self) -> int:
+        assert self._process is not None
+        return self._process.pid
+
     def start(self) -> None:
         """Start it, and wait until it is ready."""
         with self.log.open("ab") as log:

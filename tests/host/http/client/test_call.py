@@ -10,8 +10,8 @@ from host.http.client.body import Reply
 from host.http.client.clocks import Clocks, Timer, clock_of
 from host.http.client.request import RequestTemplate, encode
 from host.http.client.transport import TrioTransport
+from tests.host.http.client.cancellation_kit import never_answers, stops_within_the_body
 from tests.host.http.client.peers import OK, answering, read_request, serving
-from tests.host.http.client.test_cancellation import never_answers, stops_within_the_body
 
 OWN = [(b"authorization", b"Bearer key"), (b"content-type", b"application/json")]
 SHORT_S = 0.05

@@ -8,42 +8,10 @@ import trio
 
 from host.http.client.clocks import ClockTable
 from host.http.client.transport import Clocks, PoolLimits, TrioTransport, clock_of, open_client
+from tests.host.http.client.cancellation_kit import NoAnswer, full_backlog, never_answers, stops_within_the_body
+from tests.host.http.client.clocks_kit import CLOCK_OF_READ, PHASES, SHORT_S, expiring, post
+from tests.host.http.client.kit import server_context
 from tests.host.http.client.peers import OK, Listening, answering, read_request, serving
-from tests.host.http.client.test_cancellation import (
-    NoAnswer,
-    full_backlog,
-    never_answers,
-    never_reads,
-    stops_within_the_body,
-)
-from tests.host.http.client.test_tls import server_context
-
-SHORT_S = 0.05
-
-
-async def expiring(transport: TrioTransport, request: httpx.Request) -> httpx.TimeoutException:
-    with pytest.raises(httpx.TimeoutException) as caught:  # noqa: PT012
-        response = await transport.handle_async_request(request)
-        async for _ in response.stream:
-            pass
-    assert transport.statistics().open == 0
-    return caught.value
-
-
-def post(url: str, timeout: dict[str, float] | None = None, content: object = b"x") -> httpx.Request:
-    extensions = {} if timeout is None else {"timeout": timeout}
-    return httpx.Request("POST", url, content=content, extensions=extensions)  # type: ignore[arg-type]
-
-
-PHASES = {
-    "connect": (never_answers, "https", "connect", httpx.ConnectTimeout, b"x"),
-    "write": (never_reads, "http", "write", httpx.WriteTimeout, b"x" * (1 << 23)),
-    "first_byte": (never_answers, "http", "first_byte", httpx.ReadTimeout, b"x"),
-    "read-before-head": (never_answers, "http", "read", httpx.ReadTimeout, b"x"),
-    "between_chunks": (stops_within_the_body, "http", "between_chunks", httpx.ReadTimeout, b"x"),
-    "read-within-body": (stops_within_the_body, "http", "read", httpx.ReadTimeout, b"x"),
-}
-CLOCK_OF_READ = {"read-before-head": "first_byte", "read-within-body": "between_chunks"}
 
 
 @pytest.mark.parametrize("phase", PHASES)

@@ -15,9 +15,8 @@ from host.http.client.clocks import Clocks, Timer, clock_of
 from host.http.client.plain_wire import READ_BYTES
 from host.http.client.request import RequestTemplate
 from host.http.client.transport import TrioTransport
+from tests.host.http.client.kit import server_context, trusting, watched
 from tests.host.http.client.peers import Listening, read_request, serving
-from tests.host.http.client.test_tls import server_context, trusting
-from tests.host.http.client.test_watch import watched
 
 CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 UNTIL_CLOSE = b"HTTP/1.1 200 OK\r\n\r\n"

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from host.http.client.connect import Origin
 from host.http.client.pool import Pool, PoolLimits
+from tests.examples import examples
 
 A, B, C = (Origin(b"http", name, 80) for name in (b"a", b"b", b"c"))
 
@@ -252,7 +253,7 @@ STEPS = st.lists(
 )
 
 
-@settings(max_examples=120, deadline=None)
+@settings(max_examples=examples(120), deadline=None)
 @given(STEPS, st.integers(1, 4), st.integers(1, 3), st.integers(0, 3))
 def test_books_balance_whatever_happens(steps: list, total: int, per_origin: int, idle_max: int) -> None:
     """Against a plain model: who has a connection, who waits; the limits; nobody waits beside something to have."""

@@ -7,6 +7,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from host.http.client.response import ResponseParser
+from tests.examples import examples
 from tests.host.http.client.cases import CASES, CHUNKED, Case, H
 
 HEADER_BYTES_MAX = 4096
@@ -45,7 +46,7 @@ def test_response_of_the_table_gives_its_outcome(case: Case, cut: str) -> None:
         assert head[0] == case.status
 
 
-@settings(max_examples=600, deadline=None)
+@settings(max_examples=examples(600), deadline=None)
 @given(st.sampled_from(CASES), st.data())
 def test_any_cut_of_the_bytes_gives_the_same_outcome(case: Case, data: st.DataObject) -> None:
     cuts = sorted(data.draw(st.lists(st.integers(0, len(case.sent)), max_size=8)))
@@ -54,7 +55,7 @@ def test_any_cut_of_the_bytes_gives_the_same_outcome(case: Case, data: st.DataOb
     assert parse(parts, case.method, case.hangs_up) == parse([case.sent], case.method, case.hangs_up)
 
 
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=examples(400), deadline=None)
 @given(st.binary(max_size=80), st.sampled_from([b"", H, H + b"Content-Length: 3\r\n", CHUNKED]), st.data())
 @example(b"\r\n\r\n", b"", None)
 def test_rubbish_never_escapes_as_an_exception_and_cuts_do_not_matter(
@@ -67,7 +68,7 @@ def test_rubbish_never_escapes_as_an_exception_and_cuts_do_not_matter(
     assert parse([bytes([byte]) for byte in sent], eof=True)[:4] == whole
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(st.lists(st.binary(min_size=1, max_size=40), max_size=6), st.integers(0, 400))
 def test_chunked_body_cut_short_is_never_whole(chunks: list[bytes], cut: int) -> None:
     sent = CHUNKED + b"".join(b"%x\r\n%s\r\n" % (len(chunk), chunk) for chunk in chunks) + b"0\r\n\r\n"

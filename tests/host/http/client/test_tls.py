@@ -10,22 +10,10 @@ import trustme
 
 from host.http.client.released_wire import NotingStream, TlsWire
 from host.http.client.transport import PoolLimits, TrioTransport, open_client
+from tests.host.http.client.kit import AUTHORITY, server_context, trusting
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
 
-AUTHORITY = trustme.CA()
 OTHER_AUTHORITY = trustme.CA()
-
-
-def server_context(*names: str, authority: trustme.CA = AUTHORITY) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    authority.issue_cert(*(names or ("127.0.0.1", "localhost"))).configure_cert(context)
-    return context
-
-
-def trusting(authority: trustme.CA = AUTHORITY) -> ssl.SSLContext:
-    context = ssl.create_default_context()
-    authority.configure_trust(context)
-    return context
 
 
 def at_localhost(url: str) -> str:

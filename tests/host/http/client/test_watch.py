@@ -1,8 +1,5 @@
 """A transport whose connections are watched by one task behaves as one whose readers wait by themselves."""
 
-import contextlib
-from collections.abc import AsyncIterator
-
 import httpx
 import pytest
 import trio
@@ -10,23 +7,14 @@ import trio.testing
 
 from host.http.client.plain_wire import READ_BYTES
 from host.http.client.transport import PoolLimits, TrioTransport, clock_of
+from tests.host.http.client.cancellation_kit import AT_ONCE as CANCELLED
+from tests.host.http.client.cancellation_kit import PHASES, cancel_in_phase, stops_within_the_body
+from tests.host.http.client.clocks_kit import CLOCK_OF_READ, SHORT_S, expiring, post
+from tests.host.http.client.clocks_kit import PHASES as CLOCKS
+from tests.host.http.client.kit import watched
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
-from tests.host.http.client.test_cancellation import AT_ONCE as CANCELLED
-from tests.host.http.client.test_cancellation import PHASES, cancel_in_phase, stops_within_the_body
-from tests.host.http.client.test_clocks import CLOCK_OF_READ, SHORT_S, expiring, post
-from tests.host.http.client.test_clocks import PHASES as CLOCKS
 
 AT_ONCE = 20
-
-
-@contextlib.asynccontextmanager
-async def watched(transport: TrioTransport) -> AsyncIterator[trio.Nursery]:
-    """The transport with its watch, which ends when the nursery is cancelled, or with the block."""
-    async with transport, trio.open_nursery() as nursery:
-        nursery.start_soon(transport.run_watch)
-        await trio.testing.wait_all_tasks_blocked()
-        yield nursery
-        nursery.cancel_scope.cancel()
 
 
 def get(url: str) -> httpx.Request:

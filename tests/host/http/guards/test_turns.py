@@ -61,6 +61,7 @@ async def test_visitor_with_no_place_left_is_refused_at_once(autojump_clock, pla
         assert refusal.status == 429
 
 
+@pytest.mark.slow
 async def test_eager_visitor_gets_a_fifth_of_the_time_in_all_lines_together(autojump_clock):
     done = []
     with trio.move_on_after(1000):

@@ -10,8 +10,10 @@ import pytest
 
 from host.base.errors import HostError, HttpProblem
 from host.descriptors import Page
+from host.http.mounts import MountTable
 from host.http.pages import rendering as pages
 from host.http.pages.rendering import Pages, literal_prefix
+from host.http.server.limits import Limits
 from tests.host.http.memory import ask
 
 LAYOUT = "<title>{{ page.title }} · {{ site.name }}</title>{% block main %}{% endblock %}"
@@ -156,3 +158,28 @@ async def test_shared_page_is_rendered_again_only_for_another_context_or_after_a
     assert (await ask(app, "GET", "/shop", known)).body == b"2"
     monkeypatch.setattr(pages, "monotonic", lambda: pages.SHARED_S)
     assert (await ask(app, "GET", "/shop")).body == b"3"
+
+
+@pytest.mark.parametrize(
+    ("paths", "asked", "expected"),
+    [
+        (["/shop", "/shop/{name}"], "/shop/shop.js", "let a"),
+        (["/shop", "/shop/{name}"], "/shop/other.js", "/shop/{name}"),
+        (["/shop", "/shop/{rest:path}"], "/shop/parts/part.js", "let b"),
+        (["/shop", "/shop/{a}/{b}"], "/shop/parts/part.js", "let b"),
+        (["/shop", "/shop/parts/{name}"], "/shop/parts/part.js", "let b"),
+        (["/shop", "/shop/parts"], "/shop/parts/part.js", "let b"),
+        (["/shop/{name}"], "/shop/shop.js", "let a"),
+        (["/shop", "/shop/shop.js"], "/shop/shop.js", "/shop/shop.js"),
+        (["/shop/{name}/log", "/shop/new"], "/shop/new/log", "/shop/{name}/log"),
+        (["/shop/{name}", "/shop/runs/{run_id}"], "/shop/runs", "/shop/{name}"),
+        (["/shop/{name}/{part}", "/shop/runs/{run_id}"], "/shop/runs/7", "/shop/runs/{run_id}"),
+    ],
+)
+async def test_a_page_hides_neither_files_nor_other_pages(web, paths, asked, expected):
+    (web / "shop" / "parts").mkdir()
+    (web / "shop" / "parts" / "part.js").write_text("let b")
+    (web / "shop" / "title.html").write_text("{{ page.title }}")
+    table = MountTable(Limits(), Pages(web))
+    table.mount("shop", [Page(path, path, web / "shop", "title.html") for path in paths])
+    assert (await ask(table.find(asked).app, "GET", asked)).body.decode() == expected

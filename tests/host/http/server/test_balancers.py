@@ -16,9 +16,10 @@ import trio
 import trio_websocket
 
 from tests.host.fake_plugins import install
-from tests.host.http.server.test_proxies import free_port, replaced, running
+from tests.host.http.server.proxies_kit import replaced, running
 from tests.host.http.serving import CERTIFICATE
 from tests.needs import needed
+from tests.servers.postgres import free_port
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("proxy", ["nginx", "caddy"])]
 

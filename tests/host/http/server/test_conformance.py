@@ -10,13 +10,7 @@ import trio.testing
 from host.asgi import EventStream
 from host.descriptors import Receive, Scope, Send
 from host.http.server.limits import MIB, Limits
-from tests.host.http.serving import (
-    GET,
-    answer,
-    every_engine,
-    every_engine_and_tls,
-    serving,
-)
+from tests.host.http.serving import GET, answer, every_engine, every_engine_and_tls, serving
 
 HEAD = b"POST / HTTP/1.1\r\nHost: localhost\r\n"
 

@@ -23,8 +23,9 @@ from host.descriptors import ASGIApp, Mount, Receive, Scope, Send
 from host.http.dispatcher import Dispatcher
 from host.http.guards.security import Policy
 from host.http.server.limits import KIB, Limits
-from tests.host.asgi.test_frames import client_frame
-from tests.host.http.server.native.test_request_fuzz import requests
+from tests.examples import examples
+from tests.host.asgi.kit import client_frame
+from tests.host.http.server.native.kit import requests
 from tests.host.http.serving import ENGINES, Peer, frames_in, read_all, serving
 
 LIMITS = Limits(
@@ -278,7 +279,7 @@ async def test_answers_are_the_same(name: str) -> None:
 
 
 @given(st.lists(requests(), min_size=1, max_size=5))
-@settings(max_examples=25, deadline=None)
+@settings(max_examples=examples(25), deadline=None)
 async def test_answers_to_any_correct_requests_are_the_same(sent: list[bytes]) -> None:
     steps: list[bytes | str] = [b"".join(sent).replace(b"Host: localhost\r\n", H) + end()]
     hypercorn, native = [await answers_of(engine_name, steps) for engine_name in ENGINES]

@@ -8,13 +8,7 @@ from host.descriptors import Receive, Scope, Send
 from host.http.server.engine import AnswerAborted
 from host.http.server.limits import MIB, Limits
 from tests.host.http.server.http2_peer import h2_connected
-from tests.host.http.serving import (
-    CERTIFICATE,
-    answer,
-    every_engine,
-    read_all,
-    serving,
-)
+from tests.host.http.serving import CERTIFICATE, answer, every_engine, read_all, serving
 
 BIG = bytes(8 * MIB)
 

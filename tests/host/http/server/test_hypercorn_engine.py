@@ -20,16 +20,7 @@ from host.asgi import EventStream
 from host.descriptors import Receive, Scope, Send
 from host.http.server.engine import AnswerAborted
 from host.http.server.limits import MIB, Limits
-from tests.host.http.serving import (
-    GET,
-    UPGRADE,
-    Peer,
-    answer,
-    close_code,
-    every_engine_and_tls,
-    hello,
-    serving,
-)
+from tests.host.http.serving import GET, UPGRADE, Peer, answer, close_code, every_engine_and_tls, hello, serving
 
 BIG = bytes(8 * MIB)
 

@@ -10,39 +10,10 @@ import trio.testing
 
 from host.descriptors import Receive, Scope, Send
 from host.http.server.limits import MIB, Limits
-from tests.host.http.serving import (
-    GET,
-    UPGRADE,
-    answer,
-    close_code,
-    every_engine,
-    every_engine_and_tls,
-    hello,
-    serving,
-)
+from tests.host.http.server.kit import Left
+from tests.host.http.serving import GET, UPGRADE, answer, close_code, every_engine, every_engine_and_tls, hello, serving
 
 BIG = bytes(8 * MIB)
-
-
-class Left:
-    """Handlers that never end by themselves, whatever they do meanwhile: stream, wait, or read a body."""
-
-    def __init__(self) -> None:
-        self.began, self.cancelled = trio.Event(), trio.Event()
-
-    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        try:
-            if scope["path"] == "/stream":
-                await send({"type": "http.response.start", "status": 200, "headers": []})
-                while True:
-                    await send({"type": "http.response.body", "body": bytes(64 * 1024), "more_body": True})
-                    self.began.set()
-            self.began.set()
-            while scope["path"] != "/wait" and (await receive())["type"] != "http.disconnect":
-                pass
-            await trio.sleep_forever()
-        finally:
-            self.cancelled.set()
 
 
 @every_engine

@@ -13,7 +13,7 @@ import trustme
 from host.base.errors import HostError
 from host.http.server.certificates import TLS, Certificates
 from host.http.server.limits import Limits
-from tests.host.http.server.test_leaving_clients import Left
+from tests.host.http.server.kit import Left
 from tests.host.http.serving import CERTIFICATE, GET, OVER_TLS, Peer, Server, every_engine, hello, serving
 
 

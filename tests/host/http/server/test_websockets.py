@@ -2,8 +2,6 @@
 
 import contextlib
 import struct
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 
 import pytest
 import trio
@@ -12,39 +10,11 @@ import trio.testing
 from host.api import WebSocket, WebSocketFrame, WebSocketPolicy
 from host.descriptors import Receive, Scope, Send
 from host.http.server.limits import MIB, Limits
-from tests.host.http.serving import (
-    OVER_TLS,
-    UPGRADE,
-    Peer,
-    Server,
-    close_code,
-    every_engine_and_tls,
-    serving,
-)
+from tests.host.http.server.kit import connected, frame, websocket_echo
+from tests.host.http.serving import OVER_TLS, UPGRADE, close_code, every_engine_and_tls, serving
 
 # For peers that do not consent to a close: what comes of it is the same sooner.
 SOON_CLOSED = Limits(websocket_close_s=0.2)
-
-
-def frame(payload: bytes, opcode: int = 0x82) -> bytes:
-    """A client's frame with a mask of zeros."""
-    if len(payload) < 126:
-        return bytes((opcode, 0x80 | len(payload))) + bytes(4) + payload
-    return bytes((opcode, 0xFE)) + struct.pack("!H", len(payload)) + bytes(4) + payload
-
-
-@asynccontextmanager
-async def connected(server: Server, path: bytes = b"", headers: bytes = b"") -> AsyncIterator[Peer]:
-    async with await server.connect() as peer:
-        await peer.send(UPGRADE % (path, headers))
-        assert b" 101 " in await peer.until(b"\r\n\r\n")
-        yield peer
-
-
-async def websocket_echo(scope: Scope, receive: Receive, send: Send) -> None:
-    async with WebSocket(scope, receive, send) as socket:
-        async for message in socket:
-            await socket.send(message)
 
 
 @every_engine_and_tls

@@ -20,12 +20,13 @@ from host.asgi import Response
 from host.asgi.frames import BINARY, CLOSE, CONTINUATION, PING, PONG, TEXT
 from host.descriptors import Receive, Scope, Send
 from host.http.server.limits import Limits
-from tests.host.asgi.test_frames import client_frame, deflate, payloads
-from tests.host.http.server.native.test_request_fuzz import CORPUS, cut, requests
+from tests.examples import examples
+from tests.host.asgi.kit import client_frame, deflate, payloads
+from tests.host.http.server.native.kit import CORPUS, cut, requests
 from tests.host.http.serving import ENGINES, UPGRADE, Peer, Server, frames_in, serving
 
 places = st.lists(st.integers(0, 10_000), max_size=12)
-FUZZ = settings(max_examples=30, deadline=None)
+FUZZ = settings(max_examples=examples(30), deadline=None)
 engines = pytest.mark.parametrize("engine_name", ENGINES)
 
 

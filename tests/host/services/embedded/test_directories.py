@@ -343,6 +343,7 @@ async def test_programs_are_installed_once_whole_and_for_every_user(directory, m
     assert b"v=9." in version.stdout
 
 
+@pytest.mark.slow
 async def test_withdrawn_build_is_replaced_by_the_newest_of_its_major_version(directory, monkeypatch):
     """As conda-forge does with builds that turn out to be broken."""
     lock = directory / "servers.lock"

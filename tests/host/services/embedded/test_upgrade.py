@@ -15,14 +15,7 @@ import trio
 from host.base.errors import HostError
 from host.services.embedded import TakenByAnotherHost, binaries, cluster, conda_forge, run_embedded_postgres, upgrade
 from host.services.embedded.owner import server_user
-from tests.host.services.embedded_kit import (
-    PATIENCE_S,
-    module_started,
-    only_postgres,
-    public_directory,
-    query,
-    running,
-)
+from tests.host.services.embedded_kit import PATIENCE_S, module_started, only_postgres, public_directory, query, running
 
 # Nothing here needs to outlive the machine.
 FAST = {"fsync": "off"}
@@ -59,7 +52,7 @@ async def test_new_data_are_made_by_the_postgres_of_conda_forge(directory):
         assert pg.endpoint.program.is_relative_to(conda_forge.PROGRAMS)
 
 
-@pytest.mark.parametrize("major", [15, 16])
+@pytest.mark.parametrize("major", [15, pytest.param(16, marks=pytest.mark.slow)])
 async def test_data_of_an_older_version_are_upgraded_whole(directory, caplog, major):
     caplog.set_level("INFO")
     home = await make_data(directory, major)
@@ -136,6 +129,7 @@ async def test_copy_as_sql_that_is_cancelled_leaves_the_old_data(directory, monk
         assert_whole(pg.endpoint.url)
 
 
+@pytest.mark.slow
 async def test_host_killed_between_the_two_renames_goes_back_to_the_data_from_before(directory):
     home = await make_data(directory, 18)
     (home / "pgdata").rename(home / "pgdata.replaced")

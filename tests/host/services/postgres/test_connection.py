@@ -13,14 +13,7 @@ from psycopg.conninfo import make_conninfo
 from psycopg.copy import AsyncQueuedLibpqWriter
 
 from host.services.postgres import TrioConnection, sockets
-from tests.host.services.postgres_kit import (
-    FOREVER,
-    IDLE,
-    cancel_while_running,
-    connected,
-    proxied,
-    value,
-)
+from tests.host.services.postgres_kit import FOREVER, IDLE, cancel_while_running, connected, proxied, value
 
 
 @pytest.fixture

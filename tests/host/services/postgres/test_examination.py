@@ -12,7 +12,7 @@ from host.services.migrations import migrate
 from host.services.postgres import examination
 from host.services.postgres.examination import examine
 from host.testing_servers import fresh_database
-from tests.host.commands.test_database_commands import ORDERS, RELEASED, quartet
+from tests.host.commands.kit import ORDERS, RELEASED, quartet
 from tests.host.services.pooler_kit import left_behind, pooler
 from tests.host.services.postgres_kit import pool
 from tests.servers.postgres import free_port, replicated_postgres

@@ -14,20 +14,13 @@ from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.postgres import Postgres, choosing, watch
 from host.services.postgres.opening import Opener
 from host.services.postgres.pooled import PooledConnection
+from tests.host.services.postgres.failover_kit import NEVER_S, PATIENCE_S, before, fill, in_thread
 from tests.host.services.postgres_kit import connected, pool, proxied, until_running, value
 from tests.host.services.proxy import Fate
-from tests.needs import missing
-from tests.servers import pgbouncer
 from tests.servers.postgres import PostgresServer, ReplicatedPostgres, free_port, postgres_server, replicated_postgres
-
-PATIENCE_S = 60
-NEVER_S = 3600
-"""A time-out that no test lives to see, so a test that passes has not waited for it."""
 
 PORT = "SELECT inet_server_port()"
 INSERT = "INSERT INTO numbers VALUES (%s)"
-
-in_thread = trio.to_thread.run_sync
 
 
 @pytest.fixture
@@ -64,12 +57,6 @@ def url_of(*ports: int, query: str = "target_session_attrs=primary") -> str:
     return f"postgresql://quartet@{','.join(f'127.0.0.1:{port}' for port in ports)}/postgres?{query}"
 
 
-def before(server: PostgresServer, stack: ExitStack, **options: Any) -> pgbouncer.PgBouncer:
-    if pgbouncer.program() is None:
-        missing("there is no pgbouncer on this machine: apt-get install pgbouncer")
-    return stack.enter_context(pgbouncer.pgbouncer(server.url, **options))
-
-
 async def served(postgres: Postgres, query: str = PORT) -> Any:
     """Repeat a read until it succeeds."""
     with trio.fail_after(PATIENCE_S):
@@ -77,13 +64,6 @@ async def served(postgres: Postgres, query: str = PORT) -> Any:
             with suppress(ServiceUnavailable, OutcomeUnknown):
                 return await postgres.fetch_value(query)
             await trio.sleep(0.02)
-
-
-async def fill(postgres: Postgres, count: int) -> None:
-    """Leave `count` idle connections in the pool."""
-    if count:
-        async with postgres.connection():
-            await fill(postgres, count - 1)
 
 
 class Writers:

@@ -13,7 +13,7 @@ from host.base.errors import ServiceUnavailable
 from host.services.postgres import Postgres, connecting, opening, pooled, watch
 from host.services.postgres import pool as pools
 from host.services.postgres.choosing import Route, Timeline
-from tests.host.services.postgres.test_failover import NEVER_S, PATIENCE_S, before, fill, in_thread
+from tests.host.services.postgres.failover_kit import NEVER_S, PATIENCE_S, before, fill, in_thread
 from tests.host.services.postgres_kit import pool, proxied, value
 from tests.host.services.proxy import Fate
 from tests.servers.postgres import PostgresServer, postgres_server

@@ -71,12 +71,9 @@ async def test_every_statement_is_read_committed_whatever_the_database_says(post
         assert postgres.statistics().opened_total == 1
 
 
-async def test_a_server_that_keeps_another_isolation_level_is_refused(
-    postgres_url: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("host.services.postgres.session_state._SET_UP", "SELECT true, 'serializable'")
-    async with pool(postgres_url) as postgres:
-        with pytest.raises(HostError, match="serializable"):
+async def test_a_url_with_a_limit_that_cannot_work_is_refused(postgres_url: str) -> None:
+    async with pool(psycopg.conninfo.make_conninfo(postgres_url, options="-clock_timeout=1")) as postgres:
+        with pytest.raises(HostError, match="lock_timeout is 1ms"):
             await postgres.execute("SELECT 1")
         assert postgres.statistics().size == 0
 

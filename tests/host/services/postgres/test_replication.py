@@ -13,7 +13,7 @@ from host.base.errors import OutcomeUnknown
 from host.context import Lent
 from host.runtime import service_checks
 from host.services.postgres import Postgres, pooled, watch
-from tests.host.services.postgres.test_failover import NEVER_S, PATIENCE_S, before, in_thread
+from tests.host.services.postgres.failover_kit import NEVER_S, PATIENCE_S, before, in_thread
 from tests.host.services.postgres_kit import pool
 from tests.servers.postgres import PostgresServer, postgres_server
 from tests.waiting import wait_until

@@ -67,6 +67,7 @@ async def insert_in_transaction(postgres: Postgres) -> None:
         await connection.execute(INSERT)
 
 
+@pytest.mark.slow
 async def test_full_server_that_takes_no_writes_is_unavailable_until_it_does() -> None:
     async with server() as full, Postgres(full.endpoint.url, name="test") as postgres:
         await postgres.execute(INSERT)
@@ -136,6 +137,7 @@ async def test_url_that_wants_no_writes_gives_the_plain_error(postgres_url: str)
             await postgres.execute("CREATE TABLE t (n int)")
 
 
+@pytest.mark.slow
 async def test_demoted_primary_is_left_for_the_new_one() -> None:
     async with (
         server() as old,

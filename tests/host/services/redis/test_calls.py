@@ -15,6 +15,7 @@ from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.calls import Call, CallQueue, ConnectionLost
 from host.services.redis.counters import Counters
 from host.services.redis.verbs import pack_words
+from tests.examples import examples
 
 WINDOW = 3
 
@@ -155,7 +156,7 @@ def is_error(outcome, kind):
     return isinstance(outcome, Error) and isinstance(outcome.error, kind)
 
 
-CallQueueMachine.TestCase.settings = settings(max_examples=150, stateful_step_count=40, deadline=None)
+CallQueueMachine.TestCase.settings = settings(max_examples=examples(150), stateful_step_count=40, deadline=None)
 TestCallQueue = CallQueueMachine.TestCase
 
 

@@ -6,8 +6,11 @@ import threading
 from contextlib import contextmanager
 
 import pytest
+import trio
 
 from host.base.errors import ServiceUnavailable
+from host.base.secret import ServiceUrl
+from host.commands.doctor.servers import check_redis
 from host.services.redis.examination import examine
 from host.services.redis.rights import PLUGINS, user_rules
 from tests.closed_port import CLOSED
@@ -172,3 +175,13 @@ async def test_cluster_is_described_and_its_faults_are_found():
         first.call("CONFIG", "SET", "cluster-announce-port", second.port)
         obstacle = await only_obstacle(first.url)
         assert ("cannot be reached" in obstacle.cause, obstacle.is_fatal) == (True, True)
+
+
+async def test_a_server_that_evicts_is_a_risk_and_one_that_takes_no_writes_is_an_outage(server, group):
+    found = await examine(server.url)
+    assert (found.outage, ["allkeys-lru" in risk.cause for risk in found.risks]) == (None, [True])
+    assert "READONLY" in (await examine(group.servers[1].url)).outage.cause
+    for line, remedy in [("maxmemory 1", "raise maxmemory"), ("min-replicas-to-write 1", "start its replicas")]:
+        with redis_server(line) as refusing:
+            assert remedy in (await examine(refusing.url)).outage.remedy
+            assert (await trio.to_thread.run_sync(check_redis, ServiceUrl(refusing.url))).state == "failure"

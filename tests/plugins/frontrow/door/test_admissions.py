@@ -11,7 +11,7 @@ from plugins.frontrow.core.ticket_code import decode, digest_of, encode_plain
 from plugins.frontrow.door.admissions import Admissions
 from plugins.frontrow.tickets.check_in import incidents_of
 from tests.plugins.frontrow.shop import opened
-from tests.plugins.frontrow.tickets.test_tickets import buy, tickets_of
+from tests.plugins.frontrow.tickets.kit import buy, tickets_of
 
 FRONT, SIDE, BACK = (str(uuid.uuid4()) for _ in range(3))
 AT = datetime(2027, 1, 15, 19, 42, tzinfo=UTC)

@@ -47,7 +47,8 @@ def test_every_view_agrees_with_the_provider_on_a_tour(theatre, tour):
     assert not theatre.findings.by_kind, theatre.findings.report()
 
 
-@pytest.mark.parametrize("seconds", [3, pytest.param(20, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize("seconds", [3, 20])
 def test_every_view_agrees_with_the_provider_in_random_lives(theatre, seconds):
     live(theatre, seconds, SEED + seconds, kills=False)
     assert not theatre.findings.by_kind, theatre.findings.report()

@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from plugins.frontrow.orders.store import Transition
-from tests.plugins.frontrow.seats.test_claims import until_blocked
+from tests.plugins.frontrow.seats.kit import until_blocked
 from tests.plugins.frontrow.shop import ORDERS
 from tests.plugins.frontrow.small_venue import hold
 from tests.waiting import eventually

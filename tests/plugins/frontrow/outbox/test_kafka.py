@@ -13,7 +13,7 @@ from plugins.frontrow.outbox.kafka import KafkaTopic, security_options
 from plugins.frontrow.outbox.relay import Relay
 from plugins.frontrow.settings import Settings
 from tests.closed_port import CLOSED
-from tests.plugins.frontrow.outbox.test_outbox import WRITE, outbox  # noqa: F401
+from tests.plugins.frontrow.outbox.kit import WRITE, outbox  # noqa: F401
 
 kafka = pytest.importorskip("confluent_kafka")
 LOG = structlog.get_logger("test")

@@ -5,43 +5,22 @@ import time
 
 import psycopg
 import pytest
-import structlog
 import trio
 
 from host.api import ServiceUnavailable
-from host.services.migrations import migrate
-from host.services.postgres import Postgres
-from host.services.redis import Redis
-from plugins import frontrow
 from plugins.frontrow.core.signature import HEADER, problem_of
 from plugins.frontrow.core.webhook_retries import LONGEST_S, TRIES_MAX, pause_s, verdict
 from plugins.frontrow.orders.simulated.server import serve_loopback
 from plugins.frontrow.outbox.relay import RedisStream, Relay
-from plugins.frontrow.outbox.service import stream_key
+from tests.plugins.frontrow.outbox.kit import LOG, WRITE, sent, stream_of
+from tests.plugins.frontrow.outbox.kit import outbox as outbox
 from tests.plugins.frontrow.shop import opened
 from tests.waiting import eventually
-
-LOG = structlog.get_logger("test")
 
 
 @pytest.fixture
 async def shop(front_row):
     return await opened(front_row)
-
-
-async def stream_of(front_row):
-    installation = await front_row.seats.inventory.installation()
-    entries = await front_row.ctx.redis.xrange(stream_key(installation))
-    return [json.loads(fields[b"body"]) for _, fields in entries]
-
-
-async def sent(front_row):
-    unsent = "SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL"
-
-    async def all_are():
-        return await front_row.ctx.postgres.fetch_value(unsent) == 0
-
-    await eventually(all_are)
 
 
 async def test_events_of_a_booking_arrive_in_order(shop):
@@ -53,23 +32,6 @@ async def test_events_of_a_booking_arrive_in_order(shop):
     events = [event for event in await stream_of(shop.front_row) if event["booking_id"] == order["id"]]
     assert [event["kind"] for event in events] == ["booking.confirmed", "order.refunding", "order.refunded"]
     assert events[0]["data"]["price"] == 5000
-
-
-@pytest.fixture
-async def outbox(postgres_url, redis_url):
-    """An outbox that no plugin relays: the database, Redis, and how to write events into it."""
-    async with Postgres(postgres_url, name="test") as postgres, trio.open_nursery() as nursery:
-        redis = Redis(redis_url, name="test")
-        await nursery.start(redis.run)
-        await migrate(postgres, "frontrow", frontrow.quartet_info().migrations)
-        yield postgres, redis
-        nursery.cancel_scope.cancel("the test is over")
-
-
-WRITE = """
-INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
-SELECT gen_random_uuid(), (SELECT min(id) FROM frontrow.events), 'test.' || n, '{}' FROM generate_series(1, 20) AS n
-"""
 
 
 class Killed(Exception):

@@ -6,7 +6,7 @@ import trio
 from host.api import ServiceUnavailable
 from plugins.frontrow.outbox import relay as relay_module
 from plugins.frontrow.outbox.relay import RedisStream, Relay
-from tests.plugins.frontrow.outbox.test_outbox import LOG, WRITE, outbox
+from tests.plugins.frontrow.outbox.kit import LOG, WRITE, outbox
 
 __all__ = ["outbox"]
 

@@ -14,7 +14,7 @@ from plugins.frontrow.sale.batched_claims import CLAIM_MANY, BatchedClaims
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.seats.claims import Claim, DoubleSalePrevented, in_lock_order
-from tests.plugins.frontrow.seats.test_claims import until_blocked
+from tests.plugins.frontrow.seats.kit import until_blocked
 from tests.plugins.frontrow.small_venue import PLAN
 
 

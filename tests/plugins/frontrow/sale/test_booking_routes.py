@@ -11,7 +11,7 @@ from plugins.frontrow.core.tokens import encode
 from plugins.frontrow.seats.claims import Claim, SeatClaims
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
-from tests.plugins.frontrow.seats.test_holds import hold_of
+from tests.plugins.frontrow.seats.kit import hold_of
 from tests.waiting import eventually
 
 JSON = {"content-type": "application/json"}

@@ -4,26 +4,15 @@ import httpx
 import pytest
 import trio
 
-from host.api import HttpProblem, Page
+from host.api import Page
 from host.http.pages.rendering import Pages
 from plugins import frontrow
-from tests.plugins.frontrow.conftest import open_front_row
+from tests.plugins.frontrow.sale.drafts_kit import ADMIN, set_sale
+from tests.plugins.frontrow.sale.drafts_kit import front_row as front_row
 from tests.plugins.frontrow.small_venue import PLAN, hold, open_house
 from tests.waiting import eventually
 
-ADMIN = {"authorization": "Bearer token"}
 NAME = "Not announced yet"
-
-
-def only_with_a_token(scope):
-    if dict(scope["headers"]).get(b"authorization") != b"Bearer token":
-        raise HttpProblem(401, "this needs the admin token")
-
-
-@pytest.fixture
-async def front_row(postgres_url, redis_url, tmp_path):
-    async with open_front_row(postgres_url, redis_url, tmp_path, authorize=only_with_a_token) as opened:
-        yield opened
 
 
 def client_of(app, **headers):
@@ -42,11 +31,6 @@ async def admin(front_row):
 async def stranger(front_row):
     async with client_of(front_row.router) as opened:
         yield opened
-
-
-async def set_sale(admin, event_id, state):
-    answer = await admin.put(f"/api/frontrow/events/{event_id}/sale", json={"state": state})
-    assert answer.status_code == 200, answer.text
 
 
 async def test_no_route_tells_a_stranger_of_a_draft(admin, stranger):

@@ -12,14 +12,14 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.money import journal
 from plugins.frontrow.office.payouts import Payouts
 from plugins.frontrow.orders.demo_reset import DemoReset
-from tests.plugins.frontrow.sale.test_samples import (
-    AGE,
+from tests.plugins.frontrow.sale.samples_kit import (
     ALL_REPORTED,
     OPENING_NIGHT,
     TABLES,
     book,
     buy,
     hold,
+    make_due,
     open_site,
     site,
     theatre,
@@ -33,13 +33,6 @@ FIRST_WITH_SAMPLES = "0038"
 QUEUES_ARE_EMPTY = """
 SELECT NOT EXISTS (SELECT FROM frontrow.invoices_due) AND NOT EXISTS (SELECT FROM frontrow.outbox WHERE sent_at IS NULL)
 """
-AGE_DEMO_ORDERS = "UPDATE frontrow.orders SET changed_at = changed_at - interval '1 hour' WHERE frontrow.is_demo(id)"
-
-
-async def make_due(postgres):
-    await eventually(lambda: postgres.fetch_value(ALL_REPORTED))
-    await postgres.execute(AGE)
-    await postgres.execute(AGE_DEMO_ORDERS)
 
 
 async def contents(postgres):
@@ -55,6 +48,7 @@ async def books(site):
     return entries, await Payouts(postgres).outstanding(), (await client_of(site).get("/orders.csv")).text
 
 
+@pytest.mark.slow
 async def test_two_workers_reset_changed_demo_sales_and_leave_every_other_row_as_it_was(
     site, postgres_url, redis_url, tmp_path, monkeypatch
 ):
@@ -166,12 +160,13 @@ RELEASED = {
 
 
 @pytest.mark.parametrize(("statements", "samples"), RELEASED.values(), ids=RELEASED)
-async def test_upgrade_takes_no_real_event_for_a_sample(postgres_url, tmp_path, statements, samples):
+@pytest.mark.slow
+async def test_upgrade_takes_no_real_event_for_a_sample(empty_postgres_url, tmp_path, statements, samples):
     migrations = frontrow.quartet_info().migrations
     for file in migrations.glob("*.sql"):
         if file.name < FIRST_WITH_SAMPLES:
             shutil.copy(file, tmp_path)
-    async with Postgres(postgres_url, name="frontrow") as postgres:
+    async with Postgres(empty_postgres_url, name="frontrow") as postgres:
         await migrate(postgres, "frontrow", tmp_path)
         for statement in (VENUE, *statements):
             await postgres.execute(statement)

@@ -14,7 +14,7 @@ from plugins import frontrow
 from plugins.frontrow import pages
 from plugins.frontrow.sale import drafts, live_seats
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
-from tests.plugins.frontrow.sale.test_drafts import ADMIN, front_row, set_sale  # noqa: F401
+from tests.plugins.frontrow.sale.drafts_kit import ADMIN, front_row, set_sale  # noqa: F401
 from tests.plugins.frontrow.shop import opened
 
 

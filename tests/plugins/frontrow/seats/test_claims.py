@@ -10,7 +10,7 @@ from plugins import frontrow
 from plugins.frontrow.seats.claims import CLAIM, Claim, DoubleSalePrevented, SeatClaims, in_lock_order
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.verification import count
-from tests.waiting import eventually
+from tests.plugins.frontrow.seats.kit import until_blocked
 
 RIVALS = 12
 
@@ -48,16 +48,6 @@ async def rush(desk, claims):
 async def live_sales(postgres, seat):
     sql = "SELECT count(*) FROM frontrow.booking_seats WHERE seat_id = %s AND released_at IS NULL"
     return await postgres.fetch_value(sql, [seat])
-
-
-async def until_blocked(postgres, waiting):
-    """Until that many sessions wait for a lock."""
-    blocked = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
-
-    async def are_blocked():
-        return await postgres.fetch_value(blocked) >= waiting
-
-    await eventually(are_blocked)
 
 
 async def test_claim_of_a_free_seat_wins_and_writes_all_three_tables(postgres):

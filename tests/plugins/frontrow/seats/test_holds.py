@@ -3,11 +3,10 @@ import trio
 
 from host.services.redis import Redis
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.seats.holds import GRANTED, KEPT, RETAKEN, TAKEN, UNPROTECTED, SeatHolds
 from plugins.frontrow.settings import Settings
+from tests.plugins.frontrow.seats.kit import EVENT, ask, hold_of
 
-EVENT = 7
 RELEASE_WITHOUT_COMPARISON = "local n = 0 for _, key in ipairs(KEYS) do n = n + redis.call('DEL', key) end return n"
 
 
@@ -23,14 +22,6 @@ async def redis(redis_url):
 @pytest.fixture
 def desk(redis):
     return SeatHolds(redis, "test", Settings())
-
-
-def hold_of(*seats):
-    return Hold(EVENT, seats, new_nonce())
-
-
-async def ask(desk, hold):
-    return await desk.hold(desk.request(hold))
 
 
 async def owners(redis, *seats):

@@ -12,7 +12,7 @@ from plugins.frontrow.seats.breakers import Breakers
 from plugins.frontrow.seats.holds import GRANTED, RETAKEN, SeatHolds
 from plugins.frontrow.seats.releases import Release, Releases
 from plugins.frontrow.settings import Settings
-from tests.plugins.test_redis_trouble import connected, until
+from tests.plugins.kit import connected, until
 from tests.servers.redis_sentinel import redis_server
 from tests.waiting import eventually
 

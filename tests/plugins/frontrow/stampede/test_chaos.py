@@ -18,7 +18,7 @@ from plugins.frontrow.core import outcome
 from plugins.frontrow.seats.holds import GRANTED, TAKEN
 from plugins.frontrow.stampede.runs import LiveRun
 from tests.plugins.frontrow.conftest import open_front_row, run_stampede
-from tests.plugins.frontrow.seats.test_holds import ask, hold_of
+from tests.plugins.frontrow.seats.kit import ask, hold_of
 from tests.waiting import eventually
 
 pytestmark = pytest.mark.chaos
@@ -114,6 +114,7 @@ async def test_redis_flushed_in_the_middle_costs_holds_and_never_a_seat(servers,
     assert promises_kept(live.document, 40)
 
 
+@pytest.mark.slow
 async def test_postgres_killed_in_the_middle_every_claim_is_resolved(servers, front_row):
     pid = postmaster_pid(servers)
     live = await front_row.stampede.runs.start(1000, 200, 1)
@@ -142,6 +143,7 @@ async def test_postgres_killed_and_nobody_patient_is_unknown_first_and_holds_aft
         assert await front_row.ctx.postgres.fetch_value(sql, [list(told)]) == len(told) >= 5
 
 
+@pytest.mark.slow
 async def test_backends_terminated_in_the_middle_every_claim_is_resolved(servers, front_row):
     """The server stays, the sessions die: some between their UPDATE and the answer to it."""
     terminate = (

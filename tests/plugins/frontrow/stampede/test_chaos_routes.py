@@ -58,6 +58,7 @@ def test_no_fault_sells_a_seat_twice_or_leaves_one_unsold(http, fault):
         assert run["unknowns_resolved"] >= 50
 
 
+@pytest.mark.slow
 def test_a_host_that_is_killed_half_way_has_sold_nothing_twice(http):
     answer = strike(http, HOST_KILL, buyers=20_000, seats=1000)
     assert answer.status_code == 200, answer.text

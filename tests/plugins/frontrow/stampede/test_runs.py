@@ -90,7 +90,9 @@ async def test_run_of_another_host_is_left_alone_until_its_deadline(postgres_url
         other = RunStore(front_row.ctx.postgres, "another-host")
         await other.begin("still-running", seed=1, buyers=9, seats=2, timeout_s=3600)
         await other.begin("overdue", seed=1, buyers=9, seats=2, timeout_s=-1)
-        assert await front_row.stampede.store.abandon([]) == ["overdue"]
+        # The plugin looks for such runs too, and may be first.
+        await front_row.stampede.store.abandon([])
+        assert (await front_row.stampede.store.find("overdue")).state != "running"
         assert (await front_row.stampede.store.find("still-running")).state == "running"
 
 

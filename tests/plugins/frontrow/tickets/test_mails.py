@@ -17,7 +17,7 @@ from plugins.frontrow.tickets.mail_queue import MailQueue
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.shop import opened
-from tests.plugins.frontrow.tickets.test_tickets import DATE, buy
+from tests.plugins.frontrow.tickets.kit import DATE, buy
 from tests.waiting import eventually
 
 

@@ -8,13 +8,10 @@ import pytest
 
 from plugins.frontrow.core.ticket_code import BadCode, TicketPlace, decode, encode, encode_plain
 from tests.plugins.frontrow.shop import ORDERS, opened
+from tests.plugins.frontrow.tickets.kit import DATE, buy, tickets_of
 from tests.released.reading import pdf_texts
 
 SECRET = b"of the house"
-DATE = """
-INSERT INTO frontrow.performances (event_id, starts_at, time_zone, place, address)
-VALUES (%s, '2027-01-15T19:00Z', 'Europe/Paris', 'Grande salle', E'1 rue du Port\n44000 Nantes')
-"""
 
 
 @pytest.fixture
@@ -22,20 +19,6 @@ async def shop(front_row):
     shop = await opened(front_row)
     await front_row.ctx.postgres.execute(DATE, [shop.event_id])
     return shop
-
-
-async def buy(shop, *places, **more):
-    """A paid order; `more` may have the area and who it is for."""
-    area = {name: more.pop(name) for name in ("area", "quantity") if name in more}
-    token = await shop.hold(*places, **area)
-    answer = await shop.client.post(ORDERS, json={"token": token, "buyer": "ann", **more})
-    assert answer.status_code == 201, answer.text
-    assert (await shop.pay(answer.json())).status_code == 200
-    return answer.json()
-
-
-async def tickets_of(shop, order, language="en"):
-    return (await shop.client.get(f"{order['url']}/tickets?lang={language}")).json()["tickets"]
 
 
 def test_code_is_read_again_and_no_other_is_believed():

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from host.testing import host_process
-from tests.plugins.gateway.keys.test_keys import ask, code, make
+from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import House, open_house
 
 KEYS = "/api/gateway/keys"

@@ -26,7 +26,7 @@ async def prove(house: House) -> Any:
 def assert_holds(result: Any) -> None:
     assert result["verdict"] == "holds", result
     assert result["answered"] + result["refused"] == 1000
-    assert result["answered"] >= 40
+    assert result["answered"] >= 50
     assert result["billed_usd"] == result["provider"]["cost_usd"] == result["answered"] / 1000 <= 0.051
 
 
@@ -45,7 +45,7 @@ async def test_the_budget_holds_and_the_proof_leaves_nothing(
 
 @pytest.mark.slow
 async def test_the_proof_fails_without_reservations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def reserve_nothing(*_: object) -> Reservation:
+    async def reserve_nothing(*_: object, **__: object) -> Reservation:
         return Reservation([], lambda: None)
 
     monkeypatch.setattr(Budgets, "reserve", reserve_nothing)

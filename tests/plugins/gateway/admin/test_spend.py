@@ -11,7 +11,7 @@ import pytest
 from plugins.gateway.admin.spend import COLUMNS, csv_of, summed
 from plugins.gateway.budgets.ledger import DayLine
 from plugins.gateway.core.usage import Usage
-from tests.plugins.gateway.keys.test_keys import ask, make
+from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import open_house
 
 SPEND = "/api/gateway/spend"

@@ -1,6 +1,6 @@
 """Who leaves when: cancellation in every phase, broken streams, slow readers, drains."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -19,19 +19,6 @@ from tests.waiting import eventually
 async def house(tmp_path: Path) -> AsyncIterator[House]:
     async with open_house(tmp_path) as opened:
         yield opened
-
-
-async def leave_after(house: House, path: str, body: dict[str, Any], left: Callable[[], Awaitable[None]]) -> float:
-    """Send a request over a socket of its own, wait for `left`, hang up; returns when that was."""
-    port = int(house.url.rpartition(":")[2])
-    stream = await trio.open_tcp_stream("127.0.0.1", port)
-    content = to_json(body)
-    head = f"POST {path} HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-type: application/json\r\n"
-    await stream.send_all(f"{head}content-length: {len(content)}\r\n\r\n".encode() + content)
-    await left()
-    at = trio.current_time()
-    await stream.aclose()
-    return at
 
 
 async def test_a_stream_cut_anywhere_on_the_wire_is_whole_or_says_that_it_is_not(tmp_path: Path) -> None:

@@ -14,8 +14,8 @@ BATCH = {"input_file_id": "file-1", "endpoint": "/v1/responses", "completion_win
 
 
 @pytest.fixture(params=[False, True], ids=["memory", "postgres"])
-async def house(tmp_path: Path, request: pytest.FixtureRequest) -> AsyncIterator[House]:
-    async with open_house(tmp_path, use_postgres=request.param) as opened:
+async def house(tmp_path: Path, postgres_url: str, request: pytest.FixtureRequest) -> AsyncIterator[House]:
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=request.param) as opened:
         yield opened
 
 

@@ -13,7 +13,7 @@ import trio.testing
 from plugins.gateway.core.dialects.relayed import RelayedBytes, RelayedEvents, stream_of
 from plugins.gateway.core.reading import Malformed, UpstreamError
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import leave_after
+from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.kit import House, events_of, open_house
 from tests.waiting import eventually
 

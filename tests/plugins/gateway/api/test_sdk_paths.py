@@ -14,9 +14,9 @@ import pytest
 import trio
 
 from host.api import Mount
-from tests.plugins.gateway.keys.test_keys import code, make
+from tests.plugins.gateway.keys.kit import code, make
 from tests.plugins.gateway.kit import open_house
-from tests.plugins.gateway.test_realtime import SimulatedRealtime, provider, section
+from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
 
 HELLO: Any = [{"role": "user", "content": "Hello there"}]
 VERSION = "2025-04-01-preview"

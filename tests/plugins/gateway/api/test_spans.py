@@ -110,6 +110,7 @@ async def test_each_request_has_a_span_by_the_conventions_and_nothing_that_was_s
     assert attributes(failed)["http.response.status_code"] == 500
 
 
+@pytest.mark.slow
 async def test_a_collector_that_does_not_answer_holds_nobody_up(tmp_path: Path) -> None:
     with open_collector() as collector:
         collector.held.clear()

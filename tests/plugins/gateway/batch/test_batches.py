@@ -3,28 +3,16 @@
 import json
 import time
 from pathlib import Path
-from typing import Any
 
 import openai
 import pytest
 import trio
-from pydantic_core import to_json
 
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.keys.test_keys import make
-from tests.plugins.gateway.kit import House, open_house
+from tests.plugins.gateway.batch.kit import CHAT, as_file, line, upload
+from tests.plugins.gateway.keys.kit import make
+from tests.plugins.gateway.kit import open_house
 from tests.waiting import eventually
-
-CHAT = "/v1/chat/completions"
-
-
-def line(number: int, model: str = "simulated/echo", **more: Any) -> dict[str, Any]:
-    body = {"model": model, "messages": [{"role": "user", "content": f"line {number}"}]}
-    return {"custom_id": f"c-{number}", "method": "POST", "url": CHAT, "body": body, **more}
-
-
-def as_file(lines: list[dict[str, Any]]) -> bytes:
-    return b"\n".join(map(to_json, lines))
 
 
 def test_the_official_client_has_a_batch_answered(url: str) -> None:
@@ -82,12 +70,6 @@ def test_an_input_that_is_none_fails_with_the_line_and_the_reason(
         assert batch.errors is not None
         assert batch.errors.data is not None
         assert [(fault.code, fault.line) for fault in batch.errors.data] == [(code, at)]
-
-
-async def upload(house: House, key: str, content: bytes, purpose: str = "batch") -> Any:
-    return await house.http.post(
-        "/v1/files", files={"file": ("a.jsonl", content)}, data={"purpose": purpose}, headers={"x-api-key": key}
-    )
 
 
 async def test_files_and_batches_are_their_keys_own_and_cost_it(tmp_path: Path) -> None:

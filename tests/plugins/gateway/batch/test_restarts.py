@@ -14,7 +14,7 @@ from pydantic_core import from_json, to_json
 
 from host.testing import host_process, started_host
 from tests.host.http.client.peers import Listening, read_request, serving
-from tests.plugins.gateway.batch.test_batches import CHAT, as_file, line, upload
+from tests.plugins.gateway.batch.kit import CHAT, as_file, line, upload
 from tests.plugins.gateway.kit import open_house
 from tests.waiting import eventually
 

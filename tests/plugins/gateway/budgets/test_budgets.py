@@ -1,52 +1,15 @@
 """Budgets as clients meet them, with the spend counted by the provider."""
 
-from collections import Counter
-from contextlib import asynccontextmanager
-
-import httpx
 import pytest
 import trio
 
-from host.api import PoolLimits, ServiceUnavailable, TrioTransport
+from host.api import ServiceUnavailable
 from plugins.gateway.config.settings import Settings
-from tests.plugins.gateway.budgets.meter import PRICE, TOKENS_PER_USD, question
-from tests.plugins.gateway.keys.test_keys import make
-from tests.plugins.gateway.keys.test_limits import outcome
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.budgets.kit import all_at_once, ask, metered, row_of
+from tests.plugins.gateway.budgets.meter import TOKENS_PER_USD, question
+from tests.plugins.gateway.keys.kit import make
+from tests.plugins.gateway.keys.limits_kit import outcome
 from tests.waiting import eventually
-
-
-@asynccontextmanager
-async def metered(folder, meter, wait=60, **config):
-    """A host whose provider is the meter, with a client that has no limit on connections."""
-    providers, prices = {"meter": {"base_url": meter.url}}, {"m": PRICE}
-    transport = TrioTransport(limits=PoolLimits(connections_max=500, connections_per_origin_max=500))
-    async with (
-        open_house(folder, providers=providers, prices=prices, limits={"wait": wait}, **config) as house,
-        httpx.AsyncClient(base_url=house.url, transport=transport, timeout=90) as house.http,
-    ):
-        yield house
-
-
-async def ask(house, key, body):
-    return await house.http.post("/v1/chat/completions", json=body, headers={"authorization": f"Bearer {key}"})
-
-
-async def all_at_once(house, asked):
-    outcomes = Counter()
-
-    async def one(key, body):
-        answer = await ask(house, key, body)
-        outcomes[outcome(answer)] += 1
-
-    async with trio.open_nursery() as nursery:
-        for key, body in asked:
-            nursery.start_soon(one, key, body)
-    return outcomes
-
-
-async def row_of(house, name):
-    return next(key for key in (await house.http.get("/api/gateway/keys")).json()["keys"] if key["name"] == name)
 
 
 @pytest.mark.parametrize("use_postgres", [False, True])

@@ -10,18 +10,21 @@ from io import BytesIO
 from types import SimpleNamespace
 
 import pytest
+import trio
 from fpdf import FPDF
 from PIL import Image
 
 from plugins.gateway.api.parsed_request import parse_json
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.estimate import estimate_prompt
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import Malformed, Seed, read_whole
 from plugins.gateway.core.usage import NANO, Usage, usage_of_anthropic, usage_of_gemini, usage_of_openai
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.billing import bill_unused, reserve
 from plugins.gateway.upstream.calls import Call, Unused
 from plugins.gateway.upstream.cost_bounds import cost_max, cost_of
+from plugins.gateway.upstream.likely_cost import LikelyCost
 
 
 def encoded(data):
@@ -113,7 +116,9 @@ PER_TOKEN = NANO // 1000
 
 def call_to(model, *, stream=False, **body):
     body = {"messages": [{"role": "user", "content": "hi"}], **body}
-    return Call("id", "chat", TARGETS.resolve(model), body, b"", stream, "key", 0, prompt_tokens=estimate(body))
+    return Call(
+        "id", "chat", TARGETS.resolve(model), body, normal_form(body), stream, "key", 0, prompt_tokens=estimate(body)
+    )
 
 
 @pytest.mark.parametrize(
@@ -149,7 +154,9 @@ def test_long_prompt_pays_its_published_surcharge():
 
 
 SOUND = {"prompt_tokens_details": {"audio_tokens": 1000}, "completion_tokens_details": {"audio_tokens": 1000}}
+KEPT_AN_HOUR = {"cache_control": {"type": "ephemeral", "ttl": "1h"}}
 AN_HOUR = {"cache_creation_input_tokens": 1000, "cache_creation": {"ephemeral_1h_input_tokens": 1000}}
+RECORDING = chat({"type": "input_audio", "input_audio": {"data": "AAAA"}})
 GEMINI_SOUND = {"promptTokensDetails": [{"modality": "AUDIO", "tokenCount": 900}], "cachedContentTokenCount": 200}
 
 
@@ -157,16 +164,16 @@ GEMINI_SOUND = {"promptTokensDetails": [{"modality": "AUDIO", "tokenCount": 900}
     ("model", "usage", "endpoint", "body"),
     [
         ("openai/gpt-audio", usage_of_openai({"prompt_tokens": 1000, "completion_tokens": 1000, **SOUND}), "chat", {}),
-        ("anthropic/claude-sonnet-4-5", usage_of_anthropic({"input_tokens": 0, **AN_HOUR}), "messages", {}),
-        ("gemini/gemini-2.0-flash", usage_of_gemini({"promptTokenCount": 1000, **GEMINI_SOUND}), "chat", {}),
+        ("anthropic/claude-sonnet-4-5", usage_of_anthropic({"input_tokens": 0, **AN_HOUR}), "messages", KEPT_AN_HOUR),
+        ("gemini/gemini-2.0-flash", usage_of_gemini({"promptTokenCount": 1000, **GEMINI_SOUND}), "chat", RECORDING),
         ("openai/gpt-image-1.5", Usage(1000, 4000), "images/generations", {}),
         ("openai/gpt-5", Usage(1000, 1000), "chat", {"service_tier": "priority"}),
     ],
 )
 def test_dearer_tokens_are_billed_and_reserved_at_their_price(model, usage, endpoint, body):
     billed = cost(model, usage, endpoint, **body)
-    assert billed > 1.5 * TARGETS.resolve(model).members[0].target.price.nano_usd(usage)
-    assert cost_max(replace(call_to(model, max_tokens=1000, **body), endpoint=endpoint, prompt_tokens=250)) >= billed
+    assert billed > 1.5 * TARGETS.resolve(model).members[0].target.price.nano_usd(usage._replace(kinds=()))
+    assert cost_max(replace(call_to(model, max_tokens=1000, **body), endpoint=endpoint, prompt_tokens=270)) >= billed
 
 
 def test_form_reserves_for_each_picture_that_it_asks_for():
@@ -217,14 +224,14 @@ def test_attempt_that_was_cut_is_billed_by_its_report_and_else_by_an_estimate(mo
 def test_bounds_that_a_route_remembers_follow_the_prompt_and_the_limit():
     for words, limit in ((1, 10), (1, 9000), (5000, 10), (1, 10)):
         call = call_to("mine/m", max_tokens=limit, messages=[{"role": "user", "content": "word " * words}])
-        plain = replace(call, raw=json.dumps(call.body).encode())
-        assert 0 <= cost_max(plain) - cost_max(call) < 200 * PER_TOKEN
+        not_remembered = replace(call, body=call.body | {"metadata": {}})
+        assert 0 <= cost_max(call) - cost_max(not_remembered) < 32 * PER_TOKEN
 
 
 async def test_retry_after_an_attempt_that_cost_money_is_reserved_anew():
     steps, call = [], call_to("mine/m", max_tokens=500)
 
-    async def set_aside(nano_usd, requests):
+    async def set_aside(nano_usd, requests, **_):
         steps.append("reserved")
         return SimpleNamespace(release=lambda: steps.append("released"))
 
@@ -234,3 +241,12 @@ async def test_retry_after_an_attempt_that_cost_money_is_reserved_anew():
     call.unused.append(Unused(TARGETS.target("mine/m"), Usage(10, 400)))
     await reserve(telemetry, call)
     assert steps == ["reserved", "billed", "released", "reserved"]
+
+
+async def test_killed_stream_counts_by_its_report_and_its_age():
+    call = replace(call_to("mine/m", stream=True, max_tokens=64_000), prompt_tokens=500)
+    likely = LikelyCost(call)
+    assert likely() == (500 + 2000) * PER_TOKEN
+    likely.began_s = trio.current_time() - 100
+    likely.reader = SimpleNamespace(usage=Usage(70, 1), output_bytes=400)
+    assert likely() == (70 + 12_000) * PER_TOKEN

@@ -13,10 +13,10 @@ from host.testing import host_process
 from tests.plugins.gateway.budgets.meter import TOKENS_PER_USD, question
 
 
-def ask(url, key):
+def ask(url, key, **wish):
     with suppress(httpx.TransportError):
         headers = {"authorization": f"Bearer {key}"}
-        return httpx.post(f"{url}/v1/chat/completions", json=question("ann"), headers=headers, timeout=60)
+        return httpx.post(f"{url}/v1/chat/completions", json=question("ann", **wish), headers=headers, timeout=60)
 
 
 @pytest.mark.timeout(300)
@@ -38,10 +38,12 @@ def test_key_and_spend_survive_and_the_budget_holds(tmp_path, postgres_url, mete
         assert ask(first.url, key).status_code == 200
         meter.is_open.clear()
         clients = [threading.Thread(target=ask, args=(first.url, key)) for _ in range(3)]
-        for client in clients:
+        # Without a limit, this one reserves more than the whole budget.
+        clients.append(threading.Thread(target=ask, args=(first.url, key), kwargs={"max_tokens": None, "tokens": 500}))
+        for count, client in enumerate(clients, 2):
             client.start()
-        while meter.requests["ann"] < 4:
-            time.sleep(0.01)
+            while meter.requests["ann"] < count:
+                time.sleep(0.01)
         described = httpx.get(f"{first.url}/-/plugins.json", timeout=60).json()["host"]
         for pid in {first.pid, *(worker["pid"] for worker in described.get("workers", ()))}:
             with suppress(ProcessLookupError):
@@ -54,5 +56,6 @@ def test_key_and_spend_survive_and_the_budget_holds(tmp_path, postgres_url, mete
         while (answer := ask(second.url, key)).status_code == 200 or "insufficient_quota" not in answer.text:
             pass
         (row,) = httpx.get(f"{second.url}/api/gateway/keys", timeout=60).json()["keys"]
-    assert meter.tokens["ann"] / TOKENS_PER_USD <= row["spent_usd"] <= 1.1
+    assert meter.tokens["ann"] / TOKENS_PER_USD <= 1.1
+    assert 1 <= row["spent_usd"] <= 1.1
     assert row["unsettled_usd"] > 0

@@ -13,7 +13,7 @@ from plugins.gateway.cache.entries import Entry
 from plugins.gateway.core.cache_key import cache_key
 from plugins.gateway.core.lru import LruCache
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import leave_after
+from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
 from tests.waiting import eventually
 

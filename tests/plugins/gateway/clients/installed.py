@@ -24,6 +24,8 @@ NPM: Final = {
     "@ai-sdk/anthropic": "3.0.146",
     "@ai-sdk/openai-compatible": "2.0.92",
     "zod": "4.6.7",
+    "@modelcontextprotocol/sdk": "1.32.3",
+    "@modelcontextprotocol/server-everything": "2026.8.31",
 }
 LLAMA_CPP: Final = "llama.cpp ==9222 cpu*"
 """The build of conda-forge."""

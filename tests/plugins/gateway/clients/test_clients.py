@@ -5,51 +5,25 @@ machine: their proxy is a closed port of it.
 """
 
 import json
-import os
 import shutil
-import socket
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
-from tests.plugins.gateway.clients.installed import NODE, program
+from tests.plugins.gateway.clients.installed import NODE
+from tests.plugins.gateway.clients.kit import QUIET_CLAUDE, RUN_S, isolated, run
 
 WORD = "pineapple"
-RUN_S = 110
 every_provider = pytest.mark.parametrize("model", [f"simulated{suffix}/echo" for suffix in ("", "-b", "-c", "-d")])
 pytestmark = pytest.mark.timeout(RUN_S + 10)
 
 
 @pytest.fixture
 def environment(tmp_path: Path) -> Iterator[dict[str, str]]:
-    """A home of its own, and no way to anybody but this machine."""
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        nobody = f"http://127.0.0.1:{taken.getsockname()[1]}"
-        proxies = dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"), nobody)
-        direct = dict.fromkeys(("NO_PROXY", "no_proxy"), "127.0.0.1,localhost")
-        yield {"PATH": os.environ["PATH"], "HOME": str(tmp_path), **proxies, **direct}
-
-
-def run(name: str, *arguments: str, folder: Path, environment: dict[str, str]) -> str:
-    """What an installed program prints."""
-    command = program(name)
-    if not command.exists():
-        pytest.skip(f"NOT RUN: {name} is not installed: make test-clients")
-    done = subprocess.run(
-        [command, *arguments],
-        cwd=folder,
-        env=environment,
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=RUN_S,
-        check=False,
-    )
-    assert done.returncode == 0, done.stdout[-4000:] + done.stderr[-4000:]
-    return done.stdout
+    with isolated(tmp_path) as names:
+        yield names
 
 
 def test_llm(url: str, tmp_path: Path, environment: dict[str, str]) -> None:
@@ -105,13 +79,7 @@ def test_codex_has_the_gateway_compact(url: str, model: str, tmp_path: Path, env
 
 @every_provider
 def test_claude_code(url: str, model: str, tmp_path: Path, environment: dict[str, str]) -> None:
-    environment |= {
-        "ANTHROPIC_BASE_URL": url,
-        "ANTHROPIC_API_KEY": "anything",
-        "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC": "1",
-        "DISABLE_AUTOUPDATER": "1",
-        "DISABLE_TELEMETRY": "1",
-    }
+    environment |= {"ANTHROPIC_BASE_URL": url, "ANTHROPIC_API_KEY": "anything", **QUIET_CLAUDE}
     # The model repeats the last message. Depending on the API, that has the question or the working directory.
     folder = tmp_path / WORD
     folder.mkdir()

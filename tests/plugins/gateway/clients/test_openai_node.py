@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.web.test_node import ROOT, find_node
+from tests.web.kit import ROOT, find_node
 
 RUN_TIMEOUT_S = 100
 

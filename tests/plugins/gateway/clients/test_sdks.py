@@ -220,6 +220,7 @@ def test_a_stream_cut_upstream_raises_in_the_client(client: openai.OpenAI, fault
     assert broken.value.code == "upstream_disconnected"
 
 
+@pytest.mark.slow
 def test_langchain_chats_streams_and_calls_tools(url: str) -> None:
     from langchain_openai import ChatOpenAI, OpenAIEmbeddings
 

@@ -10,7 +10,7 @@ from plugins.gateway.core.dialects.bedrock_errors import error_of_answer, raise_
 from plugins.gateway.core.errors import failure_of_status
 from plugins.gateway.core.eventstream import EXCEPTION
 from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, read_event, read_whole
-from tests.plugins.gateway.core.test_bedrock_requests import (
+from tests.plugins.gateway.core.bedrock_kit import (
     CLAUDE,
     HI,
     LLAMA,
@@ -21,7 +21,7 @@ from tests.plugins.gateway.core.test_bedrock_requests import (
     codec,
     request_of_chat,
 )
-from tests.plugins.gateway.core.test_streams import accumulate
+from tests.plugins.gateway.core.kit import accumulate
 
 SEED = Seed("chatcmpl-seed", 1, LLAMA)
 

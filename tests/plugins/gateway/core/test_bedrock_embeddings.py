@@ -7,7 +7,7 @@ from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Malformed, Seed, make_request, read_whole
-from tests.plugins.gateway.core.test_bedrock_requests import LLAMA, codec
+from tests.plugins.gateway.core.bedrock_kit import LLAMA, codec
 
 EMBEDDINGS: list[tuple[str, dict[str, Any], dict[str, Any]]] = [
     ("amazon.titan-embed-text-v2:0", {"input": "a", "dimensions": 256}, {"inputText": "a", "dimensions": 256}),

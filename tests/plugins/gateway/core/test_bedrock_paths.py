@@ -4,7 +4,7 @@ import pytest
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import make_request
-from tests.plugins.gateway.core.test_bedrock_requests import LLAMA, chat, codec
+from tests.plugins.gateway.core.bedrock_kit import LLAMA, chat, codec
 
 ARN = "arn:aws:bedrock:eu-central-1:123456789012:inference-profile/eu.anthropic.claude-v1:0"
 

@@ -1,51 +1,31 @@
 """Requests to Bedrock: what they are translated into is what Amazon's own model of the service accepts."""
 
-import functools
 import json
 from typing import Any
 
-import botocore.session
 import pytest
-from botocore.validate import ParamValidator
 
-from plugins.gateway.core.dialects.table import codec_of
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.reading import Codec, make_request
+from tests.plugins.gateway.core.bedrock_kit import (
+    CLAUDE,
+    HI,
+    LLAMA,
+    LOOK,
+    THOUGHT,
+    USE,
+    accepted,
+    chat,
+    request_of_chat,
+)
 
-CLAUDE = "eu.anthropic.claude-sonnet-4-6"
 OLDER = "anthropic.claude-sonnet-4-5-20250929-v1:0"
 OLDEST = "anthropic.claude-3-5-sonnet-20240620-v1:0"
 NOVA = "us.amazon.nova-2-lite-v1:0"
-LLAMA = "meta.llama3-1-8b-instruct-v1:0"
 PIXEL = "iVBORw0KGgo="
-HI: Any = [{"role": "user", "content": "hi"}]
-LOOK: Any = {"type": "function", "function": {"name": "look", "parameters": {"type": "object"}, "strict": True}}
 SPEC: Any = {"toolSpec": {"name": "look", "inputSchema": {"json": {"type": "object"}}}}
+STRICT: Any = {"toolSpec": SPEC["toolSpec"] | {"strict": True}}
 CALL: Any = {"id": "call_1", "type": "function", "function": {"name": "look", "arguments": '{"at": "sky"}'}}
-USE: Any = {"toolUse": {"toolUseId": "call_1", "name": "look", "input": {"at": "sky"}}}
 TOLD: Any = {"messages": [{"role": "user", "content": [{"text": "hi"}]}]}
-
-
-@functools.cache
-def service() -> Any:
-    return botocore.session.get_session().get_service_model("bedrock-runtime")
-
-
-def accepted(request: dict[str, Any], model: str) -> None:
-    """Whether Amazon's own client would send it: no member that it does not know, none missing, one of each union."""
-    for operation in ("Converse", "ConverseStream"):
-        shape = service().operation_model(operation).input_shape
-        report = ParamValidator().validate({"modelId": model, **request}, shape)
-        assert not report.has_errors(), report.generate_report()
-
-
-def request_of_chat(body: dict[str, Any], model: str) -> dict[str, Any]:
-    made: dict[str, Any] = json.loads(make_request(codec(), body, b"", model, stream=False).content)
-    return made
-
-
-def chat(**body: Any) -> dict[str, Any]:
-    return {"messages": HI, **body}
 
 
 def user(*parts: Any) -> dict[str, Any]:
@@ -60,7 +40,6 @@ def image(url: str) -> dict[str, Any]:
     return {"type": "image_url", "image_url": {"url": url}}
 
 
-THOUGHT = {"reasoningText": {"text": "hm", "signature": "sig"}}
 REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
     "plain": (LLAMA, chat(model="x", stream=True, user="u", seed=1, store=True), TOLD),
     "system and developer": (
@@ -167,7 +146,7 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
         chat(tools=[LOOK], parallel_tool_calls=False, tool_choice="required"),
         TOLD
         | {
-            "toolConfig": {"tools": [SPEC]},
+            "toolConfig": {"tools": [STRICT]},
             "additionalModelRequestFields": {"tool_choice": {"type": "any", "disable_parallel_tool_use": True}},
         },
     ),
@@ -195,7 +174,7 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
             ],
         },
         {
-            "toolConfig": {"tools": [SPEC]},
+            "toolConfig": {"tools": [STRICT]},
             "messages": [
                 TOLD["messages"][0],
                 {
@@ -246,7 +225,7 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
         },
         {
             "system": [{"text": "long"}, {"cachePoint": {"type": "default", "ttl": "1h"}}],
-            "toolConfig": {"tools": [SPEC, {"cachePoint": {"type": "default"}}]},
+            "toolConfig": {"tools": [STRICT, {"cachePoint": {"type": "default"}}]},
             "messages": [
                 TOLD["messages"][0],
                 {"role": "assistant", "content": [USE]},
@@ -353,11 +332,6 @@ REFUSED: dict[str, tuple[dict[str, Any], str]] = {
         "messages",
     ),
     "a tool of another kind": (chat(tools=[{"type": "web_search"}]), "tools"),
-    "no tool after one was called": (
-        {"tools": [LOOK], "tool_choice": "none", "messages": [{"role": "assistant", "tool_calls": [CALL]}]},
-        "tool_choice",
-    ),
-    "calls of tools that are gone": ({"messages": [{"role": "assistant", "tool_calls": [CALL]}]}, "messages"),
 }
 
 
@@ -367,9 +341,3 @@ def test_what_has_no_equivalent_is_refused_by_name(name: str) -> None:
     with pytest.raises(ApiError) as raised:
         request_of_chat(body, LLAMA)
     assert (raised.value.status, raised.value.param) == (400, param)
-
-
-def codec(endpoint: str = "chat") -> Codec:
-    found = codec_of("bedrock", endpoint)
-    assert found is not None
-    return found

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.chunk_shape import LESSONS_MAX, ChunkShape
 from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, read_event
+from tests.examples import examples
 
 SEED = Seed("chatcmpl-seed", 1, "seeded")
 HEAD = {"id": "c", "object": "chat.completion.chunk", "created": 1, "model": "m"}
@@ -66,7 +67,7 @@ EVENTS = [
 BROKEN = [b"[DONE]", EVENTS[0][:-9], EVENTS[0].replace(b'"a"', b'"\xff"'), EVENTS[0].replace(b'"a"', b'"\x01"')]
 
 
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=examples(400), deadline=None)
 @given(st.lists(st.sampled_from([*EVENTS, *BROKEN]), max_size=12))
 def test_a_stream_comes_to_the_same_whether_its_chunks_are_known_or_parsed(events: list[bytes]) -> None:
     # Half of what is drawn would hardly ever follow on its own kind.

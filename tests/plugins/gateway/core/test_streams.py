@@ -9,8 +9,6 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from openai.lib.streaming.chat import ChatCompletionStreamState
-from openai.types.chat import ChatCompletionChunk
 
 from plugins.gateway.core.chat_forms import frames_of_whole, whole_of_frames, with_null_usage
 from plugins.gateway.core.dialects.table import codec_of
@@ -19,6 +17,8 @@ from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, read_en
 from plugins.gateway.core.sse import EventDecoder, EventTooLarge, frame
 from plugins.gateway.simulated import converse, wire
 from plugins.gateway.simulated.answers import Prompt, reply_to
+from tests.examples import examples
+from tests.plugins.gateway.core.kit import accumulate
 
 SEED = Seed("chatcmpl-seed", 1, "seeded")
 
@@ -62,14 +62,6 @@ def read(dialect: str, endpoint: str, chunks: list[bytes]) -> tuple[list[bytes],
     for name, data in decoder.end():
         frames += read_event(reader, name, data)
     return frames + read_end(reader), reader
-
-
-def accumulate(frames: list[bytes]) -> Any:
-    """What openai-python's own accumulator makes of the frames."""
-    state: Any = ChatCompletionStreamState()
-    for data in frames:
-        state.handle_chunk(ChatCompletionChunk.model_validate_json(data[6:]))
-    return state.get_final_completion()
 
 
 PROMPT = Prompt("echo", "one two three", 3)
@@ -275,7 +267,7 @@ KINDS = st.sampled_from(
 DIALECTS = st.sampled_from(["openai", "anthropic", "gemini", "bedrock"])
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 @given(
     DIALECTS,
     st.sampled_from(["chat", "messages", "responses"]),
@@ -297,7 +289,7 @@ def test_fuzzed_upstreams_end_as_answers_or_as_their_own_fault(
     assert all(data.endswith(b"\n\n") for data in frames)
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(DIALECTS, st.sampled_from(["chat", "messages", "responses"]), JSON)
 def test_fuzzed_whole_answers_likewise(dialect: str, endpoint: str, body: Any) -> None:
     codec = codec_of(dialect, endpoint)

@@ -21,7 +21,7 @@ from plugins.gateway.core.translation.conversation import Api, Thought
 from plugins.gateway.core.translation.messages_writer import MessagesWriter, message_of
 from plugins.gateway.core.translation.responses_writer import ResponsesWriter, response_of
 from plugins.gateway.core.usage import Usage
-from tests.plugins.gateway.core.test_streams import accumulate
+from tests.plugins.gateway.core.kit import accumulate
 
 SEED = Seed("chatcmpl-0123456789abcdef0123456789", 1, "model", body={})
 USAGE = Usage(20, 9, 5, reasoning_tokens=3)
@@ -147,7 +147,7 @@ def test_a_stream_says_all_in_any_api(endpoint: str, api: Api) -> None:
     reader = TranslatingCodec(endpoint, api).reader(SEED)
     frames = read(reader, upstream(api, stream=True))
     assert told(endpoint, final(endpoint, frames)) == TOLD
-    assert reader.usage == USAGE
+    assert reader.usage._replace(tier=()) == USAGE
     assert reader.is_final
 
 
@@ -156,7 +156,7 @@ def test_a_whole_answer_says_all_in_any_api(endpoint: str, api: Api) -> None:
     whole = read_whole(TranslatingCodec(endpoint, api), upstream(api, stream=False), SEED)
     models: dict[str, Any] = {"chat": ChatCompletion, "responses": Response, "messages": Message}
     assert told(endpoint, models[endpoint].model_validate_json(whole.body)) == TOLD
-    assert whole.usage == USAGE
+    assert whole.usage._replace(tier=()) == USAGE
 
 
 @pytest.mark.parametrize(("endpoint", "api"), PAIRS)

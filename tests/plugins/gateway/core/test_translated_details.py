@@ -8,7 +8,7 @@ import pytest
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Seed, make_request
 from plugins.gateway.core.translation.codec import TranslatingCodec
-from tests.plugins.gateway.core.test_translated_requests import SCHEMA, sent
+from tests.plugins.gateway.core.kit import SCHEMA, sent
 from tests.plugins.gateway.kit import events_of
 
 

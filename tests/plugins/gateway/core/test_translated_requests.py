@@ -9,9 +9,9 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import make_request
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.translation.conversation import Api, Call, Conversation, Media, Result, Text
+from tests.plugins.gateway.core.kit import SCHEMA, sent
 
 PNG = "data:image/png;base64,AAAA"
-SCHEMA = {"type": "object", "properties": {"place": {"type": "string"}}}
 ANSWER = {"type": "object", "properties": {"mood": {"type": "string"}}}
 CHAT: dict[str, Any] = {
     "messages": [
@@ -96,20 +96,6 @@ MESSAGES: dict[str, Any] = {
     "temperature": 0.5,
 }
 BODIES = {"chat": CHAT, "responses": RESPONSES, "messages": MESSAGES}
-MODELS: dict[Api, str] = {
-    "chat": "any",
-    "responses": "any",
-    "messages": "claude-opus-5",
-    "gemini": "gemini-2.5-flash",
-    "converse": "us.anthropic.claude-opus-5-v1:0",
-}
-
-
-def sent(endpoint: str, api: Api, body: dict[str, Any], model: str = "") -> dict[str, Any]:
-    """What a provider of this API gets of a client's request."""
-    codec = TranslatingCodec(endpoint, api)
-    made: dict[str, Any] = json.loads(make_request(codec, body, b"", model or MODELS[api], stream=False).content)
-    return made
 
 
 def essence(conversation: Conversation) -> dict[str, Any]:

@@ -23,7 +23,7 @@ from plugins.gateway.demo.visits import KEPT_S, Visit, Visits
 from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.service import SIMULATED
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.demo.test_demo import API, CHAT, DEMO, QUICK, SMALL, post, public_host, question, visitor
+from tests.plugins.gateway.demo.kit import API, CHAT, DEMO, QUICK, SMALL, post, public_host, question, visitor
 from tests.plugins.gateway.scripted import open_scripted
 from tests.waiting import eventually
 

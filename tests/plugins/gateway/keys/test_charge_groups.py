@@ -10,7 +10,7 @@ import trio
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage
-from tests.plugins.gateway.keys.test_limits import NOBODY, shared, shared_host
+from tests.plugins.gateway.keys.limits_kit import NOBODY, shared, shared_host
 from tests.plugins.gateway.kit import House
 
 

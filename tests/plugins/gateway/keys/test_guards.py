@@ -10,7 +10,7 @@ import trio
 from pydantic_core import to_json
 
 from host.cli import main
-from tests.plugins.gateway.keys.test_keys import make
+from tests.plugins.gateway.keys.kit import STRANGER, make
 from tests.plugins.gateway.kit import House, events_of, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
 from tests.waiting import eventually
@@ -192,9 +192,6 @@ async def test_headers_and_passwords_of_the_configuration_are_sent(tmp_path: Pat
     assert sent["authorization"] == "Basic dXNlcjpwYXNzIHdvcmQ="
 
 
-STRANGER = {"x-forwarded-for": "203.0.113.9"}
-
-
 async def statuses(house: House, *keys: str) -> list[int]:
     return [(await ask(house, "simulated/echo", key)).status_code for key in keys]
 
@@ -313,7 +310,7 @@ def test_check_config_names_the_models_that_budgets_cannot_bind(
     )
     assert main(["check-config", "--config", str(path)]) == 0
     said = capsys.readouterr().out
-    assert "keys with a budget (alice) are refused models without a price: mine/two\n" in said
+    assert "keys with a budget (alice) are refused models without a price: mine/two. Run " in said
     assert "keys that can be guessed, having fewer than 20 characters: alice\n" in said
 
 

@@ -7,8 +7,7 @@ import pytest
 import trio
 from pydantic_core import to_json
 
-from tests.plugins.gateway.keys.test_guards import STRANGER
-from tests.plugins.gateway.keys.test_keys import make
+from tests.plugins.gateway.keys.kit import STRANGER, make
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
 

@@ -11,25 +11,10 @@ from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.usage import Price, Usage, usage_of_anthropic, usage_of_gemini, usage_of_openai
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.api.test_lifetimes import leave_after
-from tests.plugins.gateway.kit import House, open_house
+from tests.plugins.gateway.api.kit import leave_after
+from tests.plugins.gateway.keys.kit import ask, code, make
+from tests.plugins.gateway.kit import open_house
 from tests.waiting import eventually
-
-
-async def ask(house: House, key: str, model: str = "simulated/echo", text: str = "hello") -> Any:
-    body = {"model": model, "messages": [{"role": "user", "content": text}]}
-    headers = {"authorization": f"Bearer {key}", "cache-control": "no-store"} if key else {}
-    return await house.http.post("/v1/chat/completions", json=body, headers=headers)
-
-
-def code(answer: Any) -> Any:
-    return answer.json()["error"]["code"]
-
-
-async def make(house: House, name: str, **limits: Any) -> str:
-    answer = await house.http.post("/api/gateway/keys", json={"name": name, **limits})
-    assert answer.status_code == 201, answer.text
-    return str(answer.json()["key"])
 
 
 async def test_keys_are_made_used_limited_and_withdrawn(tmp_path: Path) -> None:

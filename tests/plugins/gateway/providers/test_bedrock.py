@@ -22,7 +22,7 @@ from pydantic_core import to_json
 from plugins.gateway.config.settings import ProviderSettings, Settings, access_to_bedrock, known_environment
 from plugins.gateway.core.eventstream import encode_event
 from plugins.gateway.simulated.faults import Fault, FaultKind
-from tests.plugins.gateway.api.test_lifetimes import leave_after
+from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.kit import House, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
 from tests.waiting import eventually

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.keys.test_keys import ask, make
+from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import House, open_house
 
 LOG = "/api/gateway/requests"

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from openai.types import EmbeddingCreateParams
 
 from plugins.gateway.core.errors import ApiError
+from tests.examples import examples
 from tests.plugins.gateway.sdk_types.answers import Answer
 from tests.plugins.gateway.sdk_types.conversations import (
     MEDIA,
@@ -76,7 +77,7 @@ def judge_conversation(data: st.DataObject, client: str) -> None:
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-@settings(SEEDED, max_examples=15)
+@settings(SEEDED, max_examples=examples(15))
 @given(st.data())
 def test_generated_conversations_fit_every_provider(client: str, data: st.DataObject) -> None:
     judge_conversation(data, client)
@@ -84,7 +85,7 @@ def test_generated_conversations_fit_every_provider(client: str, data: st.DataOb
 
 @pytest.mark.slow
 @pytest.mark.parametrize("client", CLIENTS)
-@settings(SEEDED, max_examples=200)
+@settings(SEEDED, max_examples=examples(200))
 @given(st.data())
 def test_many_generated_conversations_fit_every_provider(client: str, data: st.DataObject) -> None:
     judge_conversation(data, client)
@@ -98,6 +99,7 @@ def test_an_agents_turn_can_be_continued_at_every_provider(client: str) -> None:
 
 
 @pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.slow
 def test_every_setting_and_part_fits_every_provider(client: str) -> None:
     """Also each parameter of the client's SDK that the conversations lack."""
     listed = [{name: value} for name, options in SETTINGS[client].items() for value in options]

@@ -2,9 +2,12 @@
 
 from pathlib import Path
 
+import pytest
+
 from benchmarks.gateway_kill import measure
 
 
+@pytest.mark.slow
 def test_a_killed_provider_costs_no_answer(tmp_path: Path) -> None:
     """The command for the 30 seconds of 200 requests a second is `python -m benchmarks.gateway_kill`."""
     figures = measure(40, 3.0, tmp_path)

@@ -1,6 +1,5 @@
 """Chunks that are known by their bytes go out as they came, wherever reads are cut, and only when they came alone."""
 
-import json
 import math
 import random
 from typing import Any, cast
@@ -14,14 +13,9 @@ from plugins.gateway.core.sse import EventDecoder
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.upstream.calls import StreamInterrupted
 from plugins.gateway.upstream.response import UpstreamResponse
+from tests.plugins.gateway.upstream.kit import event
 
 SEED = Seed("chatcmpl-seed", 1, "seeded")
-
-
-def event(delta: dict[str, Any], finish: str | None = None, **more: Any) -> bytes:
-    choice = {"index": 0, "delta": delta, "finish_reason": finish}
-    head = {"id": "c", "object": "chat.completion.chunk", "created": 1, "model": "m"}
-    return b"data: %s\n\n" % json.dumps(head | {"choices": [choice]} | more, ensure_ascii=False).encode()
 
 
 STREAM = [

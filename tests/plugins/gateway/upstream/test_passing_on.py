@@ -17,7 +17,7 @@ from plugins.gateway.api.exchange import SEND_NOW, Exchange
 from plugins.gateway.demo.shares import Shares
 from tests.plugins.gateway.kit import House, events_of, text_of
 from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted
-from tests.plugins.gateway.upstream.test_known_chunks import event
+from tests.plugins.gateway.upstream.kit import event
 from tests.waiting import eventually
 
 CHAT = {"model": "a/m", "messages": HELLO, "stream": True}

@@ -6,7 +6,7 @@ from plugins.liveboard.core import frames as f
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.properties import Attach, Insert, Write
-from tests.plugins.liveboard.api.test_owners import make, sql
+from tests.plugins.liveboard.api.kit import make, sql
 from tests.plugins.liveboard.conftest import Client, stroke
 from tests.plugins.liveboard.open_rooms import host, open_host
 

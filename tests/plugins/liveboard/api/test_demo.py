@@ -2,8 +2,8 @@
 
 from plugins.liveboard.core import frames as f
 from tests.plugins.liveboard.conftest import Client
-from tests.plugins.liveboard.storage.test_shares import ADMIN, API, made, sql, until_sql, visitor
-from tests.plugins.liveboard.storage.test_shares import public_host as public_host
+from tests.plugins.liveboard.storage.kit import ADMIN, API, made, sql, until_sql, visitor
+from tests.plugins.liveboard.storage.kit import public_host as public_host
 
 
 async def test_crash_drops_one_demo_board_on_every_host_and_nothing_else(public_host) -> None:

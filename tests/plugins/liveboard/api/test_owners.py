@@ -1,26 +1,15 @@
 """What a board's owner can do, and that it takes effect on every host."""
 
-import psycopg
 import pytest
 
 from plugins.liveboard.core import frames as f
+from tests.plugins.liveboard.api.kit import NEVER, ROOMS, ask, make, sql
 from tests.plugins.liveboard.conftest import Client
 from tests.plugins.liveboard.open_rooms import host, open_host, service_of
 
 __all__ = ["host"]
 
-ROOMS = "/api/liveboard/rooms"
-NEVER = "1h"
 OWNERS_STEPS = (("POST", "/links/view"), ("PUT", "/kept"), ("DELETE", "/kept"), ("DELETE", ""))
-
-
-async def make(host, **wish) -> dict[str, str]:
-    return (await host.http.post(ROOMS, json=wish)).json()
-
-
-async def ask(host, method: str, room: str, key: str, path: str = "", password: str = ""):
-    headers = {"x-liveboard-key": key, "x-liveboard-password": password}
-    return await host.http.request(method, f"{ROOMS}/{room}{path}", headers=headers)
 
 
 async def look_up(host, room: str, key: str = "") -> dict[str, object]:
@@ -35,11 +24,6 @@ async def goodbye(host, room: str, key: str = "") -> f.Bye:
 
 def key_in(link: str) -> str:
     return link.partition("#key=")[2]
-
-
-def sql(postgres_url: str, query: str) -> None:
-    with psycopg.connect(postgres_url) as connection:
-        connection.execute(query)
 
 
 @pytest.mark.parametrize("access", ["link", "open"])
@@ -67,6 +51,7 @@ async def test_board_made_by_its_address_has_no_owner(host) -> None:
 
 @pytest.mark.parametrize("link", ["edit", "view", "owner"])
 @pytest.mark.parametrize("access", ["link", "open"])
+@pytest.mark.slow
 async def test_renewed_link_stops_on_another_host_and_the_others_go_on(
     postgres_url, redis_url, tmp_path, link, access
 ) -> None:

@@ -11,6 +11,7 @@ from plugins.liveboard.core.opset import Added, Entry, OperationSet
 from plugins.liveboard.core.picture import Picture, Shown
 from plugins.liveboard.core.versions import behind_by, covers, merged, missing_ranges
 from plugins.liveboard.simulation.authors import Author, random_board, site_of
+from tests.examples import examples
 from tests.plugins.liveboard.core.oracle import picture_of, root_of
 
 SITES = 4
@@ -164,6 +165,6 @@ class ManySites(RuleBasedStateMachine):
 
 
 ManySites.TestCase.settings = settings(
-    max_examples=60, stateful_step_count=40, deadline=None, suppress_health_check=list(HealthCheck)
+    max_examples=examples(60), stateful_step_count=40, deadline=None, suppress_health_check=list(HealthCheck)
 )
 TestManySites = ManySites.TestCase

@@ -14,6 +14,7 @@ from plugins.liveboard.core.picture import Picture
 from plugins.liveboard.core.stand_ins import for_version
 from plugins.liveboard.simulation.authors import random_board, site_of
 from plugins.liveboard.simulation.editors import Placer
+from tests.examples import seeds
 from tests.plugins.liveboard.core.oracle import picture_of
 
 NOTE = o.Operation(site_of(1), 1, 1, o.Text("note", o.Style(0, 160, 100), 0, 0, 0, 1600, "task"))
@@ -49,7 +50,7 @@ def test_place_that_names_a_later_place_does_not_hide_it_from_older_clients():
     assert [entry.operation.body for entry in moves.due(0, 3, 0)] == [o.Move((NOTE.id,), 0, 800)]
 
 
-@pytest.mark.parametrize("seed", range(30))
+@pytest.mark.parametrize("seed", seeds(30))
 def test_older_clients_see_each_mark_where_newer_ones_do(seed):
     datas = {}
     moves, new, old = OldMoves(datas.get), [], []

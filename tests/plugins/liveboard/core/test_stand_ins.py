@@ -16,6 +16,7 @@ from plugins.liveboard.core.stand_ins import StandIns, for_version_1
 from plugins.liveboard.core.version_1 import looks_of, placed
 from plugins.liveboard.simulation.authors import Author, site_of
 from plugins.liveboard.simulation.editors import Editor
+from tests.examples import examples
 
 A = site_of(1)
 STYLE = o.Style(1, 80, 100)
@@ -112,7 +113,7 @@ def test_mark_that_was_sent_to_the_back_lies_there_for_old_clients(rank: int) ->
     assert next(iter(board.old)).operation.site in {STAND_IN_SITE, A}
 
 
-@settings(deadline=None, max_examples=60)
+@settings(deadline=None, max_examples=examples(60))
 @example(9519)
 @given(st.integers(0, 2**32))
 @pytest.mark.slow

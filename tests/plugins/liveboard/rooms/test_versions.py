@@ -10,8 +10,8 @@ from plugins.liveboard.core import properties as p
 from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.ids import MOVER_SITE, STAND_IN_SITE
 from plugins.liveboard.core.picture import Picture
-from plugins.liveboard.core.version_1 import placed
 from tests.plugins.liveboard.conftest import STYLE, Client
+from tests.plugins.liveboard.rooms.kit import seen, words
 
 NOTE = o.Text("note", STYLE, 0, 0, 0, 1600, "Helo")
 
@@ -22,18 +22,6 @@ async def host(postgres_url, redis_url, tmp_path):
         {"liveboard": {"people_interval": 0.02}}, postgres_url=postgres_url, redis_url=redis_url, data_dir=tmp_path
     ) as opened:
         yield opened
-
-
-def seen(client: Client) -> list[o.Body]:
-    """The marks on a client's screen."""
-    picture = Picture(of_version_1=client.version == 1)
-    for entry in client.board:
-        picture.add(entry.operation)
-    return [placed(shown) for shown in picture]
-
-
-def words(client: Client) -> list[str]:
-    return [body.text for body in seen(client) if isinstance(body, o.Text)]
 
 
 async def test_old_client_sees_what_new_ones_write_and_they_see_what_it_moves(host) -> None:

@@ -21,9 +21,10 @@ from plugins.liveboard.core.redaction import GrowingRedaction, redaction_of
 from plugins.liveboard.core.stand_ins import StandIns
 from plugins.liveboard.simulation.authors import random_board
 from plugins.liveboard.simulation.editors import Placer
+from tests.examples import seeds
 from tests.plugins.liveboard.conftest import STYLE, Client
 from tests.plugins.liveboard.open_rooms import open_host
-from tests.plugins.liveboard.rooms.test_versions import words
+from tests.plugins.liveboard.rooms.kit import words
 
 SHOWN = ["pay is  euros", "kept, typed"]
 
@@ -158,7 +159,7 @@ async def test_board_without_deletions_reaches_a_viewer_unchanged(host, room):
             await viewer.expect(f.Pong)
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(40))
 def test_redaction_changes_nothing_that_shows(seed):
     entries = random_board(seed, Random(seed).randint(20, 120), author_of=Placer)
     redaction = redaction_of([entry.data for entry in entries])
@@ -170,7 +171,7 @@ def test_redaction_changes_nothing_that_shows(seed):
     assert redacted.digest() == whole.digest()
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(60))
 def test_growing_redaction_is_that_of_the_whole_board(seed):
     random = Random(seed)
     entries = random_board(seed, 120, author_of=Placer)
@@ -217,6 +218,7 @@ async def test_viewers_of_a_busy_board_cost_only_what_has_changed(host, room, mo
     assert len(decoded) < 250
 
 
+@pytest.mark.slow
 async def test_viewers_who_arrive_together_do_not_overfill_a_room(postgres_url, redis_url, tmp_path):
     async with open_host(postgres_url, redis_url, tmp_path, clients_per_room_max=3) as host:
         room = (await host.http.post("/api/liveboard/rooms", json={})).json()

@@ -14,8 +14,8 @@ from plugins.liveboard.api import room_routes
 from plugins.liveboard.api.room_routes import TRANSFERS_AT_ONCE, RoomRoutes
 from plugins.liveboard.settings import Settings
 from tests.plugins.liveboard.conftest import Client
-from tests.plugins.liveboard.storage.test_shares import ADMIN, API, made, sql, until_sql, upload, visitor
-from tests.plugins.liveboard.storage.test_shares import public_host as public_host
+from tests.plugins.liveboard.storage.kit import ADMIN, API, made, sql, until_sql, upload, visitor
+from tests.plugins.liveboard.storage.kit import public_host as public_host
 
 
 async def test_tables_hold_no_address(public_host, postgres_url) -> None:

@@ -5,7 +5,7 @@ from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.storage import store
-from tests.plugins.liveboard.api.test_owners import NEVER, ask, make, sql
+from tests.plugins.liveboard.api.kit import NEVER, ask, make, sql
 from tests.plugins.liveboard.conftest import Client, stroke
 from tests.plugins.liveboard.open_rooms import open_host, service_of
 

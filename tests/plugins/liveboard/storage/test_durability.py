@@ -115,6 +115,7 @@ async def test_a_storm_of_kills_loses_nothing_acknowledged(servers, hosts, datab
     assert sum(result["killed"].values()) > 0
 
 
+@pytest.mark.slow
 async def test_postgres_and_redis_killed_lose_nothing_acknowledged(servers, start_host, database) -> None:
     host = start_host()
     clients = [Client(f"person {number}") for number in range(3)]
@@ -180,6 +181,7 @@ async def test_hosts_agree_without_redis_within_a_poll(servers, hosts) -> None:
             await other.has(1)
 
 
+@pytest.mark.slow
 async def test_board_that_lost_its_tail_gets_it_back_from_a_client(start_host, database) -> None:
     """As after a restore from an older backup: the clients have what is missing, with the server's receipts."""
     host = start_host()
@@ -203,6 +205,7 @@ async def test_board_that_lost_its_tail_gets_it_back_from_a_client(start_host, d
     assert stored(database).root == writer.board.root == stranger.board.root
 
 
+@pytest.mark.slow
 async def test_room_that_was_deleted_sends_its_people_away(start_host, database) -> None:
     host = start_host()
     client = Client()

@@ -5,7 +5,7 @@ from pathlib import Path
 from host.api import Postgres
 from plugins import liveboard
 from plugins.liveboard.storage.store import Store
-from tests.plugins.liveboard.storage.test_shares import sql
+from tests.plugins.liveboard.storage.kit import sql
 
 
 async def test_marking_a_room_as_used_leaves_later_commits_durable(postgres_url) -> None:

@@ -11,7 +11,7 @@ from quartet_raft.core.progress import SNAPSHOT
 from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import Settings
 from quartet_raft.core.sized_log import SizedLog
-from tests.plugins.raft.core.test_lost_entries import Group
+from tests.plugins.raft.core.group_kit import Group
 
 MIB = bytes(1024 * 1024)
 
@@ -93,6 +93,7 @@ def test_leader_with_a_hung_disk_refuses_commands_although_they_would_commit() -
     assert leader.log.bytes_between(0, leader.commit_index) == Settings().uncommitted_bytes_max + len(MIB)
 
 
+@pytest.mark.slow
 def test_follower_with_a_hung_disk_keeps_one_answer_and_limited_reads() -> None:
     follower = led().nodes[2]
     follower.handle(0, AppendEntries(1, 1, 2, 1, 1, 1, 1, (Entry(2, 1, COMMAND, b"x"),)))

@@ -3,7 +3,7 @@
 from quartet_raft.core.blocks import BLOCK_MAX, Blocks
 from quartet_raft.core.store import TICK_US, Store
 from quartet_raft.core.store.records import Grant, KeepAlive
-from tests.plugins.raft.core.test_store_promises import SECOND_US, ask, lead, locked
+from tests.plugins.raft.core.store_kit import SECOND_US, ask, lead, locked
 
 
 def go_on(store, keeper, term, from_us, to_us):

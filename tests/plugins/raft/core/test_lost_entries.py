@@ -2,55 +2,19 @@
 
 import pytest
 
-from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Refused, Role
-from quartet_raft.core.inputs import Campaign, Input, Persisted, Propose, Read, Tick
+from quartet_raft.core.inputs import Campaign, Propose, Read, Tick
 from quartet_raft.core.messages import COMMAND, AppendEntries, AppendResponse, Entry, InstallSnapshot, Message, Snapshot
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode
 from quartet_raft.core.settings import Settings
-
-FIRST = Durable.first(Configuration((1, 2, 3)))
-MESSAGES_MAX = 200
+from tests.plugins.raft.core.group_kit import FIRST, Group
 
 
 def disk(*terms: int) -> Durable:
     entries = tuple(Entry(index, term, COMMAND, b"x") for index, term in enumerate(terms, 1))
     return Durable(max(terms, default=0), 0, FIRST.snapshot, entries)
-
-
-class Group:
-    """Three nodes with instant disks and a network that keeps the order. Node 1 leads."""
-
-    def __init__(self, *disks: Durable, node_class: type[Node] = ResponsiveNode) -> None:
-        self.now = 0
-        self.node_class = node_class
-        self.nodes: dict[int, Node] = {}
-        self.cut: set[int] = set()
-        self.sent: list[Message] = []
-        for number, durable in enumerate(disks or [FIRST] * 3, 1):
-            self.start(number, durable)
-
-    def start(self, number: int, durable: Durable) -> None:
-        self.nodes[number] = self.node_class(number, Settings(), durable, Prng(number), self.now)
-
-    def feed(self, number: int, event: Input) -> None:
-        """Feed an input, and deliver all that follows from it."""
-        queue, count = [(number, event)], 0
-        while queue:
-            number, event = queue.pop(0)
-            effects = self.nodes[number].handle(self.now, event)
-            if effects.persist is not None:
-                queue.append((number, Persisted(effects.persist.token)))
-            self.sent += effects.send
-            queue += [(message.to, message) for message in effects.send if message.to not in self.cut]
-            count += len(effects.send)
-            assert count < MESSAGES_MAX, "the nodes are in a busy loop"
-
-    def heartbeat(self) -> None:
-        self.now += Settings().heartbeat_us
-        self.feed(1, Tick())
 
 
 def with_six_entries(node_class: type[Node] = ResponsiveNode) -> Group:

@@ -10,15 +10,7 @@ import pytest
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Accepted, Effects, Role
 from quartet_raft.core.inputs import Input, Persisted, Propose, Tick
-from quartet_raft.core.messages import (
-    NOOP,
-    AppendEntries,
-    AppendResponse,
-    Entry,
-    Message,
-    RequestVote,
-    VoteResponse,
-)
+from quartet_raft.core.messages import NOOP, AppendEntries, AppendResponse, Entry, Message, RequestVote, VoteResponse
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings

@@ -17,7 +17,6 @@ from quartet_raft.core.store import (
     Limits,
     Store,
     StoreError,
-    Timekeeper,
     Watcher,
     Write,
     encode_changes,
@@ -36,45 +35,13 @@ from quartet_raft.core.store.records import (
     TimeToLive,
     Txn,
 )
-
-TIMEOUT_US = 300_000
-SECOND_US = 1_000_000
-
-
-def upgraded(**limits):
-    store = Store()
-    store.apply(encode_command(Configure(*Limits(**limits), 0)))
-    return store
-
-
-def ask(store, request):
-    """The result of a request, or the reason why it was refused."""
-    results = []
-    store.waiting[1] = results.append
-    store.apply(encode_command(request, 1))
-    return results[0].reason if isinstance(results[0], StoreError) else results[0]
+from tests.plugins.raft.core.store_kit import SECOND_US, ask, lead, locked, upgraded
 
 
 def copy_of(store):
     other = Store()
     other.restore(store.snapshot())
     return other
-
-
-def lead(store, term, from_us, to_us):
-    """A leader that is confirmed at every tick."""
-    keeper = Timekeeper(store, TIMEOUT_US)
-    for now_us in range(from_us, to_us, TICK_US):
-        if command := keeper.confirmed(term, now_us):
-            store.apply(command)
-    return keeper
-
-
-def locked(ttl_s):
-    store = upgraded()
-    ask(store, Grant(7, ttl_s * 1000))
-    ask(store, Put(b"lock", b"mine", lease=7))
-    return store
 
 
 def test_lease_ends_after_its_lifetime_and_takes_its_keys_in_one_revision():

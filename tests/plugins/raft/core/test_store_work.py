@@ -18,7 +18,7 @@ from quartet_raft.core.store.records import (
     Range,
     Txn,
 )
-from tests.plugins.raft.core.test_store_promises import ask, upgraded
+from tests.plugins.raft.core.store_kit import ask, upgraded
 
 VALUE_BYTES = 100_000
 KEYS = 20

@@ -64,6 +64,7 @@ def test_group_that_is_broken_in_every_way_keeps_its_promises(capsys: pytest.Cap
 
 
 @pytest.mark.chaos
+@pytest.mark.slow
 def test_store_survives_the_death_of_a_minority_and_of_all(tmp_path: Path) -> None:
     with local_group(tmp_path) as group:
         leader = group.leader()
@@ -86,6 +87,7 @@ def test_store_survives_the_death_of_a_minority_and_of_all(tmp_path: Path) -> No
         assert {group.stop(number) for number in list(group.running)} == {0}
 
 
+@pytest.mark.slow
 def test_node_that_cannot_start_says_why(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "host.cli", "raft", "node", "--data-dir", str(tmp_path / "n1")]
     command += ["--set", f"data.dir={tmp_path}"]

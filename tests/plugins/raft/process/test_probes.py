@@ -10,8 +10,8 @@ import trio
 from quartet_raft import health
 from quartet_raft.requests import Call
 from quartet_raft.storage import Files
+from tests.plugins.raft.kit import PUT
 from tests.plugins.raft.process.nodes import nodes_in
-from tests.plugins.raft.test_runner import PUT
 
 
 class HangingFiles(Files):

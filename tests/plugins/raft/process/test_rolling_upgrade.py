@@ -1,10 +1,7 @@
 """A group of release 0.1.1 is upgraded node by node under load. The release's own code comes from git's history."""
 
-import io
 import json
 import shutil
-import subprocess
-import tarfile
 import threading
 from base64 import b64decode
 from collections.abc import Iterator
@@ -17,11 +14,9 @@ import httpx
 import pytest
 
 from plugins.raft.process.local import LocalGroup
-from tests.needs import needed
+from tests.released.releases import code_of
 from tests.waiting import wait_until
 
-ROOT = Path(__file__).parents[4]
-RELEASE = "b5ba134"
 OPTIONS = ("--group", "upgraded", "--snapshot-every", "40", "--election-timeout-ms", "600")
 WAIT_S = 60
 LONG_TTL_S = 3600
@@ -30,16 +25,8 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def release(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    needed("git", "apt install git")
-    paths = ("host", "plugins", "quartet", "quartet_raft", "config.toml")
-    archived = subprocess.run(["git", "archive", RELEASE, *paths], cwd=ROOT, capture_output=True, check=False)
-    if archived.returncode:
-        pytest.skip(f"NOT RUN: this checkout lacks commit {RELEASE}: git fetch --unshallow")
-    folder = tmp_path_factory.mktemp("release")
-    with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
-        archive.extractall(folder, filter="data")
-    return folder
+def release() -> Path:
+    return code_of("0.1.1")
 
 
 class MixedGroup(LocalGroup):

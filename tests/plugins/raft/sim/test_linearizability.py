@@ -10,6 +10,7 @@ from plugins.raft.sim.history import OPEN_US, Seen
 from plugins.raft.sim.linearizability import apply, check_history, is_witness, judge, search
 from plugins.raft.sim.violation import Violation
 from quartet_raft.core.kv import Operation
+from tests.examples import examples
 
 PUT_A, PUT_B, GET = Operation("put", b"k", b"a"), Operation("put", b"k", b"b"), Operation("get", b"k")
 
@@ -48,13 +49,13 @@ histories = st.lists(
 )
 
 
-@settings(max_examples=400, deadline=None)
+@settings(max_examples=examples(400), deadline=None)
 @given(histories)
 def test_search_agrees_with_every_order_tried(history: list[Seen]) -> None:
     assert search(history) == ("ok" if slow(history) else "illegal")
 
 
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 @given(histories, st.permutations(range(1, 6)))
 def test_witness_is_never_right_where_the_search_is_not(history: list[Seen], orders: list[int]) -> None:
     placed = [one._replace(order=order) for one, order in zip(history, orders, strict=False)]

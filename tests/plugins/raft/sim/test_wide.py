@@ -39,6 +39,7 @@ DAYS = {
 
 
 @pytest.mark.parametrize("world", without.CAUGHT_BY)
+@pytest.mark.slow
 def test_missing_repair_is_found_and_the_shipped_code_passes(world: type[WideWorld]) -> None:
     plans = (DAYS[world]._replace(seed=seed) for seed in range(20))
     plan = next(plan for plan in plans if world(plan, spec=False).run().violation == without.CAUGHT_BY[world])

@@ -13,6 +13,7 @@ from plugins.raft.sim.world import World
 from quartet_raft.core.effects import Role
 from quartet_raft.core.node import Durable
 from quartet_raft.core.prng import Prng
+from tests.examples import seeds
 
 PINNED = {
     7: "d866f9bd4c2460bc992fdc2f58f77229077bc016b532ec8ebb896c7ec5aaf20e",
@@ -89,7 +90,7 @@ def test_plan_that_cannot_be_run_is_refused(change: dict[str, int], words: str) 
         World(Plan(seed=1)._replace(**change))
 
 
-@pytest.mark.parametrize("seed", range(200))
+@pytest.mark.parametrize("seed", seeds(200))
 def test_days_draw_plans_that_can_be_run(seed: int) -> None:
     plan = plan_of(seed)
     assert plan.problems() == []
@@ -128,6 +129,7 @@ QUICK = {
 
 
 @pytest.mark.parametrize("name", sorted(QUICK))
+@pytest.mark.slow
 def test_absence_of_a_rule_is_noticed(name: str) -> None:
     assert any(World(plan_of(seed, name), spec=False).run().violation for seed in range(60))
 

@@ -12,6 +12,7 @@ from quartet_raft.core.messages import COMMAND, Entry, Snapshot
 from quartet_raft.core.node import Durable
 from quartet_raft.storage import Files, Storage, StorageDamaged, StorageFailed, StorageInUse
 from quartet_raft.storage.frames import FRAME_HEAD, SEGMENT_HEAD
+from tests.examples import seeds
 
 FIRST = Durable.first(Configuration((1, 2, 3)))
 SMALL = 4096
@@ -306,7 +307,7 @@ def random_persist(lot: random.Random, model: Model, token: int) -> Persist:
     return persist(token, term, entries(first, first + count - 1, term, lot.randrange(200)), vote=lot.randrange(4))
 
 
-@pytest.mark.parametrize("seed", range(25))
+@pytest.mark.parametrize("seed", seeds(25))
 def test_random_histories_with_crashes_are_read_back_up_to_what_was_durable(tmp_path: Path, seed: int) -> None:
     lot = random.Random(seed)
     model = Model()

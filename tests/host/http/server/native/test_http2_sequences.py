@@ -12,6 +12,7 @@ from dataclasses import dataclass
 import pytest
 
 from host.http.server.limits import Limits
+from tests.examples import seeds
 from tests.host.http.server import http2_raw as raw
 from tests.host.http.server.http2_cases import CONNECTION_ERRORS, MALFORMED, stream_in
 from tests.host.http.server.http2_raw import END_STREAM, RawClient, frame, head, raw_served, word
@@ -151,7 +152,7 @@ async def play_round(model: Model) -> None:
     assert not client.goaways
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
+@pytest.mark.parametrize("seed", seeds(SEEDS))
 async def test_only_a_connection_error_ends_the_event_stream(seed: int) -> None:
     chance = random.Random(seed)
     async with raw_served(Limits(http2_streams_max=STREAMS_MAX)) as (server, client):

@@ -16,7 +16,7 @@ from host.http.server.limits import MIB, Limits
 from host.http.server.native import http1
 from host.http.server.native.request import RequestParser
 from host.http.server.native.send_queue import SendQueue
-from tests.host.http.server.test_websockets import connected, frame, websocket_echo
+from tests.host.http.server.kit import connected, frame, websocket_echo
 from tests.host.http.serving import GET, UPGRADE, answer, close_code, hello, serving
 
 native = functools.partial(serving, engine_name="native")

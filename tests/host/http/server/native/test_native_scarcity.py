@@ -18,8 +18,7 @@ from host.descriptors import Receive, Scope, Send
 from host.http import watched_socket
 from host.http.server.engine import bind, engine_named
 from host.http.server.limits import KIB, Limits
-from tests.host.http.server.test_leaving_clients import Left
-from tests.host.http.server.test_websockets import connected, frame, websocket_echo
+from tests.host.http.server.kit import Left, connected, frame, websocket_echo
 from tests.host.http.serving import GET, answer, close_code, serving
 
 DESCRIPTORS = 64

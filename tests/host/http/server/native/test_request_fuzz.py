@@ -1,6 +1,5 @@
 """The request parser under fuzz: any split of the bytes gives the same requests, and garbage gives a refusal."""
 
-import itertools
 from typing import Any
 
 import pytest
@@ -9,9 +8,8 @@ from hypothesis import strategies as st
 
 from host.http.server.limits import Limits
 from host.http.server.native.request import HEAD_SLICE_BYTES, Refusal, RequestParser
-from tests.host.http.server.torture_cases import CASES
-
-CORPUS = [case.sent for case in CASES if len(case.sent) < 2000]
+from tests.examples import examples
+from tests.host.http.server.native.kit import CORPUS, cut, requests
 
 
 def parsed(pieces: list[bytes], limits: Limits | None = None) -> tuple[list[Any], int | None]:
@@ -40,40 +38,8 @@ def parsed(pieces: list[bytes], limits: Limits | None = None) -> tuple[list[Any]
     )
 
 
-@st.composite
-def requests(draw: st.DrawFn) -> bytes:
-    """A correct request."""
-    method = draw(st.sampled_from([b"GET", b"POST", b"PUT", b"OPTIONS", b"PROPFIND"]))
-    target = b"/" + draw(st.text("abc/%20?&=", max_size=20)).encode()
-    name = st.text("abcdefXYZ-_", min_size=1, max_size=10).map(lambda text: b"X" + text.encode())
-    value = st.binary(max_size=20).map(lambda data: bytes(byte for byte in data if byte == 9 or 32 <= byte != 127))
-    lines = [key + b": " + text for key, text in draw(st.lists(st.tuples(name, value), max_size=5))]
-    body = draw(st.binary(max_size=100))
-    framing = draw(st.sampled_from(["none", "length", "chunked"]))
-    if framing == "length":
-        lines.append(b"Content-Length: %d" % len(body))
-    elif framing == "chunked":
-        lines.append(b"Transfer-Encoding: chunked")
-        cut = draw(st.integers(0, len(body)))
-        chunks = [part for part in (body[:cut], body[cut:]) if part]
-        body = b"".join(b"%x\r\n%b\r\n" % (len(part), part) for part in chunks) + b"0\r\n\r\n"
-    else:
-        body = b""
-    return b"%b %b HTTP/1.1\r\nHost: localhost\r\n%b\r\n%b" % (
-        method,
-        target,
-        b"".join(line + b"\r\n" for line in lines),
-        body,
-    )
-
-
-def cut(data: bytes, places: list[int]) -> list[bytes]:
-    edges = sorted({0, len(data), *(place % (len(data) + 1) for place in places)})
-    return [data[start:end] for start, end in itertools.pairwise(edges)]
-
-
 @given(st.lists(requests(), min_size=1, max_size=4), st.lists(st.integers(0, 1000), max_size=20))
-@settings(max_examples=200, deadline=None)
+@settings(max_examples=examples(200), deadline=None)
 def test_correct_requests_are_the_same_however_they_are_split(sent: list[bytes], places: list[int]) -> None:
     data = b"".join(sent)
     whole, fault = parsed([data])
@@ -90,7 +56,7 @@ def test_every_request_of_the_table_is_the_same_byte_by_byte(data: bytes) -> Non
 
 @given(st.binary(max_size=200), st.sampled_from(CORPUS), st.lists(st.integers(0, 1000), max_size=8))
 @example(b"\r\n" * 100, CORPUS[0], [])
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=examples(300), deadline=None)
 def test_garbage_in_a_request_neither_crashes_nor_depends_on_the_split(
     garbage: bytes, data: bytes, places: list[int]
 ) -> None:

@@ -10,7 +10,7 @@ from plugins.frontrow.door.admissions import Admissions
 from plugins.frontrow.office.order_search import find_orders
 from tests.plugins.frontrow.office.app.visitor import OFFICE, PASSWORD
 from tests.plugins.frontrow.shop import ORDERS
-from tests.plugins.frontrow.tickets.test_tickets import buy, tickets_of
+from tests.plugins.frontrow.tickets.kit import buy, tickets_of
 
 PHONE = str(uuid.uuid4())
 

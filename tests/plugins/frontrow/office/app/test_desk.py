@@ -5,21 +5,9 @@ import re
 from host.api import OutcomeUnknown
 from plugins.frontrow.office import desk
 from plugins.frontrow.seats import box_office
+from tests.plugins.frontrow.office.app.kit import holds_all, sell
 from tests.plugins.frontrow.small_venue import hold
 from tests.waiting import eventually
-
-
-async def sell(organiser, shop, *places, **fields):
-    """Sell seats by their places in the plan; the order's number."""
-    path = f"/performances/{shop.event_id}/sell"
-    await organiser.see(path)
-    seats = [str(shop.seats[place]) for place in places]
-    await organiser.send(path, seat=seats, **({"method": "cash", "language": "en"} | fields))
-    return organiser.page.url.path.rsplit("/", 1)[1]
-
-
-async def holds_all(shop):
-    return (await shop.front_row.office.auditor.check("test"))["verdict"] == "holds"
 
 
 async def test_sale_at_the_desk_is_paid_at_once(organiser, shop):

@@ -5,7 +5,7 @@ from contextlib import aclosing
 
 from icalendar import Calendar
 
-from tests.plugins.frontrow.office.app.test_performances import details
+from tests.plugins.frontrow.office.app.kit import details
 from tests.plugins.frontrow.shop import ORDERS, opened
 from tests.plugins.frontrow.small_venue import PLAN, hold
 

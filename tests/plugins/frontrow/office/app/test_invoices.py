@@ -8,8 +8,8 @@ import trio
 from pypdf import PdfReader
 
 from plugins.frontrow.orders.invoices import prepare_change
-from tests.plugins.frontrow.office.app.test_desk import holds_all, sell
-from tests.plugins.frontrow.tickets.test_tickets import buy
+from tests.plugins.frontrow.office.app.kit import holds_all, sell
+from tests.plugins.frontrow.tickets.kit import buy
 
 SELLER = {"name": "Harbour Stage", "address": "Quay 4", "email": "", "tax_number": "X1"}
 

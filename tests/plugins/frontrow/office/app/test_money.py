@@ -7,7 +7,7 @@ from io import BytesIO
 from openpyxl import load_workbook
 
 from plugins.frontrow.office.money import journal
-from tests.plugins.frontrow.office.app.test_desk import holds_all, sell
+from tests.plugins.frontrow.office.app.kit import holds_all, sell
 from tests.waiting import eventually
 
 

@@ -5,7 +5,7 @@ import trio
 from host.api import OutcomeUnknown
 from plugins.frontrow.office import sent_forms
 from plugins.frontrow.office.desk import Desk
-from tests.plugins.frontrow.office.app.test_performances import details, photograph
+from tests.plugins.frontrow.office.app.kit import details, photograph
 from tests.plugins.frontrow.office.app.visitor import OFFICE, PASSWORD
 from tests.plugins.frontrow.small_venue import PLAN
 

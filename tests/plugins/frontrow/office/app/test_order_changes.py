@@ -1,8 +1,8 @@
 """A refund or exchange of some places leaves the other places, and who was admitted, as they were."""
 
 from plugins.frontrow.sale.order_lines import places_of
-from tests.plugins.frontrow.office.app.test_desk import holds_all
-from tests.plugins.frontrow.office.app.test_reductions import buy, lines, offer
+from tests.plugins.frontrow.office.app.kit import holds_all
+from tests.plugins.frontrow.office.app.reductions_kit import buy, lines, offer
 
 ADMIT = """
 INSERT INTO frontrow.admissions (booking_id, place_id, nth, event_id, state, door)

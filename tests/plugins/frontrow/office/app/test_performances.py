@@ -5,37 +5,10 @@ from io import BytesIO
 import httpx
 from PIL import Image
 
-from tests.plugins.frontrow.office.app.visitor import ADMIN, PASSWORD
-from tests.plugins.frontrow.small_venue import PLAN, hold
+from tests.plugins.frontrow.office.app.kit import details, make, photograph
+from tests.plugins.frontrow.office.app.visitor import PASSWORD
+from tests.plugins.frontrow.small_venue import hold
 from tests.waiting import eventually
-
-
-def photograph():
-    """A large picture that a camera held sideways has taken."""
-    file, exif = BytesIO(), Image.Exif()
-    exif[274] = 6
-    Image.new("RGB", (3000, 2000), "orange").save(file, "JPEG", exif=exif)
-    return file.getvalue()
-
-
-def details(**changes):
-    """What the form of a performance sends."""
-    return {
-        "name": "Gala",
-        "time_zone": "Europe/Paris",
-        "starts_at": "2031-01-15T20:00",
-        "place": "Odéon",
-        "address": "1 rue de la Paix",
-    } | changes
-
-
-async def make(organiser, **changes):
-    """A draft in the small venue; its event's id."""
-    venue = await organiser.http.post("/api/frontrow/venues", json=PLAN, headers=ADMIN)
-    await organiser.see("/performances/new")
-    form = {"name": "Gala", "venue": venue.json()["id"], "starts_at": "2031-01-15T20:00", "time_zone": "Europe/Paris"}
-    await organiser.send("/performances/new", **form | changes)
-    return int(organiser.page.url.path.rsplit("/", 1)[1])
 
 
 async def test_new_performance_is_a_private_draft_until_it_is_published(organiser):

@@ -3,39 +3,11 @@
 import pytest
 
 from host.api import HttpProblem
-from plugins.frontrow.sale.order_lines import lines_of
-from tests.plugins.frontrow.office.app.test_desk import holds_all, sell
-from tests.plugins.frontrow.office.app.test_performances import details
+from tests.plugins.frontrow.office.app.kit import details, holds_all, sell
+from tests.plugins.frontrow.office.app.reductions_kit import buy, lines, offer, reduce
 from tests.plugins.frontrow.shop import ORDERS
 
 QUOTES = "/api/frontrow/quotes"
-
-
-async def reduce(organiser, shop, name, **fields):
-    """Send a reduction's form. Other names than those of its buttons are categories."""
-    path = f"/performances/{shop.event_id}/prices"
-    await organiser.see(path)
-    sent = {key if key in ("was", "remove") else f"reduced-{key}": value for key, value in fields.items()}
-    return await organiser.send(f"{path}/reductions", reduction=name, **sent)
-
-
-async def offer(organiser, shop):
-    """Children pay 20.00, 6.00 and 4.00. Carers stand for free. The voucher THIRD takes 33 per cent off."""
-    await reduce(organiser, shop, "Child", gold="20", tin="6", floor="4")
-    await reduce(organiser, shop, "Carer", floor="0")
-    await shop.front_row.ctx.postgres.execute("INSERT INTO frontrow.vouchers (code, percent) VALUES ('THIRD', 33)")
-
-
-async def buy(shop, token, **more):
-    made = await shop.client.post(ORDERS, json={"token": token, "buyer": "ann", "name": "Ann"} | more)
-    assert made.status_code == 201, made.text
-    assert (await shop.pay(made.json())).status_code == 200
-    return made.json()
-
-
-async def lines(shop, order_id):
-    found = (await lines_of(shop.front_row.ctx.postgres, [order_id]))[order_id]
-    return [(line.description, line.price) for line in found]
 
 
 async def offered(shop, event_id):

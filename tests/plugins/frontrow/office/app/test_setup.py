@@ -11,7 +11,7 @@ from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.orders.payments import KeyRefused
 from plugins.frontrow.sale.samples import VENUE_NAMES
 from plugins.frontrow.service import Plugin
-from tests.plugins.frontrow.office.app.test_performances import make
+from tests.plugins.frontrow.office.app.kit import make
 from tests.plugins.frontrow.office.app.visitor import PASSWORD
 
 

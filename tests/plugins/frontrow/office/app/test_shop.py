@@ -14,7 +14,7 @@ from host.http.dispatcher import Dispatcher
 from host.http.pages.rendering import Pages
 from plugins import frontrow
 from plugins.frontrow.sale.shop import read_brand
-from tests.plugins.frontrow.office.app.test_performances import details
+from tests.plugins.frontrow.office.app.kit import details
 
 WEB = Path(__file__).parents[5] / "web"
 TEXTS = {"terms": "# Refunds\nNone, <b>ever</b>.\n\nSecond.", "privacy": "We keep your name.", "imprint": "Odéon SA"}

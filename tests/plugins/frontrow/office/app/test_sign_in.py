@@ -2,6 +2,7 @@
 
 from html import escape
 
+import pytest
 import trio
 
 from host.api import HttpProblem
@@ -61,6 +62,7 @@ async def test_cookies_of_other_programs_lock_nobody_out(organiser):
         assert (page.url.path, "Einstellungen" in page.text) == (f"{OFFICE}/settings", True), other
 
 
+@pytest.mark.slow
 async def test_simultaneous_guesses_at_two_workers_share_one_limit(front_row):
     workers = [Accounts(front_row.ctx.postgres) for _ in range(2)]
     await workers[0].add("Ada", PASSWORD, "door")

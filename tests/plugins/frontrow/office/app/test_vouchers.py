@@ -4,10 +4,10 @@ import re
 
 import trio
 
-from tests.plugins.frontrow.office.app.test_desk import holds_all, sell
+from tests.plugins.frontrow.office.app.kit import holds_all, sell
 from tests.plugins.frontrow.shop import ORDERS
 from tests.plugins.frontrow.small_venue import open_house
-from tests.plugins.frontrow.tickets.test_tickets import buy, tickets_of
+from tests.plugins.frontrow.tickets.kit import buy, tickets_of
 
 
 async def create(organiser, code, **fields):

@@ -18,8 +18,8 @@ from plugins.raft.lab.recording.archive import Archive
 from plugins.raft.lab.recording.lessons import figure_8
 from plugins.raft.lab.recording.recording import MAGIC, decode_recording, encode_recording
 from plugins.raft.service import RaftLab
-from tests.plugins.raft.lab.api.test_routes import lab
-from tests.plugins.raft.lab.visitors.test_visitors import BINARY, public_lab
+from tests.plugins.raft.lab.api.kit import lab
+from tests.plugins.raft.lab.visitors.kit import BINARY, public_lab
 
 RELEASED = Path(__file__).parents[1] / "released"
 

@@ -10,7 +10,7 @@ from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.link import decode_link
 from plugins.raft.sim.rules import RULES, rule_named
 from plugins.raft.sim.world import World
-from tests.plugins.raft.lab.api.test_routes import API, lab
+from tests.plugins.raft.lab.api.kit import API, lab
 
 DOCUMENT = Path(__file__).parents[5] / "docs/reports/raft-rules.md"
 

@@ -18,7 +18,7 @@ from plugins.raft.lab.live.clock import LabClock, LabTime
 from plugins.raft.lab.view import feed
 from plugins.raft.lab.visitors import keys as visitor_keys
 from plugins.raft.service import RaftLab
-from tests.plugins.raft.lab.api.test_routes import API, done, lab, state
+from tests.plugins.raft.lab.api.kit import API, done, lab, state
 from tests.plugins.raft.lab.helpers import SteadyClock
 from tests.plugins.raft.lab.viewer import events
 from tests.waiting import eventually

@@ -7,7 +7,7 @@ import httpx
 import trio
 
 from host.testing import RunningHost
-from tests.plugins.raft.lab.api.test_routes import act, done, lab, led, state
+from tests.plugins.raft.lab.api.kit import act, done, lab, led, state
 
 
 async def by_lease(host: RunningHost, **more: Any) -> httpx.Response:

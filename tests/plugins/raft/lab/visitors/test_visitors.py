@@ -2,18 +2,15 @@
 
 import itertools
 import os
-from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 import httpx
 import pytest
 import trio
 
 from host.api import ChildProcess, HttpProblem, JobLimits, OverLimit
-from host.testing import running_host
 from plugins.raft.lab.api import recording_service
 from plugins.raft.lab.recording.lessons import figure_8
 from plugins.raft.lab.recording.recording import MARK, Recorder, Step, encode_recording
@@ -21,30 +18,8 @@ from plugins.raft.lab.visitors import archive as visitor_archive
 from plugins.raft.lab.visitors import faults as visitor_faults
 from plugins.raft.lab.visitors import keys as visitor_keys
 from plugins.raft.lab.visitors.archive import VisitorArchive
-from tests.plugins.raft.lab.api.test_routes import API, AWAY, PATIENT
-
-TOKEN = "an-admin-token-that-nobody-guesses"
-BINARY = {"content-type": "application/octet-stream"}
-
-
-class Callers(NamedTuple):
-    admin: httpx.AsyncClient
-    eager: httpx.AsyncClient
-    second: httpx.AsyncClient
-
-
-@asynccontextmanager
-async def public_lab(tmp_path: Path, **keys: Any) -> AsyncIterator[Callers]:
-    """A host with a token behind a proxy, its administrator, and two visitors."""
-    (tmp_path / "token").write_text(TOKEN)
-    sets = (f'admin.token={{ file = "{tmp_path}/token" }}', 'server.trusted_proxies=["127.0.0.1"]')
-    shown = [{"authorization": f"Bearer {TOKEN}"}, *({"x-forwarded-for": f"203.0.113.{n}"} for n in (1, 2))]
-    async with (
-        running_host({"raft": PATIENT | keys}, data_dir=tmp_path, sets=sets, **AWAY) as host,
-        AsyncExitStack() as stack,
-    ):
-        clients = [httpx.AsyncClient(base_url=host.url + API, headers=headers, timeout=60) for headers in shown]
-        yield Callers(*[await stack.enter_async_context(client) for client in clients])
+from tests.plugins.raft.lab.api.kit import API
+from tests.plugins.raft.lab.visitors.kit import BINARY, public_lab
 
 
 async def act(http: httpx.AsyncClient, action: str, **fields: Any) -> httpx.Response:

@@ -1,0 +1,49 @@
+"""The office's forms for performances and for sales at the desk."""
+
+from io import BytesIO
+
+from PIL import Image
+
+from tests.plugins.frontrow.office.app.visitor import ADMIN
+from tests.plugins.frontrow.small_venue import PLAN
+
+
+async def sell(organiser, shop, *places, **fields):
+    """Sell seats by their places in the plan; the order's number."""
+    path = f"/performances/{shop.event_id}/sell"
+    await organiser.see(path)
+    seats = [str(shop.seats[place]) for place in places]
+    await organiser.send(path, seat=seats, **({"method": "cash", "language": "en"} | fields))
+    return organiser.page.url.path.rsplit("/", 1)[1]
+
+
+async def holds_all(shop):
+    return (await shop.front_row.office.auditor.check("test"))["verdict"] == "holds"
+
+
+def photograph():
+    """A large picture that a camera held sideways has taken."""
+    file, exif = BytesIO(), Image.Exif()
+    exif[274] = 6
+    Image.new("RGB", (3000, 2000), "orange").save(file, "JPEG", exif=exif)
+    return file.getvalue()
+
+
+def details(**changes):
+    """What the form of a performance sends."""
+    return {
+        "name": "Gala",
+        "time_zone": "Europe/Paris",
+        "starts_at": "2031-01-15T20:00",
+        "place": "Odéon",
+        "address": "1 rue de la Paix",
+    } | changes
+
+
+async def make(organiser, **changes):
+    """A draft in the small venue; its event's id."""
+    venue = await organiser.http.post("/api/frontrow/venues", json=PLAN, headers=ADMIN)
+    await organiser.see("/performances/new")
+    form = {"name": "Gala", "venue": venue.json()["id"], "starts_at": "2031-01-15T20:00", "time_zone": "Europe/Paris"}
+    await organiser.send("/performances/new", **form | changes)
+    return int(organiser.page.url.path.rsplit("/", 1)[1])

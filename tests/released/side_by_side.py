@@ -1,0 +1,290 @@
+"""Upgrades a site of two hosts under load, by the steps of docs/operating/upgrades.md, and recounts everything."""
+
+import json
+from collections import Counter
+from collections.abc import AsyncIterator, Iterator
+from contextlib import ExitStack, asynccontextmanager
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any, Final
+
+import httpx
+import psycopg
+import trio
+from trio.to_thread import run_sync
+
+from host.api import TrioTransport
+from plugins.raft.sim.history import Seen
+from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
+from tests.plugins.gateway.budgets.meter import PRICE, Meter, running_meter
+from tests.plugins.liveboard.conftest import Client
+from tests.released.releases import Installation
+from tests.soak import buyers, lab_users, sale, spenders
+from tests.soak.chatters import Chatter
+from tests.soak.clerks import Clerk, open_office
+from tests.soak.cluster import recounts
+from tests.soak.cluster.payments import StripeBuyer, run_webhooks
+from tests.soak.cluster.programs import Program
+from tests.soak.drawers import Board
+from tests.soak.recount import recount_once_ended
+from tests.soak.run import DEFECTS
+from tests.soak.site import CLIENT_LIMITS, CLIENT_TIMEOUT_S, PATIENCE_S, Site
+from tests.soak.visitors import Tally, Visitor
+
+PLUGINS: Final = ("frontrow", "raft", "liveboard", "gateway")
+WORK: Final = (
+    "orders confirmed",
+    "office sell: 303",
+    "streams whole",
+    "budgets: answered",
+    "stored answers",
+    "commands of the lab",
+)
+"""What the load must get done anew after each step."""
+STEP_S: Final = 6.0
+"""The load also runs this long after each step, so that every periodic task of a host has met the schema."""
+_LOST_STREAMS: Final = ("streams ended with an error event", "streams whose connection broke")
+_WRONG_INVOICES: Final = """
+    SELECT id::text, state, price FROM frontrow.orders AS paid
+     WHERE state IN ('confirmed', 'refunded') AND CASE state WHEN 'confirmed' THEN price ELSE 0 END <> (
+           SELECT coalesce(sum(CASE kind WHEN 'invoice' THEN total ELSE -total END), 0)
+             FROM frontrow.invoices WHERE order_id = paid.id)"""
+
+
+@dataclass
+class _Balancer(Site):
+    """Sends requests to the `serving` hosts in turn, and the lab's to the first. It repeats none."""
+
+    tally: Tally
+    serving: list[Installation] = field(default_factory=list)
+    waiting: Counter[str] = field(default_factory=Counter)
+    """The requests of each host that have no answer yet."""
+    _turn: int = 0
+
+    def __post_init__(self) -> None:
+        self._http = self._new_client()
+        self.is_running.set()
+
+    @asynccontextmanager
+    async def choose(self, path: str) -> AsyncIterator[Installation]:
+        self._turn += 1
+        host = self.serving[0 if path.startswith("/api/raft") else self._turn % len(self.serving)]
+        self.waiting[host.name] += 1
+        try:
+            yield host
+        finally:
+            self.waiting[host.name] -= 1
+
+    def _new_client(self) -> httpx.AsyncClient:
+        return httpx.AsyncClient(base_url="http://127.0.0.1", transport=_Judging(self), timeout=CLIENT_TIMEOUT_S)
+
+
+class _Judging(httpx.AsyncBaseTransport):
+    """Takes a lost connection and every status from 500 on for a breach."""
+
+    def __init__(self, site: _Balancer) -> None:
+        self._site = site
+        self._inner = TrioTransport(limits=CLIENT_LIMITS)
+
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        async with self._site.choose(request.url.path) as host:
+            request.url = request.url.copy_with(port=host.port)
+            asked = f"{request.method} {request.url.path} at {host.name}"
+            try:
+                answer = await self._inner.handle_async_request(request)
+            except httpx.TransportError as error:
+                self._site.tally.breach(f"failed: {asked}: {error!r}")
+                raise
+        if answer.is_server_error:
+            self._site.tally.breach(f"failed: {asked}: {answer.status_code} {(await answer.aread())[:150]!r}")
+        return answer
+
+    async def aclose(self) -> None:
+        await self._inner.aclose()
+
+
+class _Drawer(Client):
+    """Takes the next host for each connection."""
+
+    def __init__(self, site: _Balancer, name: str) -> None:
+        super().__init__(name)
+        self._site = site
+
+    @asynccontextmanager
+    async def connected_raw(self, url: str, room: str) -> AsyncIterator[Any]:
+        async with self._site.choose("/api/liveboard") as host:
+            url = host.url
+        async with super().connected_raw(url, room) as socket:
+            yield socket
+
+
+class _Keeper(Visitor):
+    """Stores a response, a file and a batch, and reads each back. That often meets the other host."""
+
+    async def visit(self) -> None:
+        question = {"model": "demo", "input": "Keep this."}
+        line = json.dumps({"custom_id": "1", "method": "POST", "url": "/v1/responses", "body": question})
+        file = await self._store("/v1/files", data={"purpose": "batch"}, files={"file": ("one.jsonl", line)})
+        batch = {"input_file_id": file, "endpoint": "/v1/responses", "completion_window": "24h"}
+        if file and await self._store("/v1/batches", json=batch) and await self._store("/v1/responses", json=question):
+            self.tally.note("stored answers")
+        await self.pause(1)
+
+    async def _store(self, path: str, **content: Any) -> str:
+        made = await self.http.post(path, **content)
+        if not self.tally.check("keepers", made, 200):
+            return ""
+        self.tally.check("keepers", await self.http.get(f"{path}/{made.json()['id']}"), 200)
+        return str(made.json()["id"])
+
+
+class _Upgrade:
+    """The operator. `programs` are the processes that run now, by host."""
+
+    def __init__(self, site: _Balancer, hosts: list[Installation], stack: ExitStack) -> None:
+        self.programs: dict[str, Program] = {}
+        self._site = site
+        self._hosts = hosts
+        self._stack = stack
+
+    async def run(self, old: str, new: str) -> None:
+        first, second = self._hosts
+        await self.command(new, "check-config")
+        for plugin in PLUGINS:
+            await self.command(new, "plugins", "check", plugin)
+        self._site.let_in()
+        await self._let_load_run()
+        await self.command(old, "dump", "before.dump")
+        # The second step is no part of the manual. A restarted plugin or a replaced worker checks the schema alike.
+        for host, version in ((first, new), (second, old), (second, new)):
+            await self.stop(host)
+            await self.start(host, version)
+            await self._let_load_run()
+
+    async def command(self, version: str, *words: str) -> None:
+        done = await run_sync(self._hosts[0].run, version, *words)
+        if done.returncode:
+            self._site.tally.breach(f"{version}: quartet {' '.join(words)} failed: {done.stdout[-600:]}")
+
+    async def start(self, host: Installation, version: str) -> None:
+        program = self.programs[host.name] = host.program(version)
+        self._stack.callback(program.kill)
+        await run_sync(program.start)
+        async with httpx.AsyncClient(timeout=CLIENT_TIMEOUT_S) as http:
+            ready = await http.get(f"{host.url}/readyz")
+        if not ready.is_success:
+            self._site.tally.breach(f"{program.name} has started, and is not ready: {ready.text}")
+        self._site.serving.append(host)
+
+    async def stop(self, host: Installation) -> None:
+        self._site.lab_life += host is self._site.serving[0]
+        self._site.serving.remove(host)
+        while self._site.waiting[host.name]:  # noqa: ASYNC110  Requests have no event.
+            await trio.sleep(0.05)
+        program = self.programs.pop(host.name)
+        if exit_code := await run_sync(program.stop):
+            self._site.tally.breach(f"{program.name} ended with {exit_code}")
+
+    async def _let_load_run(self) -> None:
+        tally = self._site.tally
+        before = tally.counts.copy()
+        await trio.sleep(STEP_S)
+        with trio.move_on_after(PATIENCE_S):
+            while not tally.broken and any(tally.counts[name] == before[name] for name in WORK):  # noqa: ASYNC110
+                await trio.sleep(0.1)
+            return
+        tally.breach(f"the load got none of this done: {[name for name in WORK if tally.counts[name] == before[name]]}")
+
+
+async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new: str) -> Tally:
+    """Upgrade from one version to another. Whatever went wrong is in the tally's `broken`."""
+    tally, stripe, lot = Tally(), StripeMock(), Random(1)
+    site = _Balancer(tally, pause_factor=4.0)
+    with running_meter() as meter, ExitStack() as stack:
+        async with trio.open_nursery() as nursery:
+            await nursery.start(stripe.run)
+            settings = {"postgres.url": postgres_url, "redis.url": redis_url} | _settings(folder, meter, stripe)
+            hosts = [Installation(folder, name, settings) for name in ("first", "second")]
+            operator = _Upgrade(site, hosts, stack)
+            for host in hosts:
+                await operator.start(host, old)
+            sold, accounts, history = await buyers.open_sale(site), spenders.Accounts(meter), list[Seen]()
+            desk, form_token = await sale.open_event(site, None), await open_office(site)
+            board = Board(site, tally, Random(lot.random()), 3, partial(_Drawer, site))
+            records = recounts.Records(sold, stripe, accounts, board.acknowledged)
+            for visitor in (
+                *(StripeBuyer(site, tally, Random(lot.random()), sold, number, stripe) for number in range(3)),
+                Clerk(site, tally, Random(lot.random()), [(desk.id, desk.names, desk.area)], form_token),
+                Chatter(site, tally, Random(lot.random()), 0),
+                spenders.Spender(site, tally, Random(lot.random()), accounts),
+                _Keeper(site, tally, Random(lot.random())),
+                lab_users.LabUser(site, tally, Random(lot.random()), history, 0),
+                board,
+            ):
+                nursery.start_soon(visitor.run)
+            nursery.start_soon(run_webhooks, site, tally, stripe)
+            await operator.run(old, new)
+            await site.close()
+            unsettled = partial(_unsettled, records=records)
+            await recount_once_ended(postgres_url, STEP_S * 3 if tally.broken else PATIENCE_S, unsettled)
+            await buyers.settle(site, tally, sold)
+            await lab_users.settle(site, tally, history)
+            nursery.cancel_scope.cancel("everybody has left")
+        await site.http.aclose()
+        for host in hosts:
+            await operator.stop(host)
+    spenders.settle(tally, accounts)
+    tally.broken += [f"{name}: {tally.counts[name]}" for name in _LOST_STREAMS if tally.counts[name]]
+    tally.broken += await run_sync(lambda: [*_losses(postgres_url, records), *_defects(folder)])
+    return tally
+
+
+def _settings(folder: Path, meter: Meter, stripe: StripeMock) -> dict[str, Any]:
+    (folder / "stripe-key").write_text(KEY)
+    (folder / "stripe-webhook-secret").write_text(WEBHOOK_SECRET)
+    return {
+        "server.drain_delay": "1s",
+        "overview.prove_at_start": False,
+        "plugins.frontrow.samples": False,
+        "plugins.frontrow.hold_ttl": "10s",
+        "plugins.frontrow.payment_ttl": "10s",
+        "plugins.frontrow.public_url": "https://127.0.0.1",
+        "plugins.frontrow.stripe_url": stripe.address,
+        "plugins.frontrow.stripe_key.file": str(folder / "stripe-key"),
+        "plugins.frontrow.stripe_webhook_secret.file": str(folder / "stripe-webhook-secret"),
+        # On a busy machine the lab's nodes may wait long for their turn.
+        "plugins.raft.election_timeout": "3s",
+        "plugins.raft.heartbeat": "200ms",
+        "plugins.gateway.use_postgres": True,
+        "plugins.gateway.use_redis": True,
+        "plugins.gateway.providers_from_environment": False,
+        "plugins.gateway.require_keys": False,
+        "plugins.gateway.simulated.enabled": "on",
+        "plugins.gateway.providers.meter.base_url": meter.url,
+        "plugins.gateway.prices.m": PRICE,
+    }
+
+
+def _unsettled(conninfo: str, records: recounts.Records) -> list[str]:
+    return [*recounts.unsettled_money(conninfo, records), *_invoices(conninfo)]
+
+
+def _invoices(conninfo: str) -> list[str]:
+    with psycopg.connect(conninfo) as connection:
+        wrong = connection.execute(_WRONG_INVOICES).fetchall()
+    return [f"invoices: {len(wrong)} orders have other documents than their price, such as {wrong[0]}"] if wrong else []
+
+
+def _losses(conninfo: str, records: recounts.Records) -> Iterator[str]:
+    for name, found in recounts.recount(conninfo, records).items():
+        yield from (f"{name}: {line}" for line in found[:5])
+    yield from _invoices(conninfo)
+
+
+def _defects(folder: Path) -> Iterator[str]:
+    """The first lines of each log that tell of a crash."""
+    for log in sorted(folder.glob("*.log")):
+        found = [line for line in log.read_text().splitlines() if any(x in line for x in (*DEFECTS, "plugin failed"))]
+        yield from (f"{log.name} says {line[:300]}" for line in found[:3])

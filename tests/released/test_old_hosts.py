@@ -1,0 +1,184 @@
+"""A host of 0.1.1 cannot run on today's schema. It holds the migration back, and what it once lost is repaired."""
+
+import re
+from contextlib import contextmanager, suppress
+
+import httpx
+import psycopg
+import pytest
+
+from host.services.migrations import read_migrations
+from tests.released.releases import CHECKOUT, Installation, code_of
+from tests.waiting import wait_until
+
+API, OFFICE = "/api/frontrow", "/frontrow/office"
+PLUGINS = ("frontrow", "gateway", "liveboard")
+ALL_OBJECTS = """
+    SELECT (SELECT count(*) FROM quartet.migrations), count(*) FROM pg_attribute
+     WHERE attrelid IN (SELECT oid FROM pg_class WHERE relnamespace::regnamespace::text !~ '^pg_')"""
+PIXEL = b"GIF89a\x01\x00\x01\x00\x00\x00\x00;"
+PLAN = {
+    "name": "Studio",
+    "currency": "EUR",
+    "tiers": [{"code": "a", "name": "A", "price": 3000}],
+    "sections": [
+        {
+            "name": "Stalls",
+            "tier": "a",
+            "rows": [{"label": "A", "line": {"count": 20, "start": {"x": 0, "y": 1}, "end": {"x": 19, "y": 1}}}],
+        }
+    ],
+}
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+
+
+@pytest.fixture
+def hosts(postgres_url, redis_url, tmp_path):
+    """Makes installations on one Postgres and one Redis."""
+    shared = {"postgres.url": postgres_url, "redis.url": redis_url, "plugins.raft.enabled": False}
+    shared |= {"plugins.gateway.use_postgres": True, "plugins.frontrow.samples": False}
+    shared |= {"overview.prove_at_start": False}
+    return lambda name, settings=(): Installation(tmp_path, name, shared | dict(settings))
+
+
+@contextmanager
+def serving(host, version):
+    program = host.program(version)
+    try:
+        program.start()
+        with httpx.Client(base_url=host.url, timeout=60) as client:
+            yield client
+        assert program.stop() == 0
+    finally:
+        program.kill()
+
+
+def post(client, path, body, **options):
+    answer = client.post(path, json=body, **options)
+    assert answer.is_success, answer.text
+    return answer.json()
+
+
+def put_on_sale(client):
+    """An event, and an iterator over its seats."""
+    event = post(client, f"{API}/events", {"name": "Show", "venue_id": post(client, f"{API}/venues", PLAN)["id"]})["id"]
+    return event, (seat["id"] for seat in client.get(f"{API}/events/{event}/seats").json()["seats"])
+
+
+def buy(client, event, *seats):
+    hold = post(client, f"{API}/holds", {"event_id": event, "seats": seats})
+    order = post(client, f"{API}/orders", {"token": hold["token"]})
+    assert post(client, f"{order['url']}/payment", {"card": "ok"})["state"] == "confirmed"
+    return order["id"]
+
+
+def refund(client, order):
+    post(client, f"{API}/orders/{order}/refund", {"reason": "ill"})
+    wait_until(lambda: client.get(f"{API}/orders/{order}").json()["state"] == "refunded")
+
+
+def send_form(client, page, action, **fields):
+    token = re.findall(r'name="form_token" value="([^"]+)"', client.get(OFFICE + page).text)[0]
+    answer = client.post(OFFICE + action, data={"form_token": token, **fields})
+    assert answer.status_code == 303, answer.text
+    return answer
+
+
+def rows(postgres_url, query, *values):
+    with psycopg.connect(postgres_url) as connection:
+        return connection.execute(query, values or None).fetchall()
+
+
+def migrate_as_0_1_2(postgres_url):
+    """Apply that release's files beside a host of 0.1.1. Returns False if it gave way to a lock of the host."""
+    gave_way = (psycopg.errors.LockNotAvailable, psycopg.errors.DeadlockDetected)
+    with suppress(*gave_way), psycopg.connect(postgres_url) as connection:
+        connection.execute("SET lock_timeout = '100ms'")
+        connection.execute("CREATE TABLE public.partial_refunds (LIKE frontrow.partial_refunds)")
+        applied = connection.execute("SELECT plugin, name FROM quartet.migrations").fetchall()
+        for plugin in PLUGINS:
+            for file in read_migrations(code_of("0.1.2") / "plugins" / plugin / "migrations"):
+                if (plugin, file.name) not in applied:
+                    connection.execute(file.sql)
+                    row = (plugin, file.number, file.name, file.sha256)
+                    connection.execute("INSERT INTO quartet.migrations VALUES (%s, %s, %s, %s)", row)
+        # The old host fails within two seconds, when it reads this table. An empty one makes those seconds last.
+        connection.execute("ALTER TABLE public.partial_refunds SET SCHEMA frontrow")
+        return True
+    return False
+
+
+def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url):
+    new = hosts("new", {"server.workers": 2})
+    commands = [("run",), ("frontrow", "audit"), ("plugins", "check", "gateway"), ("doctor",)]
+    with serving(hosts("old"), "0.1.1") as old:
+        before = rows(postgres_url, ALL_OBJECTS)
+        for words in commands:
+            done = new.run(CHECKOUT, *words)
+            assert done.returncode != 0, words
+            assert "stop all hosts" in done.stdout, done.stdout
+        assert rows(postgres_url, ALL_OBJECTS) == before
+        event, seats = put_on_sale(old)
+        order = buy(old, event, next(seats))
+    with serving(new, CHECKOUT) as client:
+        assert client.get("/readyz").is_success
+        assert client.get(f"{API}/orders/{order}").json()["state"] == "confirmed"
+        assert post(client, f"{API}/invariants", {})["verdict"] == "holds"
+
+
+def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgres_url):
+    host = hosts("host")
+    with serving(host, "0.1.1") as old:
+        event, seats = put_on_sale(old)
+        invoiced = buy(old, event, next(seats))
+        key = post(old, "/api/gateway/keys", {"name": "k", "budget_usd": 5, "budget_period": "month"})["key"]
+        wait_until(lambda: migrate_as_0_1_2(postgres_url))
+
+        part = next(seats)
+        lost, both, later = (buy(old, event, next(seats)) for _ in range(3))
+        partly = buy(old, event, part, next(seats))
+        for order in (invoiced, both):
+            refund(old, order)
+        # What a scan leaves when the host fails while it waits for another phone.
+        scan = "INSERT INTO frontrow.admissions (booking_id, place_id, nth, event_id, state, door)"
+        rows(postgres_url, f"{scan} VALUES (%s, %s, 0, %s, 'asked', 'West') RETURNING 1", partly, part, event)
+        chat = {"model": "demo", "messages": [{"role": "user", "content": "Hello"}]}
+        post(old, "/v1/chat/completions", chat, headers={"authorization": f"Bearer {key}"})
+        board = post(old, "/api/liveboard/rooms", {"access": "link"})
+        headers = {"x-liveboard-key": board["edit_key"], "content-type": "image/gif"}
+        old.post(f"/api/liveboard/rooms/{board['room']}/images", content=PIXEL, headers=headers).raise_for_status()
+
+    with serving(host, "0.1.2") as last:
+        send_form(last, "/first-account", "/first-account", name="Ottilie", password="a long curtain call")
+        send_form(last, "/", f"/orders/{partly}/places", seat=part)
+        refund(last, later)
+        whole = buy(last, event, next(seats))
+        broken = [each["name"] for each in post(last, f"{API}/invariants", {})["invariants"] if not each["holds"]]
+        assert broken == ["refunded_has_happened", "invoices_add_up"]
+
+        audit = hosts("new").run(CHECKOUT, "frontrow", "audit")
+        assert audit.returncode == 0, audit.stdout
+        for order in (lost, both, later, partly):
+            assert last.get(f"{OFFICE}/orders/{order}/invoice.pdf").status_code == 200
+    # The command has migrated only FrontRow.
+    with serving(host, CHECKOUT) as today:
+        assert today.get("/readyz").is_success
+
+    documents = (
+        "SELECT order_id::text, array_agg(CASE kind WHEN 'invoice' THEN total ELSE -total END ORDER BY position)"
+    )
+    assert dict(rows(postgres_url, f"{documents} FROM frontrow.invoices GROUP BY 1")) == {
+        **{order: [3000] for order in (lost, whole)},
+        **{order: [3000, -3000] for order in (invoiced, both, later)},
+        partly: [6000, -3000],
+    }
+    assert rows(postgres_url, "SELECT id FROM frontrow.refunds WHERE credit_note = '' OR state <> 'done'") == []
+    assert rows(postgres_url, "SELECT id::text FROM frontrow.bookings WHERE NOT has_plain_codes") == [(whole,)]
+    assert rows(postgres_url, "SELECT state FROM frontrow.admissions") == [("withdrawn",)]
+    ((billed,),) = rows(postgres_url, "SELECT sum(nano_usd) FROM gateway.ledger")
+    spent = dict(rows(postgres_url, "SELECT kind, nano_usd FROM gateway.spent WHERE tenant = 'k'"))
+    assert billed > 0
+    assert spent == dict.fromkeys(("day", "month", "total"), billed)
+    boards = rows(postgres_url, "SELECT owned_by, image_bytes FROM liveboard.rooms WHERE id = %s", board["room"])
+    assert boards == [("edit", len(PIXEL) + 4096)]
