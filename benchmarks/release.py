@@ -39,7 +39,8 @@ def checkout(commit: str = COMMIT) -> Path:
     unfinished = Path(tempfile.mkdtemp(dir=folder.parent))
     try:
         with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
-            archive.extractall(unfinished, filter="data")
+            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python has it since 3.11.4.
+            archive.extractall(unfinished)
         for package in ("host", "plugins", "quartet", "quartet_raft"):
             compileall.compile_dir(unfinished / package, quiet=1)
         unfinished.chmod(0o755)

@@ -2,9 +2,10 @@
 
 import subprocess
 import sys
-import tarfile
 from dataclasses import dataclass
 from pathlib import Path
+
+from tests.archives import unpack
 
 CHECKOUT = Path(__file__).parents[2]
 
@@ -18,8 +19,7 @@ class Built:
 
 
 def build_all(folder: Path) -> Built:
-    with tarfile.open(build("sdist", CHECKOUT, folder)) as archive:
-        archive.extractall(folder / "unpacked", filter="data")
+    unpack(build("sdist", CHECKOUT, folder), folder / "unpacked")
     (source,) = (folder / "unpacked").iterdir()
     return Built(source, build("wheel", source, folder))
 

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import tarfile
 from pathlib import Path
 
 import httpx
@@ -12,6 +11,7 @@ from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
 from host.testing import host_process
 from plugins.raft.process.local import local_group
+from tests.archives import unpack
 from tests.released.reading import CENTURY, quartet
 from tests.waiting import wait_until
 
@@ -109,8 +109,7 @@ def read(http, path):
 
 
 def test_raft_group_has_its_keys(tmp_path):
-    with tarfile.open(FILES / "raft-group.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack(FILES / "raft-group.tar.gz", tmp_path)
     with local_group(tmp_path) as group, httpx.Client(base_url=group.urls[group.leader()], timeout=60) as http:
         for number in range(1, 300):
             if number % 10:

@@ -6,7 +6,6 @@ host's answers from before any test has changed the data.
 
 import json
 import re
-import tarfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -24,6 +23,7 @@ from plugins.liveboard.core.ids import OpId
 from plugins.liveboard.core.operations import Move
 from plugins.liveboard.core.picture import Picture
 from plugins.liveboard.core.properties import Insert, Write
+from tests.archives import unpack
 from tests.plugins.liveboard.conftest import Client
 from tests.released.format_2_kit import API, BOARDS, FILES, FRONTROW, GATEWAY, OFFICE, ORDERS, RAFT
 from tests.released.reading import CENTURY, known_part, pdf_texts, quartet, workbook_sheets
@@ -56,8 +56,7 @@ SETTINGS = (
 def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
     """A host with the release's configuration and data folder, after `quartet restore` of the release's backup."""
     folder = tmp_path_factory.mktemp("host")
-    with tarfile.open(FILES / "data-folder.tar.gz") as archive:
-        archive.extractall(folder, filter="data")
+    unpack(FILES / "data-folder.tar.gz", folder)
     sets = (*SETTINGS, f"data.dir={folder}", f"postgres.url={module_postgres_url}", f"redis.url={redis_server_url}")
     config = FILES / "config.toml"
     quartet("restore", FILES / "format-2.dump", "--config", config, *(f"--set={item}" for item in sets))

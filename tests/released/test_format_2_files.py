@@ -3,7 +3,6 @@
 import json
 import shutil
 import subprocess
-import tarfile
 import time
 from pathlib import Path
 
@@ -12,6 +11,7 @@ import pytest
 
 from host.testing import host_process
 from plugins.raft.process.local import local_group
+from tests.archives import unpack
 from tests.needs import needed
 from tests.released.reading import known_part, quartet
 from tests.waiting import wait_until
@@ -93,8 +93,7 @@ def assert_has_released_keys(url: str) -> None:
 
 
 def extract(name: str, folder: Path) -> None:
-    with tarfile.open(FILES / name) as archive:
-        archive.extractall(folder, filter="data")
+    unpack(FILES / name, folder)
 
 
 def ask(method: str, url: str, **options: object) -> dict:

@@ -1,7 +1,6 @@
 """Today's version opens what release 0.1.2 stored, and finishes its work. `format_3/README.md` lists the files."""
 
 import json
-import tarfile
 import uuid
 from contextlib import ExitStack
 from pathlib import Path
@@ -12,6 +11,7 @@ import pytest
 
 from host.testing import started_host
 from plugins.raft.process.local import LocalGroup, local_group
+from tests.archives import unpack
 from tests.plugins.liveboard.conftest import Client
 from tests.released.reading import CENTURY, known_part, pdf_texts, quartet
 from tests.waiting import wait_until
@@ -160,8 +160,7 @@ def ask(url, body):
 
 
 def extract(name, folder):
-    with tarfile.open(FILES / name) as archive:
-        archive.extractall(folder, filter="data")
+    unpack(FILES / name, folder)
 
 
 def bearer(name):

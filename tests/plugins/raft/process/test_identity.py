@@ -1,7 +1,6 @@
 """Groups stay apart: after lost disks, under one name, from one backup, and whichever way a node reaches another."""
 
 import shutil
-import tarfile
 from pathlib import Path
 
 import pytest
@@ -26,6 +25,7 @@ from quartet_raft.network.lane import Lane
 from quartet_raft.network.wire import CLIENT, Frames, Hello, WireError, encode_hello, encode_read, framed
 from quartet_raft.replica import NotThisGroup
 from quartet_raft.storage import Storage, StorageDamaged, StorageFailed
+from tests.archives import unpack
 from tests.plugins.raft.process.nodes import Nodes, nodes_in
 from tests.waiting import eventually
 
@@ -177,8 +177,7 @@ async def test_one_backup_restored_twice_makes_two_groups(tmp_path: Path) -> Non
 
 @pytest.mark.slow
 async def test_released_groups_with_one_id_are_kept_apart_once_one_is_upgraded(tmp_path: Path) -> None:
-    with tarfile.open(RELEASED / "raft-group.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack(RELEASED / "raft-group.tar.gz", tmp_path)
     shutil.copytree(tmp_path / "n3", tmp_path / "twin")
     async with nodes_in(tmp_path, 4) as nodes:
         await nodes.start(1, 2, among=(1, 2, 3))
@@ -325,8 +324,7 @@ async def test_node_that_joins_while_a_member_is_dead_offers_every_feature(tmp_p
 
 def test_recovery_that_fails_halfway_has_left_the_old_group(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """With the new configuration and the old identity, the node would lead the old group alone."""
-    with tarfile.open(RELEASED / "raft-group.tar.gz") as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack(RELEASED / "raft-group.tar.gz", tmp_path)
     write = Storage.write
 
     def write_and_fail(storage: Storage, batch: object) -> None:

@@ -2,7 +2,6 @@
 
 import gc
 import socket
-import tarfile
 from pathlib import Path
 
 import pytest
@@ -15,6 +14,7 @@ from quartet_raft.network.handshake import Welcome
 from quartet_raft.network.joining import OLD, PATIENCE_S, decide
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.wire import PEER, Hello, encode_hello, framed
+from tests.archives import unpack
 from tests.plugins.raft.process.nodes import are_voters, nodes_in
 
 RELEASED = Path(__file__).parent / "released" / "raft-group.tar.gz"
@@ -141,8 +141,7 @@ async def test_one_node_goes_on_alone_after_the_majority_is_lost(tmp_path: Path)
 
 
 async def test_folders_of_the_first_release_keep_opening(tmp_path: Path) -> None:
-    with tarfile.open(RELEASED) as archive:
-        archive.extractall(tmp_path, filter="data")
+    unpack(RELEASED, tmp_path)
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1, 2, 3)
         await nodes.put(1, "new", "value")
