@@ -16,6 +16,7 @@ from tests.soak.visitors import Tally
 ROOM_LASTS_S = 30.0
 PAUSE_S = 0.15
 STAY_S = 6.0
+CATCH_UP_S = 30.0
 
 
 class Board:
@@ -70,17 +71,21 @@ class Board:
 
     async def _compare(self, room: str, clients: list[Client]) -> None:
         """A newcomer gets the board, and everybody comes to the same; nothing acknowledged is missing."""
-        is_done = False
+        is_done, saved = False, max(client.rev for client in clients)
         with trio.fail_after(PATIENCE_S) as patience:
             while not is_done:
                 newcomer = self._new_client("newcomer")
                 try:
                     async with newcomer.connected(self._house.url, room):
+                        # A host that cannot reach the database lets the newcomer in with the board that it has.
+                        with trio.move_on_after(CATCH_UP_S):
+                            await newcomer.until(lambda new=newcomer: new.rev >= saved or new.is_gone(), math.inf)
+                        was_cut = newcomer.rev < saved and newcomer.is_gone()
                         for client in clients:
                             async with client.connected(self._house.url, room):
                                 await client.has(newcomer.rev)
                     # Who was sent away at the door has seen nothing.
-                    is_done = all(each.is_synced for each in (newcomer, *clients))
+                    is_done = not was_cut and all(each.is_synced for each in (newcomer, *clients))
                 except* UNREACHABLE:
                     await trio.sleep(0.1)
                 if not self._house.is_running.is_set():

@@ -124,6 +124,8 @@ class Rooms:
     async def current_row(self, name: str) -> RoomRow | None:
         """The room's row as the database has it now, marked as used; while that is away, the copy of an open room.
 
+        An open room first fetches what other hosts have saved, because their hints may be late or lost.
+
         Raises:
             ServiceUnavailable, OutcomeUnknown: the database does not answer, and the room is not open.
         """
@@ -136,6 +138,8 @@ class Rooms:
             return room.row
         if room is not None:
             await self._adopt(room, row)
+            if row is not None and not room.is_closed and row.rev > room.log.rev:
+                await self._catch_up(room, row.rev)
         return row
 
     async def changed(self, name: str) -> None:
