@@ -16,6 +16,18 @@ SETTLED = """async () => {
   await Promise.allSettled(finite.map((each) => each.finished));
 }"""
 """Resolves once a change of theme has faded in: colours of the moment between are nobody's."""
+LOOK = f"""async (options) => {{
+  const settled = {SETTLED};
+  for (let looks = 1; ; looks++) {{
+    await settled();
+    let hasFaded = false;
+    addEventListener("transitionrun", () => (hasFaded = true), {{ once: true }});
+    const {{ violations }} = await axe.run(document, options);
+    if (violations.length > 0) await settled();
+    if (violations.length === 0 || !hasFaded || looks === 5) return violations;
+  }}
+}}"""
+"""A late script can enable a button while axe looks. axe then mixes the colours of two states, so it looks again."""
 
 
 class Axe:
@@ -31,12 +43,9 @@ class Axe:
         """
         if not page.evaluate("'axe' in window"):
             page.evaluate(self._script)
-        page.evaluate(SETTLED)
         which = {"runOnly": COLOUR_RULES} if only_colours else ALL_RULES
         options = {**which, "resultTypes": ["violations"]}
-        found: list[dict[str, Any]] = page.evaluate(
-            "async (options) => (await axe.run(document, options)).violations", options
-        )
+        found: list[dict[str, Any]] = page.evaluate(LOOK, options)
         return [f"{rule['id']}: {node['target']}: {_reason(node)}" for rule in found for node in rule["nodes"]]
 
 

@@ -180,6 +180,20 @@ def test_a_barrier_would_be_found(browser: Browser, host_url: str, axe: Axe) -> 
     context.close()
 
 
+@pytest.mark.parametrize(("colour", "barriers"), [("#000", 0), ("#bbb", 1)])
+def test_a_button_that_is_enabled_during_the_check_is_judged_by_its_final_colour(browser, axe, colour, barriers):
+    with browser.new_context() as context:
+        page = context.new_page()
+        page.set_content(f"""<style>button {{ color: {colour}; background: #fff; transition: color 1s step-end }}
+            :disabled {{ color: #ddd }}</style><button disabled>Claim</button>""")
+        assert axe.violations(page, only_colours=True) == []
+        page.evaluate("""() => {
+          const run = axe.run;
+          axe.run = (...all) => (document.querySelector("button").disabled = false, run(...all));
+        }""")
+        assert len(axe.violations(page, only_colours=True)) == barriers
+
+
 def test_every_page_of_the_site_is_on_the_tour() -> None:
     command = [sys.executable, "-m", "host.cli", "routes", "--json"]
     run = subprocess.run(command, capture_output=True, text=True, check=True, timeout=ROUTES_TIMEOUT_S)
