@@ -157,13 +157,13 @@ def _spend_request(given: Namespace) -> _Request:
 def _prices(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet gateway prices update"
     order = _subcommands(parser)
-    order("show", "show the price list in use, and the models without a price", lambda given: ("GET", "/prices", None))
+    order("show", "show the price lists, and the models without a price", lambda given: ("GET", "/prices", None))
     update = order(
         "update",
         "load the newest prices, for all hosts",
         lambda given: ("POST", "/prices/update", None) if given.file is None else ("PUT", "/prices", given.file),
     )
-    update.add_argument("--file", type=_content_of, help="load this file, which has the format of genai-prices")
+    update.add_argument("--file", type=_content_of, help="your own list, in the format of genai-prices; it comes first")
     order("reset", "go back to the prices of the installed package", lambda given: ("DELETE", "/prices", None))
 
 

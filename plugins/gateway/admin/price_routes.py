@@ -4,7 +4,6 @@ import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from importlib.metadata import version
 from typing import Final
 
 from host.api import HostError, HttpProblem, Operation, PluginContext, Request, Response, ServiceError, json_response
@@ -39,22 +38,20 @@ class PriceRoutes:
         self._ledger = ledger
         self._used = telemetry.unpriced
 
-    @Operation("GET", PRICES, "The price list in use, and the models without a price", responses=_STATE, admin=True)
+    @Operation("GET", PRICES, "The price lists in use, and the models without a price", responses=_STATE, admin=True)
     async def show(self, request: Request) -> Response:
-        """The prices in use."""
+        """The lists, in the order in which they count."""
         self._ctx.require_admin(request.scope)
         await self.recall()
-        targets, loaded = self._targets(), self._updates.loaded
-        unpriced = sorted(targets.unpriced().union(self._unpriced()))
-        document: dict[str, object] = {"installed": f"genai-prices {version('genai-prices')}", "loaded": None}
-        if loaded.content:
-            models = sum(len(provider.models) for provider in targets.price_list.loaded)
-            document["loaded"] = {
-                "source": loaded.source,
-                "at": datetime.fromtimestamp(loaded.at, UTC),
-                "models": models,
-            }
-        document["models_without_price"] = unpriced
+        updates = self._updates
+        lists: list[dict[str, object]] = [{"kind": "installed", "source": f"genai-prices {updates.package}"}]
+        for kind, loaded in updates.loaded.items():
+            if models := sum(len(provider.models) for provider in updates.providers[kind]):
+                at = datetime.fromtimestamp(loaded.at, UTC)
+                place = len(lists) if kind == "fetched" and updates.is_outdated else -1
+                lists.insert(place, {"kind": kind, "source": loaded.source, "at": at, "models": models})
+        unpriced = sorted(self._targets().unpriced().union(self._unpriced()))
+        document: dict[str, object] = {"lists": lists, "models_without_price": unpriced}
         if warning := self._warning(unpriced):
             document["warning"] = warning
         return json_response(document, headers={"Cache-Control": "no-store"})
@@ -71,11 +68,12 @@ class PriceRoutes:
     async def upload(self, request: Request) -> Response:
         """Load the list in the body."""
         self._ctx.require_admin(request.scope)
-        return await self._changed(request, self._updates.load("the uploaded file", await request.body(LIST_BYTES_MAX)))
+        content = await request.body(LIST_BYTES_MAX)
+        return await self._changed(request, self._updates.load("own", "the uploaded file", content))
 
     @Operation("DELETE", PRICES, "Go back to the prices of the installed package", responses=_STATE, admin=True)
     async def reset(self, request: Request) -> Response:
-        """Forget the loaded list."""
+        """Forget the loaded lists."""
         self._ctx.require_admin(request.scope)
         return await self._changed(request, self._updates.reset())
 

@@ -88,7 +88,7 @@ class AdminRoutes:
             "is_stored": self._keys.is_stored,
             "teams": self._keys.teams.listed(),
             "keys": self._keys.listed(),
-            "edited": {kind: request.query.get(kind) for kind in ("key", "team")},
+            "edited": {kind: request.query.get(kind) for kind in ("key", "team", "settle")},
         }
 
     @Operation(

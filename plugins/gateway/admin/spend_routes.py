@@ -96,7 +96,7 @@ class SpendRoutes:
 
     def _judged(self, line: DayLine) -> DayLine:
         """Earlier releases wrote an unknown price as zero."""
-        if line.nano_usd or not line.input_tokens + line.output_tokens or self._price_of(line.model).is_free:
+        if not line.may_be_unpriced or self._price_of(line.model).is_free:
             return line
         return line._replace(unpriced_requests=line.requests)
 

@@ -21,7 +21,8 @@ _FIRST_DAY: Final = date(1970, 1, 1)
 _BY_DAY: Final = """
 SELECT coalesce(day, (at AT TIME ZONE 'UTC')::date), tenant, team, model, sum(requests)::bigint,
        sum(estimated_requests)::bigint, sum(input_tokens)::bigint, sum(cached_tokens)::bigint,
-       sum(output_tokens)::bigint, sum(reasoning_tokens)::bigint, sum(nano_usd)::bigint
+       sum(output_tokens)::bigint, sum(reasoning_tokens)::bigint, sum(nano_usd)::bigint, 0,
+       sum(nano_usd) = 0 AND sum(input_tokens + output_tokens) > 0 AND NOT bool_and(is_zero_checked)
   FROM gateway.ledger WHERE coalesce(day, (at AT TIME ZONE 'UTC')::date) BETWEEN %s AND %s
  GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
 """
@@ -43,6 +44,8 @@ class DayLine(NamedTuple):
     nano_usd: int
     unpriced_requests: int = 0
     """The requests whose cost is unknown, and missing in `nano_usd`: none or all of the line."""
+    may_be_unpriced: bool = False
+    """An earlier release billed these tokens at zero, as it did for both free models and unknown prices."""
 
 
 class Ledger:
@@ -86,7 +89,9 @@ class Ledger:
 
     def _in_memory(self) -> list[DayLine]:
         return [
-            DayLine._make((_FIRST_DAY + timedelta(day), *place, *(min(n, TOKENS_MAX) for n in counts), nano_usd, 0))
+            DayLine._make(
+                (_FIRST_DAY + timedelta(day), *place, *(min(n, TOKENS_MAX) for n in counts), nano_usd, 0, False)
+            )
             for (day, *place), (*counts, nano_usd) in self._lines.items()
         ]
 

@@ -16,6 +16,10 @@ _PLAIN: Final = frozenset({"prompt_tokens", "completion_tokens", "total_tokens"}
 WRITTEN_1H: Final = "cache_write_1h_tokens"
 """The kind of the written tokens that a prompt cache keeps for an hour."""
 TIER_CHARS_MAX: Final = 32
+FEES: Final = ("web_searches", "storage_searches")
+"""The kinds that count calls of a provider's tools."""
+_UNLISTED_TOOLS: Final = ("code_interpreter_call", "image_generation_call", "shell_call_output")
+"""Output of OpenAI's tools whose fees are not among a model's prices."""
 
 Tier = tuple[tuple[str, str], ...]
 """What chooses a dearer or a cheaper service: `service_tier` and `speed`, with their values."""
@@ -39,6 +43,8 @@ class Usage(NamedTuple):
     """The tier that served the request, as far as the answer names it."""
     is_unpriced: bool = False
     """The cost of these tokens is unknown."""
+    geo: str = ""
+    """Where Anthropic ran the model: the answer's `inference_geo`."""
 
     @property
     def total_tokens(self) -> int:
@@ -104,8 +110,20 @@ def served_as(usage: Usage | None, answer: dict[str, Any]) -> Usage | None:
 
 
 def reported_by_openai(answer: dict[str, Any]) -> Usage | None:
-    """The usage and the tier in an answer or a chunk of OpenAI's APIs."""
-    return served_as(usage_of_openai(answer.get("usage")), answer)
+    """The usage, the tier and the paid tool calls in an answer or a chunk of OpenAI's APIs."""
+    usage, output = served_as(usage_of_openai(answer.get("usage")), answer), answer.get("output")
+    if usage is None or not isinstance(output, list):
+        return usage
+    items = [each for each in output if isinstance(each, dict) and each.get("status") != "failed"]
+    # Reading a page that a search has found is free.
+    calls = [each.get("type") for each in items if nested(each, "action", "type") not in ("open_page", "find_in_page")]
+    searches = nested(answer, "tool_usage", "web_search", "num_requests")
+    fees = _kinds(
+        web_searches=calls.count("web_search_call") if searches is None else searches,
+        storage_searches=calls.count("file_search_call"),
+    )
+    lacks_fees = usage.cost_nano_usd is None and any(each in calls for each in _UNLISTED_TOOLS)
+    return usage._replace(kinds=usage.kinds + fees, is_estimated=lacks_fees)
 
 
 def usage_of_openai(document: Any) -> Usage | None:
@@ -145,19 +163,18 @@ def usage_of_anthropic(document: Any) -> Usage | None:
         return None
     read = _count(document.get("cache_read_input_tokens"))
     written = _count(document.get("cache_creation_input_tokens"))
-    spent = document.get("output_tokens_details")
-    creation, tools = document.get("cache_creation"), document.get("server_tool_use")
     return Usage(
         _count(document["input_tokens"]) + read + written,
         _count(document.get("output_tokens")),
         read,
         written_tokens=written,
-        reasoning_tokens=_count(spent.get("thinking_tokens")) if isinstance(spent, dict) else 0,
+        reasoning_tokens=_count(nested(document, "output_tokens_details", "thinking_tokens")),
         kinds=_kinds(
-            cache_write_1h_tokens=creation.get("ephemeral_1h_input_tokens") if isinstance(creation, dict) else 0,
-            web_searches=tools.get("web_search_requests") if isinstance(tools, dict) else 0,
+            cache_write_1h_tokens=nested(document, "cache_creation", "ephemeral_1h_input_tokens"),
+            web_searches=nested(document, "server_tool_use", "web_search_requests"),
         ),
         tier=tier_of(document.get("service_tier"), document.get("speed")),
+        geo=str(document.get("inference_geo") or ""),
     )
 
 
@@ -193,8 +210,15 @@ def reported_in(answer: dict[str, Any]) -> Usage | None:
     usage = answer.get("usage")
     if answer.get("type") == "message":
         return usage_of_anthropic(usage)
-    found = usage_of_openai(usage) or usage_of_converse(usage) or usage_of_gemini(answer.get("usageMetadata"))
+    found = reported_by_openai(answer) or usage_of_converse(usage) or usage_of_gemini(answer.get("usageMetadata"))
     return served_as(found, answer)
+
+
+def nested(document: Any, *names: str) -> Any:
+    """The member at this path of names, or None."""
+    for name in names:
+        document = document.get(name) if isinstance(document, dict) else None
+    return document
 
 
 def estimate_tokens(text_bytes: int) -> int:

@@ -1,4 +1,4 @@
-"""Finds models in the price lists: the one that an operator has loaded, then the one in the package `genai-prices`.
+"""Finds models in the price lists: those that an operator has loaded, and the one in the package `genai-prices`.
 
 The package takes 0.2 s to load, so it is imported only when a real provider is asked.
 """
@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError
 from pydantic_core import from_json
 
+from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.providers.tariffs import ListedTariff
 
 if TYPE_CHECKING:
@@ -26,10 +27,11 @@ REMEDY: Final = "Run `quartet gateway prices update`, or set the price in plugin
 
 
 class PriceList:
-    """The providers of a loaded list, over those of the installed package. It never changes."""
+    """The `loaded` lists in order, then the installed package, then an `outdated` list. It never changes."""
 
-    def __init__(self, loaded: Sequence["Provider"] = ()) -> None:
-        self.loaded = list(loaded)
+    def __init__(self, *loaded: list["Provider"], outdated: Sequence["Provider"] = ()) -> None:
+        self._loaded = loaded
+        self._outdated = list(outdated)
         self.find = lru_cache(MODELS_KEPT_MAX)(self._find)
 
     def tariff(self, provider: str, model: str) -> ListedTariff | None:
@@ -46,7 +48,7 @@ class PriceList:
         """A model's context window in tokens (prompt plus response), or None if unknown."""
         found = self.find(provider, model)
         window = None if found is None else found.context_window
-        return window or (INSTALLED.window(provider, model) if self.loaded else None)
+        return window or (INSTALLED.window(provider, model) if self._loaded else None)
 
     def _find(self, provider: str, model: str) -> "ModelInfo | None":
         if not provider:
@@ -54,7 +56,7 @@ class PriceList:
         from genai_prices.data import providers
         from genai_prices.data_snapshot import find_provider_by_id
 
-        for listed in (self.loaded, providers):
+        for listed in (*self._loaded, providers, self._outdated):
             seller = find_provider_by_id(listed, _NAMES.get(provider, provider))
             found = None if seller is None else seller.find_model(model.lower(), all_providers=listed)
             if seller is not None and found is not None:
@@ -66,7 +68,7 @@ class PriceList:
 INSTALLED: Final = PriceList()
 
 
-def read_price_list(content: bytes) -> PriceList:
+def read_price_list(content: bytes) -> list["Provider"]:
     """Parse JSON in the format of `genai-prices`. Raises `ValueError` with the place of the first fault."""
     from genai_prices.types import ModelPrice, Provider, TieredPrices
 
@@ -89,8 +91,6 @@ def read_price_list(content: bytes) -> PriceList:
         if not isinstance(given, dict):
             return given
         if name == "prices":
-            if given and not any("_" in key for key in given):
-                raise ValueError(f"prices have names such as input_mtok, not {next(iter(given))[:40]}")
             return ModelPrice(**{key: price(each) for key, each in given.items() if each is not None})
         # The gateway reads the usage of answers itself.
         return {key: prepared(each, key) for key, each in given.items() if key != "extractors"}
@@ -102,10 +102,27 @@ def read_price_list(content: bytes) -> PriceList:
             raise ValueError("it has no list of providers")
         named = [{"name": "", "api_pattern": ""} | each for each in listed]
         schema = TypeAdapter(list[Provider], config=ConfigDict(arbitrary_types_allowed=True))
-        return PriceList(schema.validate_python(prepared(named)))
+        return [_checked(each) for each in schema.validate_python(prepared(named))]
     except ValidationError as error:
         first = error.errors()[0]
         place = ".".join(map(str, first["loc"])) or f"the price {str(first['input'])[:40]}"
         raise ValueError(f"{place}: {first['msg']}") from None
     except (TypeError, re.error) as error:
         raise ValueError(f"a provider or a model's `match` is malformed: {error}") from None
+
+
+def _checked(seller: "Provider") -> "Provider":
+    """Refuse misspelled names. A published list, which has `api_pattern`, may know more names than the package."""
+    from genai_prices.data import providers
+    from genai_prices.types import ModelPrice
+
+    if seller.api_pattern:
+        return seller
+    if seller.id not in KNOWN and all(seller.id != each.id for each in providers):
+        raise ValueError(f"providers have ids such as anthropic or openai, not {seller.id[:40]!r}")
+    for model in seller.models:
+        periods = [each.prices for each in model.prices] if isinstance(model.prices, list) else [model.prices]
+        for prices in (*periods, *(each.prices for each in model.price_variants or ())):
+            if unknown := [name for name in vars(prices) if not hasattr(ModelPrice(), name)]:
+                raise ValueError(f"prices have names such as input_mtok, not {unknown[0][:40]}")
+    return replace(seller, id=_NAMES.get(seller.id, seller.id))

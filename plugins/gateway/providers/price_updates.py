@@ -1,6 +1,7 @@
 """Loads new prices, on command or by a timer, and brings them to every worker and host.
 
-Postgres has the list for all hosts. Each host also keeps it in a file, so that it starts with the right prices when
+There are two lists: the operator's `own`, which was uploaded, and the one `fetched` from the configured source.
+Postgres has them for all hosts. Each host also keeps them in files, so that it starts with the right prices when
 Postgres is away or switched off.
 """
 
@@ -8,20 +9,24 @@ import os
 import time
 from collections.abc import Callable
 from contextlib import aclosing, suppress
+from importlib.metadata import version
 from pathlib import Path
 from secrets import token_hex
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import httpx
 import trio
+from packaging.version import Version
 from pydantic import TypeAdapter
 
 from host.api import HostError, OutageLog, PluginContext, ServiceError, next_tick, open_client
 from plugins.gateway.config.prices import PriceUpdateSettings
-from plugins.gateway.providers.price_list import INSTALLED, PriceList, read_price_list
+from plugins.gateway.providers.price_list import PriceList, read_price_list
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
+    from genai_prices.types import Provider
+
     from host.api import Postgres
 
 LIST_BYTES_MAX: Final = 16 * 2**20
@@ -30,10 +35,12 @@ FOLLOW_INTERVAL_S: Final = 5.0
 """How often a process asks Postgres for a list that another host has loaded."""
 RETRY_S: Final = 300.0
 """The timer's longest pause after a failure."""
-_OTHER: Final = "SELECT source, at, content FROM gateway.price_list WHERE at <> %s"
+_OTHERS: Final = """
+SELECT kind, source, at, content, package FROM gateway.price_list WHERE (kind, at) NOT IN (('own', %s), ('fetched', %s))
+"""
 _STORE: Final = """
-INSERT INTO gateway.price_list (source, at, content) VALUES (%s, %s, %s)
-    ON CONFLICT (is_the_one) DO UPDATE SET source = excluded.source, at = excluded.at, content = excluded.content
+INSERT INTO gateway.price_list (kind, source, at, content, package) VALUES (%s, %s, %s, %s, %s) ON CONFLICT (kind)
+    DO UPDATE SET source = excluded.source, at = excluded.at, content = excluded.content, package = excluded.package
 """
 
 
@@ -47,13 +54,15 @@ class Loaded(NamedTuple):
     source: str = ""
     at: float = 0.0
     content: bytes = b""
+    package: str = "0"
+    """The version of `genai-prices` that was installed then."""
 
 
 _FILE: Final = TypeAdapter(Loaded)
 
 
 class PriceUpdates:
-    """`use` gets each new list. `fault` says why the prices may be out of date."""
+    """`use` gets the prices after each change. `loaded` and `providers` have each list by its kind."""
 
     def __init__(
         self,
@@ -68,22 +77,35 @@ class PriceUpdates:
         self._workers = workers
         self._settings = settings
         self._use = use
-        self._path = ctx.shared_dir / "price-list.json"
         self._lock = trio.Lock()
         self._retry_at = 0.0
-        self.loaded = Loaded()
-        self.fault = ""
+        self._faults: dict[str, str] = {}
+        self.package = version("genai-prices")
+        self.loaded = {"own": Loaded(), "fetched": Loaded()}
+        self.providers: dict[str, list[Provider]] = {"own": [], "fetched": []}
         workers.register("follow prices", self.follow)
 
+    @property
+    def fault(self) -> str:
+        """Why the prices may be out of date."""
+        return " ".join(filter(None, self._faults.values()))
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the package was upgraded after the last fetch."""
+        return Version(self.loaded["fetched"].package) < Version(self.package)
+
     async def run(self, may_load_later: bool, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Take over the stored list, then follow other hosts and the timer until cancelled."""
+        """Take over the stored lists, then follow other hosts and the timer until cancelled."""
         outage = OutageLog(self._ctx.log, "new prices wait for Postgres")
-        try:
-            await self._take(_FILE.validate_json(await trio.Path(self._path).read_bytes()))
-        except FileNotFoundError:
-            pass
-        except (OSError, ValueError):
-            self.fault = f"{self._path.name} in the data folder is damaged. Run `quartet gateway prices update`."
+        for kind in self.loaded:
+            try:
+                await self._take(kind, _FILE.validate_json(await trio.Path(self._path(kind)).read_bytes()))
+            except FileNotFoundError:
+                pass
+            except (OSError, ValueError):
+                command = "quartet gateway prices update" + (" --file" if kind == "own" else "")
+                self._faults[kind] = f"{self._path(kind).name} in the data folder is damaged. Run `{command}`."
         if not may_load_later:
             with suppress(ServiceError):
                 await self.follow()
@@ -113,76 +135,82 @@ class PriceUpdates:
         except (OSError, httpx.HTTPError, httpx.InvalidURL, trio.TooSlowError) as error:
             remedy = "Check plugins.gateway.price_updates, or load a file with `quartet gateway prices update --file`."
             raise PriceListError(f"Cannot get {source}: {str(error) or type(error).__name__}. {remedy}") from None
-        await self.load(source, content)
+        await self.load("fetched", source, content)
 
-    async def load(self, source: str, content: bytes) -> None:
+    async def load(self, kind: str, source: str, content: bytes) -> None:
         """Check a list, store it, and use it in all workers. Raises `PriceListError` or `ServiceError`."""
         if len(content) > LIST_BYTES_MAX:
             raise PriceListError(f"{source} has more than {LIST_BYTES_MAX >> 20} MiB.")
-        prices = await self._read(source, content)
-        if not any(provider.models for provider in prices.loaded):
+        providers = await self._read(source, content)
+        if not any(provider.models for provider in providers):
             raise PriceListError(f"{source} lists no model.")
-        await self._publish(Loaded(source, time.time(), content), prices)
+        await self._publish(kind, Loaded(source, time.time(), content, self.package), providers)
 
     async def reset(self) -> None:
         """Go back to the prices of the installed package."""
-        await self._publish(Loaded(at=time.time()), INSTALLED)
+        for kind in self.loaded:
+            await self._publish(kind, Loaded(at=time.time(), package=self.package), [])
 
     async def follow(self) -> None:
-        """Take over the list in Postgres, if it is another one."""
+        """Take over the lists in Postgres that have changed."""
         async with self._lock:
-            row = None if self._postgres is None else await self._postgres.fetch_one(_OTHER, (self.loaded.at,))
-            if row is not None:
-                await self._take(loaded := Loaded(row[0], row[1], bytes(row[2])))
+            known = self.loaded["own"].at, self.loaded["fetched"].at
+            rows = [] if self._postgres is None else await self._postgres.fetch_all(_OTHERS, known)
+            for kind, source, at, content, package in rows:
+                await self._take(kind, loaded := Loaded(source, at, bytes(content), package))
                 # Postgres has the list, so the file is only a spare.
                 with suppress(OSError):
-                    await self._keep(loaded)
+                    await self._keep(kind, loaded)
 
     async def _update_if_due(self) -> None:
         interval_s, now = self._settings().interval, time.time()
-        if interval_s and self._ctx.siblings.is_leader and now >= max(self.loaded.at + interval_s, self._retry_at):
+        due_at = now if self.is_outdated else self.loaded["fetched"].at + interval_s
+        if interval_s and self._ctx.siblings.is_leader and now >= max(due_at, self._retry_at):
             try:
                 await self.update()
             except PriceListError as error:
-                self.fault, self._retry_at = (
-                    f"The timer cannot update the prices. {error}",
-                    now + min(interval_s, RETRY_S),
-                )
+                self._faults["fetched"] = f"The timer cannot update the prices. {error}"
+                self._retry_at = now + min(interval_s, RETRY_S)
                 self._ctx.log.warning("the prices were not updated", error=str(error))
         elif not interval_s and self._retry_at:
-            self.fault, self._retry_at = "", 0.0
+            self._faults["fetched"], self._retry_at = "", 0.0
 
-    async def _publish(self, loaded: Loaded, prices: PriceList) -> None:
+    async def _publish(self, kind: str, loaded: Loaded, providers: list["Provider"]) -> None:
         async with self._lock:
             if self._postgres is not None:
-                await self._postgres.execute(_STORE, loaded)
+                await self._postgres.execute(_STORE, (kind, *loaded))
             try:
-                await self._keep(loaded)
+                await self._keep(kind, loaded)
             except OSError as error:
                 if self._postgres is None:
                     raise PriceListError(f"Cannot store the prices in the data folder: {error.strerror}.") from None
-            self._use(prices)
-            self.loaded, self.fault = loaded, ""
+            self._apply(kind, loaded, providers)
         await self._workers.call_others("follow prices")
 
-    async def _take(self, loaded: Loaded) -> None:
+    async def _take(self, kind: str, loaded: Loaded) -> None:
         try:
-            if loaded.content != self.loaded.content or self.fault:
-                self._use(await self._read(loaded.source, loaded.content) if loaded.content else INSTALLED)
-            self.fault = ""
+            self._apply(kind, loaded, await self._read(loaded.source, loaded.content) if loaded.content else [])
         except PriceListError as error:
             # Another host may have a newer version of the package.
-            self.fault = f"This host cannot use the stored prices. {error} Upgrade the package genai-prices."
-        self.loaded = loaded
+            self._faults[kind] = f"This host cannot use the stored prices. {error} Upgrade the package genai-prices."
+            self.loaded[kind] = loaded
 
-    async def _read(self, source: str, content: bytes) -> PriceList:
+    def _apply(self, kind: str, loaded: Loaded, providers: list["Provider"]) -> None:
+        self.loaded[kind], self.providers[kind], self._faults[kind] = loaded, providers, ""
+        own, fetched = self.providers["own"], self.providers["fetched"]
+        self._use(PriceList(own, outdated=fetched) if self.is_outdated else PriceList(own, fetched))
+
+    def _path(self, kind: str) -> Path:
+        return self._ctx.shared_dir / f"{kind}-prices.json"
+
+    async def _read(self, source: str, content: bytes) -> list["Provider"]:
         try:
             return await trio.to_thread.run_sync(read_price_list, content, limiter=self._ctx.threads)
         except ValueError as error:
             raise PriceListError(f"{source} is not a price list in the format of genai-prices: {error}.") from None
 
-    async def _keep(self, loaded: Loaded) -> None:
-        await trio.to_thread.run_sync(_replace, self._path, _FILE.dump_json(loaded), limiter=self._ctx.threads)
+    async def _keep(self, kind: str, loaded: Loaded) -> None:
+        await trio.to_thread.run_sync(_replace, self._path(kind), _FILE.dump_json(loaded), limiter=self._ctx.threads)
 
 
 async def _download(url: str) -> bytes:

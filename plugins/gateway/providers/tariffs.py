@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final
 
 from plugins.gateway.config.prices import PriceRule, PriceSettings, TokenPrices
-from plugins.gateway.core.usage import NANO, WRITTEN_1H, Price, Tier, Usage
+from plugins.gateway.core.usage import FEES, NANO, WRITTEN_1H, Price, Tier, Usage
 
 if TYPE_CHECKING:
     from genai_prices.types import ModelInfo, ModelPrice
@@ -42,7 +42,7 @@ class Tariff:
         return self.rates(usage.input_tokens, tier, at).nano_usd(usage)
 
     def is_exact(self, usage: Usage, at: float) -> bool:
-        """Whether the tariff has prices for the tier and the tokens that an answer reports."""
+        """Whether the tariff has prices for the tier, the tokens and the tool calls that an answer reports."""
         return True
 
     @property
@@ -113,6 +113,8 @@ class ListedTariff(Tariff):
         return _rates(prices, usage.input_tokens).nano_usd(usage)
 
     def is_exact(self, usage: Usage, at: float) -> bool:
+        if any(vars(self.prices((), at)).get(f"{kind}_kcount") is None for kind, _ in _fees(usage)):
+            return False
         variants = self.model.price_variants or ()
         return all(any(each.when.get(name) == value for each in variants) for name, value in _special(usage.tier))
 
@@ -156,11 +158,13 @@ class OwnTariff(Tariff):
 
     def cost(self, usage: Usage, tier: Tier, at: float) -> int:
         cost = super().cost(usage, tier, at)
-        if cost and self.listed is not None and (searches := dict(usage.kinds).get("web_searches")):
-            cost += self.listed.cost(Usage(kinds=(("web_searches", searches),)), tier, at)
+        if cost and self.listed is not None and (fees := _fees(usage)):
+            cost += self.listed.cost(Usage(kinds=fees), tier, at)
         return cost
 
     def is_exact(self, usage: Usage, at: float) -> bool:
+        if (fees := _fees(usage)) and (self.listed is None or not self.listed.is_exact(Usage(kinds=fees), at)):
+            return False
         rule = self._rule(usage.input_tokens, usage.tier, at)
         if self.listed is None and self.is_claude and usage.cached_tokens and (rule or self.given).cached is None:
             return False
@@ -210,6 +214,10 @@ def _rates(prices: "ModelPrice", prompt_tokens: int) -> Price:
 
     given, made, cached = rate("input_mtok") or 0.0, rate("output_mtok") or 0.0, rate("cache_read_mtok")
     return Price(given, made, cached, written=rate("cache_write_mtok"), written_1h=rate("cache_write_1h_mtok"))
+
+
+def _fees(usage: Usage) -> tuple[tuple[str, int], ...]:
+    return usage.kinds and tuple(each for each in usage.kinds if each[0] in FEES)
 
 
 def _special(tier: Tier) -> list[tuple[str, str]]:

@@ -121,7 +121,14 @@ class Realtime:
                     exchange.provider, exchange.upstream_model = target.provider.name, target.model
                     exchange.status = 200
                     session = Session(
-                        exchange, authorize, target, upstream, self._limits, self._telemetry, reservations
+                        exchange,
+                        authorize,
+                        target,
+                        upstream,
+                        self._limits,
+                        self._telemetry,
+                        reservations,
+                        self._targets,
                     )
                     # Browsers give up when none of those that they offer is taken.
                     subprotocol = upstream.subprotocol or ("realtime" if "realtime" in protocols else None)

@@ -14,13 +14,13 @@ from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.budgets.refusals import refusal
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.usage import Usage
+from plugins.gateway.core.usage import Usage, nested
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.keys.limits import LocalLimits
-from plugins.gateway.providers.targets import Member, Route, Target
+from plugins.gateway.providers.targets import Member, Route, Target, Targets
 from plugins.gateway.realtime.opener import CLOSE_S
 from plugins.gateway.realtime.reservations import SessionReservations
-from plugins.gateway.realtime.usage import billed
+from plugins.gateway.realtime.usage import billed, transcript_billed
 from plugins.gateway.telemetry.counters import Telemetry
 
 POLICY_VIOLATION: Final = 1008
@@ -43,7 +43,10 @@ class Session:
         limits: LocalLimits,
         telemetry: Telemetry,
         reservations: SessionReservations | None = None,
+        targets: Callable[[], Targets] | None = None,
     ) -> None:
+        self._targets = targets
+        self._transcriber = ""
         self._exchange = exchange
         self._authorize = authorize
         self._target = target
@@ -167,7 +170,7 @@ class Session:
                 await self._cancel(self._reservations.running[-1])
 
     def _follow(self, event: dict[str, Any]) -> None:
-        """Note an event of the provider, and bill the response that it ends."""
+        """Note an event of the provider, and bill the response or the transcript that it ends."""
         kind, response, error = event.get("type"), event.get("response"), event.get("error")
         response = response if isinstance(response, dict) else {}
         if kind == "response.created":
@@ -179,14 +182,23 @@ class Session:
         elif kind == "response.done":
             cost_nano_usd = 0 if response.get("status") == "failed" else self._reservations.likely_nano_usd()
             self._end(response.get("id"), Usage(is_estimated=True), cost_nano_usd)
+        elif session := event.get("session"):
+            named = nested(session, "audio", "input", "transcription") or nested(session, "input_audio_transcription")
+            # A transcript can still arrive after the client has switched transcription off.
+            self._transcriber = str(nested(named, "model") or self._transcriber)
+        elif kind == "conversation.item.input_audio_transcription.completed" and self._targets is not None:
+            self._bill(*transcript_billed(self._targets(), self._target, self._transcriber, event.get("usage")))
 
     def _end(self, response_id: object, usage: Usage, cost_nano_usd: int) -> None:
+        self._bill(self._target, usage, cost_nano_usd)
+        self._reservations.end(response_id, cost_nano_usd)
+
+    def _bill(self, target: Target, usage: Usage, cost_nano_usd: int) -> None:
         exchange = self._exchange
-        self._telemetry.billed(exchange.key, self._target, usage, cost_nano_usd, exchange.team)
+        self._telemetry.billed(exchange.key, target, usage, cost_nano_usd, exchange.team)
         before = exchange.usage or Usage()
         exchange.usage = Usage(before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens)
         exchange.cost_nano_usd += cost_nano_usd
-        self._reservations.end(response_id, cost_nano_usd)
 
 
 def _event_in(message: str | bytes) -> dict[str, Any]:

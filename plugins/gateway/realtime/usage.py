@@ -1,11 +1,16 @@
-"""The tokens and the cost of a Realtime response. Audio has its own price."""
+"""The tokens and the cost of a Realtime response or transcript. Audio has its own price."""
 
 import time
 from collections.abc import Mapping
+from dataclasses import replace
+from decimal import Decimal
 from typing import Any, Final
 
-from plugins.gateway.core.usage import Usage
-from plugins.gateway.providers.targets import Target
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.usage import NANO, Price, Usage
+from plugins.gateway.providers.targets import Target, Targets
+from plugins.gateway.providers.tariffs import ListedTariff, Tariff
+from plugins.gateway.upstream.cost_bounds import COST_MAX
 
 WINDOW_UNKNOWN: Final = 32_000
 OUTPUT_MAX: Final = 4096
@@ -30,6 +35,24 @@ def billed(target: Target, reported: Mapping[str, Any]) -> tuple[Usage, int]:
     }
     priced = usage._replace(kinds=tuple(sound.items())) if any(sound.values()) else usage
     return usage, target.tariff.cost(priced, (), time.time())
+
+
+def transcript_billed(targets: Targets, session: Target, model: str, reported: object) -> tuple[Target, Usage, int]:
+    """The target that transcribed a session's input, its usage, and the cost by tokens or by seconds."""
+    try:
+        target = targets.target(f"{session.provider.name}/{model}")
+    except ApiError:
+        target = replace(session, model="(transcription)", price=Price(is_known=False), tariff=Tariff())
+    if not isinstance(reported, dict):
+        return target, Usage(is_estimated=True), 0
+    if not isinstance(seconds := reported.get("seconds"), int | float) or target.price.is_free:
+        return target, *billed(target, reported)
+    listed = targets.price_list.find(target.provider.known_as, model)
+    prices = {} if listed is None else vars(ListedTariff(model=listed).prices((), time.time()))
+    usd_per_hour = prices.get("input_audio_hours", prices.get("audio_hours"))
+    if not isinstance(usd_per_hour, Decimal):
+        return target, Usage(is_unpriced=True), 0
+    return target, Usage(), round(min(max(0, seconds) * float(usd_per_hour) * NANO / 3600, COST_MAX))
 
 
 def response_cost_max(target: Target) -> int:

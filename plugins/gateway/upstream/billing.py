@@ -14,11 +14,11 @@ from host.api import clock_of
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.estimate import output_limit
 from plugins.gateway.core.reading import Malformed, UpstreamError
-from plugins.gateway.core.usage import Usage, estimate_tokens
+from plugins.gateway.core.usage import Usage, estimate_tokens, nested
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Unused
-from plugins.gateway.upstream.cost_bounds import cost_max, cost_of, output_max
+from plugins.gateway.upstream.cost_bounds import GEO_SURCHARGES, cost_max, cost_of, output_max
 from plugins.gateway.upstream.likely_cost import TOKENS_PER_S, UNSEEN_TOKENS_MAX, LikelyCost
 from plugins.gateway.upstream.response import UpstreamResponse
 
@@ -129,10 +129,20 @@ def bill_unused(telemetry: Telemetry, call: Call) -> None:
 def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_nano_usd: int) -> None:
     """Bill the call's key for what a target did."""
     call.usage = usage
-    if usage.cost_nano_usd is None and not target.tariff.is_exact(usage, call.at):
+    if usage.cost_nano_usd is None and not _is_exact(call, target, usage):
         usage = usage._replace(is_estimated=True)
     call.cost_nano_usd += cost_nano_usd
     telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team)
+
+
+def _is_exact(call: Call, target: Target, usage: Usage) -> bool:
+    """Whether all charges have a count and a price. The usage of Gemini and OpenAI's search models lacks searches."""
+    if target.provider.dialect == "gemini" and (
+        call.body.get("web_search_options") is not None
+        or any(str(nested(tool, "type")).startswith("web_search") for tool in call.body.get("tools") or ())
+    ):
+        return False
+    return "-search-" not in target.model and usage.geo in GEO_SURCHARGES and target.tariff.is_exact(usage, call.at)
 
 
 def _estimate(call: Call, cut: Unused) -> Usage:

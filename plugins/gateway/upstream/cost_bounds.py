@@ -14,7 +14,7 @@ from plugins.gateway.core.estimate import (
     output_limit,
 )
 from plugins.gateway.core.normal_form import normal_form
-from plugins.gateway.core.usage import BYTES_PER_TOKEN, WRITTEN_1H, Tier, Usage, tier_of
+from plugins.gateway.core.usage import BYTES_PER_TOKEN, FEES, WRITTEN_1H, Tier, Usage, tier_of
 from plugins.gateway.providers.targets import Route, Target
 from plugins.gateway.providers.tariffs import MEDIA_IN, PRICE_STEP_S
 from plugins.gateway.upstream.calls import Call
@@ -31,6 +31,8 @@ IMAGE_TOKENS_MAX: Final = 8192
 """Of one generated picture."""
 COST_MAX: Final = 10**15
 """A million dollars. A request that claims to cost more counts as this, so that sums fit into 64 bits."""
+GEO_SURCHARGES: Final = {"": 0.0, "not_available": 0.0, "global": 0.0, "us": 0.1}
+"""What Anthropic adds to the prices of tokens, by `inference_geo`. The price lists lack it."""
 TOKENS_STEP: Final = 32
 BOUNDS_KEPT_MAX: Final = 256
 _PLAIN: Final = frozenset(
@@ -82,9 +84,13 @@ def cost_of(call: Call, target: Target, usage: Usage) -> int:
     if call.endpoint.startswith("images/") and "output_image_tokens" not in dict(usage.kinds):
         usage = usage._replace(kinds=(*usage.kinds, ("output_image_tokens", usage.output_tokens)))
     # The tier that the answer names counts. The request's counts where the answer names none.
-    asked = _tier(call.route.overridden(target, call.endpoint, call.body))
+    asked = _tier(body := call.route.overridden(target, call.endpoint, call.body))
     tier = tuple((dict(asked) | dict(usage.tier)).items()) if asked else usage.tier
-    return min(target.tariff.cost(usage, tier, call.at), COST_MAX)
+    cost = target.tariff.cost(usage, tier, call.at)
+    if surcharge := _surcharge(target, usage.geo or body.get("inference_geo")):
+        tokens = usage._replace(kinds=tuple(each for each in usage.kinds if each[0] not in FEES))
+        cost += round(surcharge * target.tariff.cost(tokens, tier, call.at))
+    return min(cost, COST_MAX)
 
 
 def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
@@ -137,7 +143,12 @@ def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     # Rounded up, so that few lengths are looked up. Published surcharges begin above a whole step.
     length = -(-tokens // LENGTH_STEP) * LENGTH_STEP
     price = target.tariff.ceiling(length, _tier(body), call.at, kinds)
-    return min(price.nano_usd(Usage(tokens, output_max(call, target, body))), COST_MAX)
+    cost = price.nano_usd(Usage(tokens, output_max(call, target, body)))
+    return min(cost + round(cost * _surcharge(target, body.get("inference_geo"))), COST_MAX)
+
+
+def _surcharge(target: Target, geo: object) -> float:
+    return GEO_SURCHARGES.get(geo, 0.0) if isinstance(geo, str) and target.provider.dialect == "anthropic" else 0.0
 
 
 def _tier(body: Mapping[str, Any]) -> Tier:

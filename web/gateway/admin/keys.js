@@ -1,4 +1,4 @@
-// Creates, edits and deletes keys and teams. The host renders the tables: after each change they are fetched anew.
+// Creates, edits, settles and deletes keys and teams. The host renders the tables: after each change they are fetched anew.
 
 import "/assets/components/copy-text.js";
 import { one } from "/assets/dom.js";
@@ -43,6 +43,7 @@ function send(form, name) {
   const path = encodeURIComponent(name);
   const filled = limitsOf(form, (field) => valueIn(field) !== null);
   if (form.dataset.save === "new-key") return requestJson(`${API}/keys`, { method: "POST", body: { name, ...filled } });
+  if (form.dataset.save === "settle") return requestJson(`${API}/${form.dataset.kind}/${path}/settle`, { method: "POST", body: filled });
   // Only changed fields go out, so that another administrator's changes stay.
   if (form.dataset.save === "key") return requestJson(`${API}/keys/${path}`, { method: "PATCH", body: limitsOf(form, isChanged) });
   if (listOf(form.dataset.taken ?? "").includes(name)) {
@@ -62,7 +63,8 @@ async function save(form) {
     one("pre", HTMLElement, made).textContent = data.key;
     made.hidden = false;
   }
-  const saved = tell([isNewKey ? "" : `Saved ${name}.`, data.warning ?? ""].join(" ").trim());
+  const done = form.dataset.save === "settle" ? "Settled" : "Saved";
+  const saved = tell([isNewKey ? "" : `${done} ${name}.`, data.warning ?? ""].join(" ").trim());
   history.replaceState(null, "", location.pathname);
   await show(location.href);
   (isNewKey ? made : saved).focus();

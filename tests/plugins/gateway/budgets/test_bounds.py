@@ -20,8 +20,9 @@ SETTINGS = {"providers": {"anthropic": {}, "openai": {}}, "prices": {"claude-nex
 TARGETS = Targets(Settings.model_validate({"providers_from_environment": False, **SETTINGS}), ())
 
 
-def reserved_micro_usd(model, text, **part):
+def reserved_micro_usd(model, text, more=(), **part):
     body = {"max_tokens": 1, "messages": [{"role": "user", "content": [{"type": "text", "text": text, **part}]}]}
+    body.update(more)
     raw = normal_form(body)
     call = Call("id", "chat", TARGETS.resolve(model), body, raw, False, "key", 0)
     call.prompt_tokens = estimate_prompt(body, raw)
@@ -54,3 +55,9 @@ def test_only_a_marker_reserves_for_a_cache_write():
     marked = reserved_micro_usd("anthropic/claude-next", text, cache_control={"type": "ephemeral"})
     quoted = reserved_micro_usd("anthropic/claude-next", text + '"cache_control":{"ttl":"1h"}')
     assert (marked / plain, quoted / plain) == pytest.approx((1.25, 1), abs=0.01)
+
+
+@pytest.mark.parametrize(("model", "factor"), [("anthropic/claude-next", 1.1), ("openai/gpt-next", 1)])
+def test_anthropics_surcharge_for_a_region_is_reserved(model, factor):
+    us, anywhere = (reserved_micro_usd(model, TEXTS["prose"] * 10, {"inference_geo": geo}) for geo in ("us", "global"))
+    assert us / anywhere == pytest.approx(factor, abs=0.01)

@@ -18,7 +18,7 @@ from host.api import HostError
 from host.testing import host_process
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers import price_updates
-from plugins.gateway.providers.price_list import read_price_list
+from plugins.gateway.providers.price_list import PriceList, read_price_list
 from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import House, open_house
 from tests.plugins.gateway.scripted import Asked, Scripted, open_scripted
@@ -93,10 +93,47 @@ async def test_an_unknown_price_is_shown_until_new_prices_come(
         assert "over $0.004" in (await house.http.get("/gateway/spend")).text
 
 
-async def test_a_zero_that_an_earlier_release_wrote_is_unknown(tmp_path: Path) -> None:
-    async with open_house(tmp_path, providers=ANTHROPIC) as house:
-        house.gateway.keys.bill("ann", NEW, Usage(5, 5), 0)
-        assert (await house.http.get("/api/gateway/spend")).json()["total"]["cost_usd"] is None
+async def test_only_a_zero_that_an_earlier_release_wrote_is_unknown(tmp_path: Path, postgres_url: str) -> None:
+    async with open_house(tmp_path, providers=ANTHROPIC, postgres_url=postgres_url, use_postgres=True) as house:
+        house.gateway.keys.bill("free", NEW, Usage(5, 5), 0)
+        await house.gateway.ctx.postgres.execute(
+            "INSERT INTO gateway.ledger (day, tenant, model, requests, input_tokens, output_tokens, nano_usd)"
+            " VALUES (current_date - 2, 'old', %s, 1, 5, 5, 0)",
+            (NEW,),
+        )
+        await house.http.put(PRICES, json=listing())
+        lines = (await house.http.get("/api/gateway/spend?by=key")).json()["lines"]
+        assert {line["key"]: line["cost_usd"] for line in lines} == {"free": 0, "old": None}
+
+
+@pytest.mark.parametrize("use_postgres", [False, True])
+async def test_the_own_list_stays_first_and_a_fetched_one_yields_to_a_newer_package(
+    tmp_path: Path, postgres_url: str, monkeypatch: pytest.MonkeyPatch, use_postgres: bool
+) -> None:
+    names = ("claude-next", "claude-opus-4-6", "claude-later")
+    file = tmp_path / "published.json"
+    file.write_text(json.dumps(listing(77, match={"or": [{"equals": name} for name in names]})))
+    config: dict[str, Any] = {"providers": ANTHROPIC, "postgres_url": postgres_url, "use_postgres": use_postgres}
+    config["price_updates"] = {"file": str(file)}
+
+    def prices(house: House) -> list[float | None]:
+        return [price_at(house, f"anthropic/{name}") for name in names]
+
+    async with open_house(tmp_path, **config) as house:
+        _, installed, _ = prices(house)
+        await house.http.put(PRICES, json=listing(4))
+        await house.http.post(f"{PRICES}/update")
+        assert prices(house) == [4, 77, 77]
+    monkeypatch.setattr(price_updates, "version", lambda _: "999")
+    (other := tmp_path / "other").mkdir()
+    async with open_house(other if use_postgres else tmp_path, **config) as house:
+        assert prices(house) == [4, installed, 77]
+        lists = (await house.http.get(PRICES)).json()["lists"]
+        assert [each["kind"] for each in lists] == ["own", "installed", "fetched"]
+        await house.http.post(f"{PRICES}/update")
+        assert prices(house) == [4, 77, 77]
+        await house.http.delete(PRICES)
+        assert prices(house) == [None, installed, None]
 
 
 @pytest.mark.usefixtures("eager")
@@ -150,12 +187,18 @@ async def test_a_bad_list_changes_nothing(tmp_path: Path) -> None:
     async with open_house(tmp_path, providers=ANTHROPIC, price_updates={"file": str(file)}) as house:
         assert "Cannot get" in (await house.http.post(f"{PRICES}/update")).json()["detail"]
         file.write_text(json.dumps(listing(4)))
-        assert (await house.http.post(f"{PRICES}/update")).json()["loaded"]["models"] == 1
+        assert (await house.http.post(f"{PRICES}/update")).json()["lists"][0]["models"] == 1
         bad: list[Any] = [[], {}, [7], [{"id": "x"}], listing(-1), listing("NaN"), listing({"base": -1, "tiers": []})]
         bad += [listing(match={"regex": "("}), listing(prices={"input": 4}), listing(prices=[{"prices": 3}])]
+        bad += [listing(prices={"input_mtok": 5, "ouput_mtok": 5}), [listing(5)[0] | {"id": "Anthropic"}]]
         for content in (b"<html>", b"\xff", *(json.dumps(each).encode() for each in bad)):
             answer = await house.http.put(PRICES, content=content, headers={"content-type": "application/json"})
             assert (answer.status_code, price_at(house)) == (422, 4), content
+
+
+def test_a_list_may_use_the_gateways_names_and_a_published_one_new_names() -> None:
+    listed = [listing()[0] | {"id": "gemini"}, listing()[0] | {"id": "new", "api_pattern": "new"}]
+    assert PriceList(read_price_list(json.dumps(listed).encode())).tariff("gemini", "claude-next")
 
 
 def test_a_list_has_times_tiers_and_long_prompts() -> None:
@@ -166,7 +209,7 @@ def test_a_list_has_times_tiers_and_long_prompts() -> None:
     ]
     variants = [{"when": {"speed": "fast"}, "prices": {"input_mtok": 5}}]
     content = json.dumps(listing(prices=periods, price_variants=variants)).encode()
-    tariff = read_price_list(content).tariff("anthropic", "claude-next")
+    tariff = PriceList(read_price_list(content)).tariff("anthropic", "claude-next")
     assert tariff is not None
     asked: Any = [(1, (), 0), (11, (), 0), (1, (), 86_400), (1, (), 3600), (1, (("speed", "fast"),), 0)]
     assert [tariff.rates(*each).input for each in asked] == [1, 2, 3, 4, 5]
