@@ -4,6 +4,8 @@ The SDK reports a broken connection with codes that tools use for their own erro
 whose error it is.
 """
 
+import json
+import math
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from contextvars import ContextVar
@@ -21,6 +23,8 @@ from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.providers.proxies import directly
 
 CONNECT_S: Final = 10.0
+NOTIFY_S: Final = 5.0
+"""How long a POST without a request may take. The SDK sends nothing else to that server meanwhile."""
 EVENT_BYTES_MAX: Final = 64 * 2**20
 """One result over HTTP. The SDK's default of 1 MiB is less than a screenshot."""
 _REJECTED: Final = (400, 404)
@@ -50,11 +54,13 @@ class _Http(httpx2.AsyncClient):
         if request.method != "POST":
             return await super().send(request, **options)
         delivery = DELIVERY.get(Delivery())
+        is_request = json.loads(await request.aread()).keys() >= {"id", "method"}
         try:
-            response = await super().send(request, **options)
-            if not response.headers.get("content-type", "").lower().startswith("text/event-stream"):
-                await response.aread()
-        except httpx2.RequestError as error:
+            with trio.fail_after(math.inf if is_request else NOTIFY_S):
+                response = await super().send(request, **options)
+                if not response.headers.get("content-type", "").lower().startswith("text/event-stream"):
+                    await response.aread()
+        except (httpx2.RequestError, trio.TooSlowError) as error:
             reason = str(error) or type(error).__name__
         else:
             delivery.was_accepted |= response.is_success

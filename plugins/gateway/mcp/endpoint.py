@@ -8,7 +8,9 @@ once, a server's state is the same for every request, and a cancellation finds i
 """
 
 from collections.abc import Callable, Mapping
-from typing import Final
+from contextlib import suppress
+from contextvars import ContextVar
+from typing import Any, Final
 
 import trio
 from mcp import MCPError
@@ -23,6 +25,9 @@ from mcp.types import (
     TextContent,
     Tool,
 )
+from mcp.types.methods import serialize_server_result
+from mcp.types.version import MODERN_PROTOCOL_VERSIONS
+from pydantic_core import ValidationError, to_json
 
 from host.api import Request
 from plugins.gateway.config.settings import ToolServerSettings
@@ -38,6 +43,7 @@ KEY: Final = "quartet.gateway.key"
 LEADER_POLL_S: Final = 0.1
 LEADER_WAIT_S: Final = 5.0
 """How long a request waits for its worker to take over from a leader that has ended."""
+_CALLER: Final[ContextVar[Key]] = ContextVar("caller")
 
 
 class McpEndpoint:
@@ -56,7 +62,12 @@ class McpEndpoint:
         self._is_leader = is_leader
         self._requests = 0
         self._servers = {name: ToolServer(name, settings) for name, settings in servers.items()}
-        server = Server("quartet-gateway", on_list_tools=self._list_tools, on_call_tool=self._call_tool)
+        server = Server(
+            "quartet-gateway",
+            on_list_tools=self._list_tools,
+            on_call_tool=self._call_tool,
+            get_tool_input_schema=self._input_schema,
+        )
         self._http = StreamableHTTPSessionManager(server, stateless=True, max_request_body_size=body_bytes_max)
         self._cancellable = Cancellable(self._http.handle_request)
 
@@ -73,6 +84,7 @@ class McpEndpoint:
             await _until(self._serves_here)
         if not self._serves_here():
             raise ApiError(503, "mcp_moving", "The MCP servers are restarting. Try again.", retry_after_s=1.0)
+        _CALLER.set(key)
         self._requests += 1
         try:
             await self._cancellable.serve(request, {**request.scope, KEY: key}, key.tenant)
@@ -92,6 +104,12 @@ class McpEndpoint:
                 await _until(lambda: not self._serves_here() and not self._requests)
                 nursery.cancel_scope.cancel("another worker leads")
 
+    def _input_schema(self, name: str) -> dict[str, Any] | None:
+        """The SDK checks a call's headers against this. It would otherwise list all servers' tools for each call."""
+        prefix, _, tool = name.partition("_")
+        server = self._servers.get(prefix)
+        return server.input_schema(tool) if server is not None and _CALLER.get().may_call(name) else None
+
     async def _list_tools(
         self, context: ServerRequestContext, params: PaginatedRequestParams | None
     ) -> ListToolsResult:
@@ -110,6 +128,8 @@ class McpEndpoint:
             for name in self._servers
             for tool in found.get(name, ())
         ]
+        if _is_earlier(context):
+            named = [fitted for tool in named if (fitted := _for_earlier(tool, context.protocol_version))]
         return ListToolsResult(tools=[tool for tool in named if key.may_call(tool.name)])
 
     async def _call_tool(self, context: ServerRequestContext, params: CallToolRequestParams) -> CallToolResult:
@@ -144,7 +164,23 @@ class McpEndpoint:
             result = CallToolResult(content=[TextContent(text=str(error))], is_error=True)
             status, cause = 503, "unavailable"
         await logged.ended(status, cause, result)
+        if _is_earlier(context) and not isinstance(result.structured_content, dict | None):
+            content = result.content or [TextContent(text=to_json(result.structured_content).decode())]
+            return result.model_copy(update={"content": content, "structured_content": None})
         return result
+
+
+def _for_earlier(tool: Tool, revision: str) -> Tool | None:
+    """The tool in a form that this revision allows, if there is one. Any other form would spoil the whole list."""
+    for form in (tool, tool.model_copy(update={"output_schema": None})):
+        with suppress(ValidationError):
+            serialize_server_result("tools/list", revision, {"tools": [form.model_dump(by_alias=True, mode="json")]})
+            return form
+    return None
+
+
+def _is_earlier(context: ServerRequestContext) -> bool:
+    return context.protocol_version not in MODERN_PROTOCOL_VERSIONS
 
 
 async def _until(condition: Callable[[], bool]) -> None:

@@ -12,7 +12,7 @@ import structlog
 import trio
 from mcp import Client, MCPError
 from mcp.shared.dispatcher import ProgressFnT
-from mcp.types import CONNECTION_CLOSED, CallToolResult, Tool
+from mcp.types import CONNECTION_CLOSED, INTERNAL_ERROR, CallToolResult, Tool
 
 from host.api import first_error
 from plugins.gateway.config.settings import ToolServerSettings
@@ -33,6 +33,8 @@ FIRST_LIST_WAIT_S: Final = 8.0
 PAGES_MAX: Final = 100
 """Pages of one server's list of tools."""
 REASON_CHARS_MAX: Final = 500
+_RESERVED_CODES: Final = (-32002, *range(-32099, -32019))
+"""These codes are withdrawn, or would tell a client that its own headers, capabilities or revision are wrong."""
 
 _T = TypeVar("_T")
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
@@ -91,6 +93,7 @@ class ToolServer:
                 async with client_of(self._settings, lost) as client:
                     scope.deadline = math.inf
                     reason, has_served = "it has ended, or has forgotten the session", True
+                    client.session.validate_tool_result = _leave_to_caller  # type: ignore[method-assign]
                     self._client = client
                     self._end_attempt()
                     await lost.wait()
@@ -113,8 +116,12 @@ class ToolServer:
         """Whether the configuration lets this tool be used."""
         return self._settings.offers(tool)
 
+    def input_schema(self, tool: str) -> dict[str, Any] | None:
+        """The tool's schema in the last list."""
+        return next((each.input_schema for each in self._tools or () if each.name == tool), None)
+
     async def tools(self) -> list[Tool]:
-        """The server's tools, except those that the configuration excludes.
+        """The server's tools, except those that the configuration excludes and those that run only as tasks.
 
         A server that is away or slow keeps its last list, because clients read the list only when they start.
         """
@@ -152,7 +159,7 @@ class ToolServer:
                 break
         else:
             log.warning("the list of an MCP server's tools is cut off", server=self.name, pages=PAGES_MAX)
-        return list(found.values())
+        return [tool for tool in found.values() if not tool.execution or tool.execution.task_support != "required"]
 
     async def call(self, tool: str, arguments: dict[str, Any] | None, progress: ProgressFnT) -> CallToolResult:
         """Call one of its tools. A cancellation cancels the call there. A call that may have run is never repeated.
@@ -209,7 +216,12 @@ class ToolServer:
         if delivery.has_failed:
             raise ToolServerUnavailable(f"the MCP server {self.name} is unreachable: {self._reason_of(failure)}")
         data = orjson.loads(self._redacted(orjson.dumps(failure.data).decode()))
-        raise MCPError(failure.code, self._redacted(failure.message), data)
+        code = INTERNAL_ERROR if failure.code in _RESERVED_CODES else failure.code
+        raise MCPError(code, self._redacted(failure.message), data)
+
+
+async def _leave_to_caller(name: str, result: CallToolResult) -> None:
+    """Replaces the SDK's check of results, whose schemas are out of date after a server's deployment."""
 
 
 async def _probe(client: Client) -> Delivery:
