@@ -21,6 +21,7 @@ from plugins.gateway.core.translation.conversation import (
     Tool,
     ToolChoice,
     Turn,
+    allowed_tools,
     arguments_of,
     media_at,
     schema_of,
@@ -153,7 +154,7 @@ def _tool_choice(choice: Any) -> ToolChoice:
     if choice.get("type") == "allowed_tools":
         allowed = choice["allowed_tools"]
         names = [(tool.get("function") or tool.get("custom") or tool)["name"] for tool in allowed["tools"]]
-        return ToolChoice("required" if allowed.get("mode") == "required" else "auto", tuple(names))
+        return allowed_tools(allowed.get("mode"), tuple(names))
     named = choice.get("function") or choice.get("custom") or choice
     return ToolChoice("required", (named["name"],))
 

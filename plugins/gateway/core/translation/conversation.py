@@ -150,6 +150,21 @@ class Conversation:
         """The client's name for a setting."""
         return self.names.get(setting, setting)
 
+    def keep_allowed_tools(self) -> None:
+        """Replace a list of allowed functions by a shorter list of tools, for an API without such lists."""
+        choice = self.tool_choice
+        if choice is not None and choice.names and (len(choice.names) > 1 or choice.mode != "required"):
+            self.tools = [tool for tool in self.tools if tool.name in choice.names or tool.kind == "web_search"]
+            choice.names = ()
+
+    def choose(self, choice: ToolChoice) -> None:
+        """Set a choice whose names also decide on the web search. Most APIs can name only functions."""
+        self.tool_choice = choice
+        has_search = any(tool.kind == "web_search" for tool in self.tools)
+        if has_search and choice.names and (choice.mode == "auto" or choice.names[1:] or "web_search" in choice.names):
+            self.tools = [tool for tool in self.tools if tool.name in choice.names]
+            choice.names = ()
+
     def leave_out_cache(self) -> None:
         """Record that the client's prompt cache markers, if any, are not sent upstream."""
         parts = [part for turn in self.turns for part in turn.parts if not isinstance(part, Thought)]
@@ -164,11 +179,14 @@ class Conversation:
     def leave_out_search(self, api: "Api") -> None:
         """Note that the model cannot search the web there. Raises `ApiError` 400 when the client insists on it."""
         choice = self.tool_choice
-        if choice is not None and (
-            choice.mode == "required" and (len(self.tools) == 1 or "web_search" in choice.names)
-        ):
+        if choice is not None and choice.mode == "required" and len(self.tools) == 1:
             raise unsupported("tools", api)
         self.left_out.append("tools.web_search")
+
+
+def allowed_tools(mode: Any, names: tuple[str, ...]) -> ToolChoice:
+    """The choice that OpenAI calls `allowed_tools`. An empty list allows none."""
+    return ToolChoice("required" if mode == "required" else "auto", names) if names else ToolChoice("none")
 
 
 def unsupported(param: str, api: Api) -> ApiError:

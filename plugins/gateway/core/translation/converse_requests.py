@@ -29,7 +29,7 @@ from plugins.gateway.core.translation.conversation import (
     unsupported,
 )
 from plugins.gateway.core.translation.converse_media import MediaBlocks
-from plugins.gateway.core.translation.efforts import EFFORTS, THREE, budget_of, has_budget, thinks
+from plugins.gateway.core.translation.efforts import EFFORTS, THREE, adaptive, budget_of, has_budget, thinks
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import converse_block
 from plugins.gateway.core.translation.turns import has_lost_thoughts, split_system
@@ -43,11 +43,13 @@ _OF_MODELS: Final = ("thinking", "anthropic_beta", "top_k")
 """Members for Claude, beside those of Converse."""
 _SAMPLING: Final = {"temperature": "temperature", "top_p": "topP"}
 """Claude refuses these beside a thinking budget."""
-_SERVICE_TIERS: Final = ("default", "flex", "priority", "reserved")
 _METADATA: Final = re.compile(r"[a-zA-Z0-9\s:_@$#=/+,.-]{1,256}", re.ASCII)
 METADATA_PAIRS_MAX: Final = 16
-_WITHOUT_STRICT: Final = re.compile(r"claude-(3|(opus|sonnet)-4-(1-)?2025)|amazon\.nova-[a-z]|meta\.llama")
-"""Models from before structured outputs, which refuse a strict tool."""
+_WITHOUT_STRICT: Final = re.compile(
+    r"claude-(3|(opus|sonnet)-4-(1-)?2025|opus-4-[78])|amazon\.nova-[a-z2]|meta\.llama|deepseek\.r1|palmyra-x[45]"
+    r"|mistral-(large|small)-24|pixtral-large|gemma-3-4b|cohere\.command-r|ai21\.jamba"
+)
+"""Models that lack structured outputs at Bedrock, or are reported to refuse a strict tool there."""
 
 
 def is_claude(model: str) -> bool:
@@ -68,6 +70,10 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     tools = _tools(conversation, model)
     if not tools:
         turns = [_without_tools(turn) for turn in turns]
+    elif not is_claude(model) and "amazon.nova" not in model:
+        # Only those two families take the status of a result.
+        for result in (part for turn in turns for part in turn.parts if isinstance(part, Result) and part.is_error):
+            result.parts, result.is_error = [Text("Error:"), *result.parts], False
     settings = conversation.settings
     media = MediaBlocks()
     request: dict[str, Any] = {
@@ -76,8 +82,6 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     if system:
         request["system"] = _blocks(system, media)
     request |= {name: value for name in _OWN if (value := settings.pop(name, None))}
-    if settings.get("service_tier") in _SERVICE_TIERS:
-        request["serviceTier"] = {"type": settings.pop("service_tier")}
     if "requestMetadata" not in request and _is_metadata(settings.get("metadata")):
         request["requestMetadata"] = settings.pop("metadata")
     fields: dict[str, Any] = {}
@@ -153,7 +157,7 @@ def _reason(
         return False
     if is_claude(model) and thinks(model):
         if not has_budget(model):
-            fields["thinking"] = {"type": "adaptive"}
+            fields["thinking"] = adaptive(reasoning)
             output["effort"] = "low" if effort == "minimal" else effort
         elif budget := budget_of(reasoning, (request.get("inferenceConfig") or {}).get("maxTokens")):
             fields["thinking"] = {"type": "enabled", "budget_tokens": budget}
@@ -201,12 +205,10 @@ def _tool_id(given: str) -> str:
 
 
 def _tools(conversation: Conversation, model: str) -> dict[str, Any]:
+    conversation.keep_allowed_tools()
     choice = conversation.tool_choice
     if not conversation.tools or (choice is not None and choice.mode == "none"):
         return {}
-    names = () if choice is None else choice.names
-    is_forced = choice is not None and choice.mode == "required"
-    is_one_forced = is_forced and len(names) == 1
     can_be_strict = _WITHOUT_STRICT.search(model) is None
     if not can_be_strict and any(tool.is_strict for tool in conversation.tools):
         conversation.left_out.append("tools.strict")
@@ -214,14 +216,11 @@ def _tools(conversation: Conversation, model: str) -> dict[str, Any]:
     for tool in conversation.tools:
         if tool.kind == "web_search":
             conversation.leave_out_search("converse")
-        elif not names or is_one_forced or tool.name in names:
-            # Converse has no list of allowed tools. Offering only those has the same effect.
+        else:
             tools += [_tool_spec(tool, can_be_strict=can_be_strict), *_cache_point(tool)]
     made: dict[str, Any] = {"tools": tools}
-    if is_one_forced:
-        made["toolChoice"] = {"tool": {"name": names[0]}}
-    elif is_forced:
-        made["toolChoice"] = {"any": {}}
+    if choice is not None and choice.mode == "required":
+        made["toolChoice"] = {"tool": {"name": choice.names[0]}} if choice.names else {"any": {}}
     return made if tools else {}
 
 

@@ -12,6 +12,8 @@ BUDGETS: Final = {"low": 1024, "medium": 4096, "high": 16384}
 """Thinking budgets in tokens, for models that take a budget. Their minimum is 1,024."""
 _WITH_BUDGET: Final = re.compile(r"claude-(3-7|(opus|sonnet|haiku)-4(-2025|-[015](?!\d)|$))")
 _WITHOUT_THINKING: Final = re.compile(r"claude-(3-[5hos]|instant|v?2)")
+THINKS_UNASKED: Final = re.compile(r"claude-(fable|mythos|[a-z]+-[5-9])|gemini-2\.5-pro")
+"""Models whose thinking the gateway does not turn off."""
 
 
 def thinks(model: str) -> bool:
@@ -29,6 +31,11 @@ def budget_of(reasoning: Reasoning, tokens_max: int | None) -> int | None:
     wanted = reasoning.budget or BUDGETS[THREE.get(reasoning.effort, "medium")]
     budget = min(wanted, (tokens_max or 2**31) - 1)
     return budget if budget >= BUDGETS["low"] else None
+
+
+def adaptive(reasoning: Reasoning) -> dict[str, str]:
+    """Claude's `thinking` without a budget. Some models hide their thoughts unless they are asked for them."""
+    return {"type": "adaptive"} | ({"display": "summarized"} if reasoning.is_shown else {})
 
 
 def effort_of(budget: int) -> str:

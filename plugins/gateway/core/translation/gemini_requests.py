@@ -27,6 +27,7 @@ from plugins.gateway.core.translation.web_search import search_options
 _WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
 _WITH_BUDGET: Final = re.compile(r"gemini-2\.5")
 _WITH_LEVEL: Final = re.compile(r"gemini-([3-9]|\d\d)")
+_WITHOUT_MEDIUM: Final = re.compile(r"gemini-3-pro|-image")
 THINKING_BUDGET_MAX: Final = 24_576
 """The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
 NO_SIGNATURE: Final = "skip_thought_signature_validator"
@@ -62,8 +63,9 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
         request["generationConfig"] = config
     if conversation.tools:
         request["tools"] = _tools(conversation)
-        if conversation.tool_choice is not None and "functionDeclarations" in request["tools"][0]:
-            request["toolConfig"] = {"functionCallingConfig": _calling(conversation.tool_choice)}
+        choice, is_strict = conversation.tool_choice, any(tool.is_strict for tool in conversation.tools)
+        if (choice is not None or is_strict) and "functionDeclarations" in request["tools"][0]:
+            request["toolConfig"] = {"functionCallingConfig": _calling(choice or ToolChoice(), is_strict=is_strict)}
     if conversation.is_parallel is False:
         conversation.left_out.append(conversation.name_of("parallel_tool_calls"))
     return request
@@ -79,7 +81,8 @@ def _thinking(reasoning: Reasoning, model: str) -> dict[str, Any]:
             return {} if "pro" in model else {"thinkingBudget": 0}
         made["thinkingBudget"] = min(reasoning.budget or BUDGETS[THREE.get(effort, "medium")], THINKING_BUDGET_MAX)
     elif _WITH_LEVEL.match(model):
-        made["thinkingLevel"] = "low" if effort in ("none", "minimal", "low") else "high"
+        level = "low" if effort == "none" else THREE.get(effort, "high")
+        made["thinkingLevel"] = "high" if level == "medium" and _WITHOUT_MEDIUM.search(model) else level
     else:
         return {}
     return made | ({"includeThoughts": True} if reasoning.is_shown else {})
@@ -132,8 +135,7 @@ def _declaration(tool: Tool) -> dict[str, Any]:
     return made
 
 
-def _calling(choice: ToolChoice) -> dict[str, Any]:
-    if choice.names:
-        mode = "ANY" if choice.mode == "required" else "VALIDATED"
-        return {"mode": mode, "allowedFunctionNames": list(choice.names)}
-    return {"mode": {"required": "ANY", "none": "NONE"}.get(choice.mode, "AUTO")}
+def _calling(choice: ToolChoice, *, is_strict: bool) -> dict[str, Any]:
+    """Gemini has no strict tools. In the modes ANY and VALIDATED, all calls follow their schemas."""
+    modes = {"required": "ANY", "none": "NONE", "auto": "VALIDATED" if is_strict or choice.names else "AUTO"}
+    return {"mode": modes[choice.mode], **({"allowedFunctionNames": list(choice.names)} if choice.names else {})}

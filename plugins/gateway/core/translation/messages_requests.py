@@ -28,7 +28,7 @@ from plugins.gateway.core.translation.conversation import (
     unsupported,
     unsupported_part,
 )
-from plugins.gateway.core.translation.efforts import EFFORTS, budget_of, effort_of, has_budget, thinks
+from plugins.gateway.core.translation.efforts import EFFORTS, adaptive, budget_of, effort_of, has_budget, thinks
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import thinking_block
 from plugins.gateway.core.translation.turns import has_lost_thoughts, split_system
@@ -67,9 +67,10 @@ def read_messages(body: dict[str, Any]) -> Conversation:
     if user := (body.get("metadata") or {}).get("user_id"):
         made.settings["user"] = user if len(user) <= USER_LENGTH_MAX else sha256(user.encode()).hexdigest()
     made.tools = [_tool(tool) for tool in body.get("tools") or ()]
+    made.left_out += ["tools.input_examples" for tool in body.get("tools") or () if tool.get("input_examples")]
     if choice := body.get("tool_choice"):
         names = (choice["name"],) if choice.get("type") == "tool" else ()
-        made.tool_choice = ToolChoice(_MODES.get(choice.get("type"), "auto"), names)  # type: ignore[arg-type]
+        made.choose(ToolChoice(_MODES.get(choice.get("type"), "auto"), names))  # type: ignore[arg-type]
         made.is_parallel = False if choice.get("disable_parallel_tool_use") else None
     output = body.get("output_config") or {}
     if (form := made.settings.pop("output_format", None) or output.get("format")) is not None:
@@ -166,6 +167,7 @@ def write_messages(conversation: Conversation, model: str, *, stream: bool) -> d
         is_plain = all(part.cache is None for part in system)
         request["system"] = "\n\n".join(part.text for part in system) if is_plain else [_block(part) for part in system]
     put_settings(conversation, request, "messages")
+    conversation.keep_allowed_tools()
     if conversation.tools:
         request["tools"] = [_written_tool(tool, conversation) for tool in conversation.tools]
         if choice := _written_choice(conversation):
@@ -190,7 +192,7 @@ def _reason(conversation: Conversation, request: dict[str, Any], model: str, tur
         conversation.leave_out_reasoning()
         return
     if not has_budget(model):
-        request["thinking"] = {"type": "adaptive"}
+        request["thinking"] = adaptive(reasoning)
         if reasoning.effort in EFFORTS:
             request.setdefault("output_config", {})["effort"] = reasoning.effort.replace("minimal", "low")
         return
@@ -207,11 +209,14 @@ def _reason(conversation: Conversation, request: dict[str, Any], model: str, tur
 
 
 def _block(part: Part) -> dict[str, Any]:
-    made = _block_alone(part)
-    if not isinstance(part, Thought) and part.cache is not None:
-        ttl = part.cache.get("ttl")
-        made["cache_control"] = {"type": "ephemeral"} | ({"ttl": ttl} if ttl in ("5m", "1h") else {})
-    return made
+    return _block_alone(part) | _cache_control(part)
+
+
+def _cache_control(holder: Part | Tool) -> dict[str, Any]:
+    if isinstance(holder, Thought) or holder.cache is None:
+        return {}
+    ttl = holder.cache.get("ttl")
+    return {"cache_control": {"type": "ephemeral"} | ({"ttl": ttl} if ttl in ("5m", "1h") else {})}
 
 
 def _block_alone(part: Part) -> dict[str, Any]:
@@ -256,20 +261,14 @@ def _written_tool(tool: Tool, conversation: Conversation) -> dict[str, Any]:
         made["description"] = tool.description
     if tool.is_strict:
         made["strict"] = True
-    if tool.cache is not None:
-        made["cache_control"] = {"type": "ephemeral"}
-    return made
+    return made | _cache_control(tool)
 
 
 def _written_choice(conversation: Conversation) -> dict[str, Any]:
     choice = conversation.tool_choice
     made: dict[str, Any] = {}
     if choice is not None:
-        made = {"type": _CHOICES[choice.mode]}
-        if choice.names:
-            if len(choice.names) > 1 or choice.mode != "required":
-                raise unsupported("tool_choice", "messages")
-            made = {"type": "tool", "name": choice.names[0]}
+        made = {"type": "tool", "name": choice.names[0]} if choice.names else {"type": _CHOICES[choice.mode]}
     if conversation.is_parallel is False and made.get("type") != "none":
         made = (made or {"type": "auto"}) | {"disable_parallel_tool_use": True}
     return made

@@ -18,6 +18,7 @@ from plugins.gateway.core.translation.conversation import (
     Tool,
     ToolChoice,
     Turn,
+    allowed_tools,
     media_at,
     schema_of,
     unpack_signature,
@@ -59,7 +60,7 @@ def read_responses(body: dict[str, Any]) -> Conversation:
         else:
             made.tools.append(_tool(tool))
     if (choice := body.get("tool_choice")) is not None:
-        made.tool_choice = _tool_choice(choice)
+        made.choose(_tool_choice(choice))
     made.is_parallel = body.get("parallel_tool_calls")
     text = body.get("text") or {}
     made.settings["verbosity"] = text.get("verbosity")
@@ -150,9 +151,13 @@ def _tool_choice(choice: Any) -> ToolChoice:
     if isinstance(choice, str):
         return ToolChoice(choice if choice in ("required", "none") else "auto")  # type: ignore[arg-type]
     if choice.get("type") == "allowed_tools":
-        names = tuple(flat_name(tool) if tool.get("name") else tool["type"] for tool in choice["tools"])
-        return ToolChoice("required" if choice.get("mode") == "required" else "auto", names)
+        names = (flat_name(tool) if tool.get("name") else _hosted_name(tool["type"]) for tool in choice["tools"])
+        return allowed_tools(choice.get("mode"), tuple(names))
     return ToolChoice("required", (flat_name(choice) if choice.get("name") else "web_search",))
+
+
+def _hosted_name(kind: str) -> str:
+    return "web_search" if kind.startswith(_SEARCHES) else kind
 
 
 def write_responses(conversation: Conversation, model: str, *, stream: bool) -> dict[str, Any]:
@@ -177,7 +182,7 @@ def write_responses(conversation: Conversation, model: str, *, stream: bool) -> 
     if conversation.tools:
         request["tools"] = [_written_tool(tool, conversation) for tool in conversation.tools]
         if (choice := conversation.tool_choice) is not None:
-            request["tool_choice"] = _written_choice(choice)
+            request["tool_choice"] = _written_choice(choice, conversation.tools)
         if conversation.is_parallel is not None:
             request["parallel_tool_calls"] = conversation.is_parallel
     if (form := conversation.format) is not None:
@@ -265,16 +270,14 @@ def _written_tool(tool: Tool, conversation: Conversation) -> dict[str, Any]:
     return made | ({"description": tool.description} if tool.description else {})
 
 
-def _written_choice(choice: ToolChoice) -> Any:
+def _written_choice(choice: ToolChoice, tools: list[Tool]) -> Any:
     if not choice.names:
         return choice.mode
-    if len(choice.names) == 1 and choice.mode == "required":
-        return {"type": "function", "name": choice.names[0]}
-    return {
-        "type": "allowed_tools",
-        "mode": choice.mode,
-        "tools": [{"type": "function", "name": name} for name in choice.names],
-    }
+    custom = {tool.name for tool in tools if tool.kind == "custom"}
+    named = [{"type": "custom" if name in custom else "function", "name": name} for name in choice.names]
+    if len(named) == 1 and choice.mode == "required":
+        return named[0]
+    return {"type": "allowed_tools", "mode": choice.mode, "tools": named}
 
 
 def _written_format(form: Format) -> dict[str, Any]:

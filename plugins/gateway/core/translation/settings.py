@@ -29,6 +29,7 @@ PLACES: Final[Mapping[Api, Mapping[str, str]]] = {
         "stop": "stop_sequences",
         "user": "metadata.user_id",
         "safety_identifier": "metadata.user_id",
+        "cache_control": "cache_control",
     },
     "gemini": {
         "max_tokens": "generationConfig.maxOutputTokens",
@@ -48,6 +49,13 @@ PLACES: Final[Mapping[Api, Mapping[str, str]]] = {
     },
 }
 """The member of a request that a setting is, a dot for each level."""
+_TIERS: Final[Mapping[tuple[Api, str], Mapping[str, Any]]] = {
+    ("messages", "auto"): {"service_tier": "auto"},
+    ("messages", "default"): {"service_tier": "standard_only"},
+    ("gemini", "default"): {"serviceTier": "standard"},
+    **{("gemini", tier): {"serviceTier": tier} for tier in ("flex", "priority")},
+    **{("converse", tier): {"serviceTier": {"type": tier}} for tier in ("default", "flex", "priority", "reserved")},
+}
 CHANGES_ANSWER: Final = frozenset(
     (
         # Of Chat Completions.
@@ -79,6 +87,9 @@ def put_settings(conversation: Conversation, request: dict[str, Any], api: Api) 
     """
     for name, value in conversation.settings.items():
         if value is None:
+            continue
+        if name == "service_tier" and (tier := _TIERS.get((api, str(value)))):
+            request.update(tier)
             continue
         place = PLACES[api].get(name)
         if place is None:

@@ -33,6 +33,7 @@ class GeminiRequest(TypedDict, total=False):
     generationConfig: google.GenerationConfig
     tools: list[google.Tool]
     toolConfig: google.ToolConfig
+    serviceTier: google.ServiceTier
     model: str
 
 
