@@ -220,6 +220,9 @@ def replay_document(recording: Recording) -> dict[str, Any]:
             frame_end_us = step.at_us + FRAME_US
         scene.step()
     _take_frame(scene, frames)
+    # The last steps may change nothing that shows. The player must still reach them.
+    if (frames[-1]["step"] if frames else 0) < scene.replay.done:
+        frames.append({"t": scene.now_ms(), "step": scene.replay.done})
     return {
         "hash": recording.hash.hex(),
         "replayed_hash": scene.replay.hash.hex(),

@@ -13,7 +13,7 @@ import trio
 from plugins.raft.lab import actions
 from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.archive import Archive
-from plugins.raft.lab.recording.recording import INPUT, Recorder, Recording, decode_recording, encode_recording
+from plugins.raft.lab.recording.recording import INPUT, MARK, Recorder, Recording, decode_recording, encode_recording
 from plugins.raft.lab.recording.replay import Replay
 from plugins.raft.lab.recording.replay_documents import replay_document, state_at, steps_between
 from plugins.raft.lab.recording.serialization import NotFrozen
@@ -82,6 +82,14 @@ async def test_replay_is_shown_in_frames_steps_and_states(tmp_path: Path, clock:
     assert first["kv"] == {}
     assert last["kv"] == {"k": "last"}
     assert last["cluster"]["term"] > 1
+
+
+async def test_last_frame_reaches_the_last_step_even_if_that_step_shows_nothing(tmp_path, clock):
+    recording = await recorded(tmp_path)
+    last = recording.steps[-1]
+    recording.steps.extend(last._replace(kind=MARK, data=b"{}", at_us=last.at_us + n * 10**6) for n in (1, 2))
+    frame = replay_document(recording)["frames"][-1]
+    assert (frame["step"], frame["t"]) == (len(recording.steps), recording.steps[-1].at_us // 1000)
 
 
 async def test_each_step_has_a_sentence_and_the_specifications_action(tmp_path: Path, clock: SteadyClock) -> None:
