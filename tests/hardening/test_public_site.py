@@ -18,6 +18,7 @@ import pytest
 import trio
 
 from host.api import Clocks, PoolLimits, open_client
+from host.http.guards.turns import WAIT_MAX_S
 from host.testing import started_host
 from tests.hardening.conftest import FAILURES
 from tests.hardening.eager_visitor import EagerVisitor
@@ -72,6 +73,10 @@ def drawer(address):
 async def call(http, method, url, **request):
     began = trio.current_time()
     answer = await http.request(method, url, **request)
+    if answer.status_code == 429 and trio.current_time() - began >= WAIT_MAX_S:
+        # On a starved machine, the one proof ahead in the line can outlast the longest wait.
+        print(f"{method} {url} is repeated: {answer.text}")
+        answer = await http.request(method, url, **request)
     if (took_s := trio.current_time() - began) > 1:
         print(f"{method} {url} took {took_s:.1f} s")
     assert answer.is_success, f"{method} {url}: {answer.status_code} {answer.text[:300]}"
