@@ -111,6 +111,7 @@ class Month:
         """Agents and calls go on until their budgets stop them. Free work and other keys must go on."""
         agents = [partial(self.team.sub_agent, "ann", RUNAWAY_TURNS, 9_000)] * SUB_AGENTS
         together(agents + [partial(self.team.call, "eve", RUNAWAY_TURNS)] * CALLS_AT_ONCE)
+        self.team.call("eve", 1)
         self.team.free_work("ann")
 
     def kill(self) -> None:

@@ -16,7 +16,7 @@ import httpx2
 import openai
 from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
-from websockets.exceptions import WebSocketException
+from websockets.exceptions import InvalidStatus, WebSocketException
 from websockets.sync.client import connect
 
 from tests.plugins.gateway.month import shapes
@@ -202,8 +202,11 @@ class Team(ExitStack):
                 if route.key not in links:
                     url = f"ws{route.url.removeprefix('http')}/v1/realtime?model={VOICE}"
                     headers = {"authorization": f"Bearer {route.key}"}
-                    link = connect(url, additional_headers=headers, proxy=None, open_timeout=PATIENCE_S)
-                    links[route.key] = stack.enter_context(link)
+                    try:
+                        link = connect(url, additional_headers=headers, proxy=None, open_timeout=PATIENCE_S)
+                        links[route.key] = stack.enter_context(link)
+                    except InvalidStatus as refusal:
+                        return f"{refusal}: {refusal.response.body.decode()}"
                 return _spoken(links[route.key], text)
 
             for number in range(responses):
