@@ -56,6 +56,8 @@ async def serving(handler: Handler, tls: ssl.SSLContext | None = None) -> AsyncI
         copy = bytearray()
         peer.received.append(copy)
         listening = Listening(stream, copy)
+        # After `unwrap`, a TLS stream no longer closes its socket.
+        plain = getattr(stream, "transport_stream", stream)
         try:
             await handler(listening, number)
         except (trio.BrokenResourceError, trio.ClosedResourceError):
@@ -63,6 +65,7 @@ async def serving(handler: Handler, tls: ssl.SSLContext | None = None) -> AsyncI
         finally:
             with trio.CancelScope(shield=True, deadline=trio.current_time() + 1):
                 await trio.aclose_forcefully(stream)
+                await trio.aclose_forcefully(plain)
 
     async with trio.open_nursery() as nursery:
         listeners: list[trio.abc.Listener]

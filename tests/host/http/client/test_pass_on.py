@@ -172,8 +172,7 @@ async def test_close_notify_on_an_open_socket_ends_a_body_without_a_length() -> 
 
         async def unwrap() -> None:
             with contextlib.suppress(trio.BrokenResourceError):
-                plain, _ = await relay.server.inner.unwrap()
-                await plain.aclose()
+                await relay.server.inner.unwrap()
 
         nursery.start_soon(unwrap)
         assert (await relay.ended(), relay.body) == (None, b"all")
