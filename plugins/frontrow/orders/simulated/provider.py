@@ -70,7 +70,6 @@ class SimulatedProvider:
         self._secret = secret
         self.faults = faults or Faults()
         self._nursery: trio.Nursery | None = None
-        self._flaky: set[str] = set()
         self._kept_back: dict[str, dict[str, Any]] = {}
         self._late: dict[str, trio.Event] = {}
         self._notify: dict[str, str] = {}
@@ -183,8 +182,10 @@ class SimulatedProvider:
                 self._report(entry, "payment.voided", 0)
             return (200, entry.document()) if entry.state == "voided" else (409, {"reason": f"it is {entry.state}"})
         if what == "refund":
-            if entry.card == "refund-flaky" and entry.id not in self._flaky:
-                self._flaky.add(entry.id)
+            if entry.card == "refund-flaky":
+                # The ledger remembers the failure, so that other workers and later starts do not repeat it.
+                entry.card = "ok"
+                await self._ledger.save(entry)
                 return 503, {"reason": "try again"}
             if entry.captured and entry.refunded < min(amount, entry.captured):
                 entry.refunded = min(amount, entry.captured)

@@ -1,7 +1,13 @@
 """Money that comes late, or for an order that is over; and refunds."""
 
-import pytest
+import json
 
+import pytest
+import trio
+
+from plugins.frontrow.orders.payments import PATH
+from plugins.frontrow.orders.simulated.ledger import Ledger
+from plugins.frontrow.orders.simulated.provider import SimulatedProvider
 from plugins.frontrow.orders.store import Transition
 from tests.plugins.frontrow.shop import ORDERS, opened
 from tests.plugins.frontrow.small_venue import hold
@@ -86,6 +92,21 @@ async def test_report_of_money_that_is_known_is_noted_without_touching_the_order
     await shop.report(order, "payment.captured", event="evt_again", authorised=5000, captured=5000)
     assert await shop.value("SELECT count(*) FROM frontrow.payment_events WHERE id = 'evt_again'") == 1
     assert await version() == before
+
+
+async def test_flaky_card_fails_one_refund_however_often_the_provider_restarts(shop):
+    order = await shop.order(0)
+    await shop.pay(order, "refund-flaky")
+    body = json.dumps({"payment_id": (await shop.ledger(order)).id, "amount": 5000}).encode()
+    ctx, statuses = shop.front_row.ctx, []
+    for _ in range(2):
+        async with trio.open_nursery() as nursery:
+            provider = SimulatedProvider(Ledger(ctx.postgres), ctx.http, b"secret")
+            await nursery.start(provider.run)
+            status, _ = await provider.handle("POST", f"{PATH}/refund", {}, body)
+            statuses.append(status)
+            nursery.cancel_scope.cancel()
+    assert statuses == [503, 200]
 
 
 async def test_refund_puts_the_seats_on_sale_and_the_money_back(shop):
