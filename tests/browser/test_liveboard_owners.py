@@ -204,6 +204,8 @@ def test_author_and_history_outlive_retired_sites(
     # The board stays open on the host. Its sites are retired as soon as their sessions have ended.
     sql(database, "UPDATE liveboard.sites SET retired = true WHERE room = %s", room["room"])
     second.goto(room["edit_url"])
+    # The host refuses the retired site. Until the page has a new one, it may load its offline copy, which is whole.
+    expect(second.locator(BOARD)).to_have_attribute("data-state", "live")
     wait_until(second, HAS_PRUNED, room["edit_key"])
     second.reload()
     expect(second.locator(BOARD)).to_have_attribute("data-state", "live")
