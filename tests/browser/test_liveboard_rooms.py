@@ -127,8 +127,11 @@ def test_what_a_closed_tab_left_unsent_is_sent_by_the_one_beside_it(open_page: O
     expect(page.locator("[data-light=saved]")).to_have_text("2")
 
 
-def test_reload_in_the_middle_of_a_stroke_keeps_what_was_drawn_of_it(open_page: Open) -> None:
-    page, other = enter(open_page, "middle"), enter(open_page, "middle")
+@pytest.mark.parametrize("connection", ["live", "dead"])
+def test_reload_in_the_middle_of_a_stroke_keeps_what_was_drawn_of_it(open_page: Open, connection: str) -> None:
+    page, other = enter(open_page, f"middle-{connection}"), enter(open_page, f"middle-{connection}")
+    if connection == "dead":
+        page.evaluate("() => { WebSocket.prototype.send = () => {}; }")
     page.mouse.move(300, 300)
     page.mouse.down()
     page.mouse.move(420, 330, steps=5)

@@ -113,9 +113,10 @@ export class Outbox {
       const puts = [...wanted].filter(([key]) => !this.#stored.has(key)).map(([, row]) => row);
       const deletes = [...this.#stored].filter(([key]) => !wanted.has(key)).map(([, row]) => row);
       if (puts.length + deletes.length === 0) continue;
-      for (const { site } of puts) if (!this.#held.has(site)) await this.#hold(site);
+      const newSites = [...new Set(puts.map(({ site }) => site))].filter((site) => !this.#held.has(site));
       try {
-        await this.#kept.write(puts, deletes);
+        // The write does not wait for the locks: a page that is closing gets no more answers.
+        await Promise.all([...newSites.map((site) => this.#hold(site)), this.#kept.write(puts, deletes)]);
       } catch {
         // The disk is full, or the browser has closed the store: the page draws on, and says that nothing is kept.
         this.#kept = null;

@@ -48,6 +48,8 @@ async function write(database, puts, deletes) {
   const rows = transaction.objectStore(ROWS);
   for (const row of puts) rows.put(row);
   for (const { room, site, seq } of deletes) rows.delete([room, site, seq]);
+  // Without this, closing the page aborts the transaction.
+  transaction.commit();
   await new Promise((resolve, reject) => {
     transaction.oncomplete = resolve;
     transaction.onerror = transaction.onabort = () => reject(transaction.error);
