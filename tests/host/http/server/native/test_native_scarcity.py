@@ -149,8 +149,7 @@ async def test_without_sendfile_a_file_is_read(monkeypatch: pytest.MonkeyPatch, 
         await send({"type": "http.response.pathsend", "path": str(tmp_path / "file")})
 
     async with serving(app, engine_name="native") as server, await server.connect() as peer:
-        await peer.send(GET % b"" + GET % b"")
-        received = await peer.until(content[-256:] + b"HTTP/1.1 200")
-        while len(received) < 2 * len(content):
-            received += bytes(await peer.stream.receive_some(64 * KIB))
+        await peer.send(GET % b"" + b"GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        received = await peer.to_end()
+        assert content + b"HTTP/1.1 200" in received
         assert received.count(content) == 2
