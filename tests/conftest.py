@@ -16,6 +16,7 @@ import httpx
 import pytest
 import structlog
 from hypothesis import HealthCheck, settings
+from trio.testing import MockClock
 
 from host.system.process import spare_the_collector
 from host.testing_servers import fresh_database
@@ -189,6 +190,15 @@ def shared_entry_points():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("host.loader.discovery.entry_points", find)
         yield
+
+
+@pytest.fixture
+def idle_clock():
+    """Trio's time passes only after all tasks have waited for a moment. So a busy machine uses up no time limit.
+
+    For tests whose client and server both run in the test's event loop. It works only as an argument of the test.
+    """
+    return MockClock(autojump_threshold=0.05)
 
 
 @pytest.fixture

@@ -93,7 +93,7 @@ async def test_reply_closed_before_its_end_closes_its_connection() -> None:
 
 
 @pytest.mark.parametrize("handler", [never_answers, stops_within_the_body])
-async def test_a_total_that_the_caller_sets_ends_the_exchange(handler: object) -> None:
+async def test_a_total_that_the_caller_sets_ends_the_exchange(handler: object, idle_clock) -> None:
     async with serving(handler) as peer, TrioTransport() as transport:  # type: ignore[arg-type]
         timer = Timer(Clocks(connect_s=30.0), trio.current_time() + SHORT_S)
         with pytest.raises(httpx.ReadTimeout, match="total passed") as caught:
@@ -102,7 +102,7 @@ async def test_a_total_that_the_caller_sets_ends_the_exchange(handler: object) -
         assert transport.statistics().open == 0
 
 
-async def test_a_total_that_is_moved_holds_from_the_next_wait_on() -> None:
+async def test_a_total_that_is_moved_holds_from_the_next_wait_on(idle_clock) -> None:
     go_on = trio.Event()
 
     async def two_halves(stream: trio.abc.Stream, number: int) -> None:

@@ -15,7 +15,7 @@ from tests.host.http.client.peers import OK, Listening, answering, read_request,
 
 
 @pytest.mark.parametrize("phase", PHASES)
-async def test_clock_runs_out_in_its_phase(phase: str) -> None:
+async def test_clock_runs_out_in_its_phase(phase: str, idle_clock) -> None:
     handler, scheme, key, kind, body = PHASES[phase]
     async with serving(handler) as peer, TrioTransport(verify=False) as transport:
         url = peer.url.replace("http", scheme, 1)
@@ -26,7 +26,7 @@ async def test_clock_runs_out_in_its_phase(phase: str) -> None:
 
 
 @pytest.mark.parametrize("phase", PHASES)
-async def test_total_ends_every_phase_with_that_phase_s_error(phase: str) -> None:
+async def test_total_ends_every_phase_with_that_phase_s_error(phase: str, idle_clock) -> None:
     handler, scheme, _, kind, body = PHASES[phase]
     clocks = Clocks(connect_s=60, write_s=60, first_byte_s=60, between_chunks_s=60, total_s=SHORT_S)
     async with serving(handler) as peer, TrioTransport(verify=False, clocks=clocks) as transport:
@@ -55,19 +55,20 @@ async def test_pool_clock_runs_out_in_the_queue(clock: str) -> None:
         await transport.aclose()
 
 
-async def test_total_ends_a_body_that_never_pauses() -> None:
+async def test_total_ends_a_body_that_never_pauses(mock_clock) -> None:
     async def handler(stream: Listening, number: int) -> None:
         await read_request(stream)
         await stream.send_all(b"HTTP/1.1 200 OK\r\n\r\n")
         while True:
             await stream.send_all(bytes(1 << 16))
+            mock_clock.jump(SHORT_S / 100)
 
     async with serving(handler) as peer, TrioTransport(clocks=Clocks(between_chunks_s=60)) as transport:
         error = await expiring(transport, post(peer.url, {"total": SHORT_S}))
         assert (type(error), clock_of(error)) == (httpx.ReadTimeout, "total")
 
 
-async def test_total_ends_an_upload_whose_source_waits() -> None:
+async def test_total_ends_an_upload_whose_source_waits(idle_clock) -> None:
     class Silent:
         def __aiter__(self) -> "Silent":
             return self

@@ -3,7 +3,6 @@
 import contextlib
 import gzip
 import socket
-import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -171,10 +170,10 @@ async def test_reader_that_never_waits_lets_other_tasks_run(monkeypatch: pytest.
         nursery.cancel_scope.cancel()
 
 
-async def test_reader_that_never_waits_is_ended_by_the_total() -> None:
+async def test_reader_that_never_waits_is_ended_by_the_total(idle_clock) -> None:
     async with body_lying_ready(clocks=Clocks(total_s=0.5)) as (_, parts):
         await anext(parts)
-        time.sleep(0.5)  # noqa: ASYNC251  # blocks on purpose: data must be there when the time is over
+        idle_clock.jump(0.6)
         with pytest.raises(httpx.ReadTimeout) as caught:
             await anext(parts)
         assert clock_of(caught.value) == "total"
@@ -357,7 +356,7 @@ async def test_many_at_once_stay_within_the_limit_and_all_are_served() -> None:
         seen = set()
 
         async def ask(number: int) -> None:
-            text = (await client.get(f"{peer.url}/{number}")).text
+            text = (await client.get(f"{peer.url}/{number}", timeout=60)).text
             seen.add(text.split()[1])
 
         async with trio.open_nursery() as nursery:

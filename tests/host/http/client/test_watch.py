@@ -80,7 +80,7 @@ async def test_connections_serve_again_and_dead_ones_are_found() -> None:
 
 
 @pytest.mark.parametrize("phase", ["first_byte", "read-before-head", "between_chunks", "read-within-body"])
-async def test_clocks_of_reads_run_out_in_their_phases(phase: str) -> None:
+async def test_clocks_of_reads_run_out_in_their_phases(phase: str, idle_clock) -> None:
     handler, _, key, kind, body = CLOCKS[phase]
     transport = TrioTransport()
     async with serving(handler) as peer, watched(transport):

@@ -162,7 +162,7 @@ class StallingApp:
             self.ended.set()
 
 
-async def test_plain_hypercorn_is_held_by_a_reader_that_stalls() -> None:
+async def test_plain_hypercorn_is_held_by_a_reader_that_stalls(idle_clock) -> None:
     """The app's own time-out does not fire, and the shutdown waits for the peer."""
     app, stop, returned = StallingApp(patience_s=0.1), trio.Event(), trio.Event()
     async with plain_hypercorn(app, stop, returned) as port:
