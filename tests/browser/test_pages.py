@@ -103,6 +103,29 @@ def test_nothing_moves_in_narrower_and_wider_windows(arrival: Arrival) -> None:
         context.close()
 
 
+def test_nothing_moves_when_the_browser_pauses_in_the_middle_of_a_page(browser: Browser, host_url: str) -> None:
+    """On a phone, the Raft lab shows its buttons above a legend that comes earlier in the document."""
+
+    def interrupt(route):
+        answer = route.fetch()
+        before, buttons, after = answer.text().partition('<div class="deck">')
+        assert buttons
+        route.fulfill(response=answer, body=f'{before}<script src="/pause.js"></script>{buttons}{after}')
+
+    def pause(route):
+        page.wait_for_timeout(1000)
+        route.fulfill(content_type="text/javascript", body="")
+
+    with browser.new_context(base_url=host_url, viewport={"width": 390, "height": 800}, **FRUGAL) as context:
+        context.add_init_script(WATCH_SHIFTS)
+        page = context.new_page()
+        page.route("/raft-lab", interrupt)
+        page.route("/pause.js", pause)
+        page.goto("/raft-lab")
+        ready(page)
+        assert page.evaluate("window.shifted") < SHIFT_MAX
+
+
 def test_it_comes_with_its_own_face(arrival: Arrival) -> None:
     faces = arrival.page.evaluate(
         "[...document.fonts].filter((face) => face.status === 'loaded').map((face) => face.family)"
