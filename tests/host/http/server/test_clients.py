@@ -219,7 +219,7 @@ async def test_wrk(engine_name: str, tmp_path: Path) -> None:
     script.write_text(WRK)
     async with serving(app, engine_name=engine_name) as server:
         url = server.url()
-        out = (await run("wrk", "-t1", "-c16", "-d1s", "--timeout", "30s", "-s", str(script), url)).decode()
+        out = (await run("wrk", "-t1", "-c16", "-d3s", "--timeout", "30s", "-s", str(script), url)).decode()
         # Its own words for whatever went wrong are "Socket errors" and "Non-2xx".
         assert "rrors" not in out
         assert "Non-2xx" not in out

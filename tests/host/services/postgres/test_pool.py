@@ -218,12 +218,14 @@ async def test_one_waiting_caller_too_many_is_refused_at_once(postgres_url: str)
         free.set()
 
 
-async def test_a_stalled_server_at_connecting_costs_acquire_timeout(postgres_url: str) -> None:
+async def test_a_stalled_server_at_connecting_costs_acquire_timeout(postgres_url: str, mock_clock) -> None:
     async with proxied(postgres_url) as (proxy, url), pool(url, acquire_timeout_s=0.1) as postgres:
         proxy.stall()
+        mock_clock.rate = 1
         with trio.fail_after(5), pytest.raises(ServiceUnavailable, match="no connection within"):
             await postgres.execute("SELECT 1")
         assert postgres.statistics().size == 0
+        mock_clock.rate = 0  # A busy machine needs longer than the limit to connect.
         proxy.resume()
         await postgres.execute("SELECT 1")
 
