@@ -33,7 +33,7 @@ def event_id(office: Page, host_url: str) -> int:
     found = httpx.post(f"{host_url}/api/frontrow/events", json={"name": name, "venue_id": venue}).json()["id"]
     office.goto(f"{OFFICE}/performances/{found}/prices")
     form = office.get_by_role("form", name="Add a reduction")
-    for label, text in (("New reduction", "Child"), ("Gold", "20"), ("Tin", "6"), ("Floor", "0")):
+    for label, text in (("New reduction", "Child"), ("Gold", "20"), ("Tin", "6"), ("Floor", "0"), ("At most", "1")):
         form.get_by_label(label).fill(text)
     office.keyboard.press("Enter")
     expect(office.get_by_role("form", name="Child")).to_be_visible()
@@ -59,6 +59,8 @@ def test_buyer_mixes_prices_on_a_phone_and_goes_on_after_refusals(open_page: Ope
     expect(pay).to_contain_text("20,00")
     page.reload()
     expect(page.get_by_label("Preis für Floor").nth(1)).to_have_value("Child")
+    taken = page.get_by_label("Preis für Floor").first.locator("option:disabled")
+    expect(taken).to_contain_text("höchstens 1 je Bestellung")
     page.locator("[name=name]").fill("Zoë")
     page.locator("[name=email]").fill("zoe@example.org")
     refuse_once(page, "**/api/frontrow/orders", 422, "amount-too-small")

@@ -108,6 +108,7 @@ def publish(page: Page) -> None:
     page.get_by_label("Price of Standard").fill("25")
     page.get_by_role("button", name="Save").first.click()
     page.get_by_role("link", name="Details").click()
+    page.get_by_label("Included tax").fill("0")
     press(page, "Publish and start the sale")
     expect(page.get_by_text("On sale", exact=True)).to_be_visible()
     look(page)

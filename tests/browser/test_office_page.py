@@ -58,6 +58,7 @@ def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_p
     page.get_by_label("Price of Standard").fill("12.50")
     page.get_by_role("button", name="Save").click()
     page.get_by_role("link", name="Details").click()
+    page.get_by_label("Included tax").fill("7")
     page.get_by_role("button", name="Publish and start the sale").click()
     expect(page.get_by_text("On sale", exact=True)).to_be_visible()
 
