@@ -8,8 +8,11 @@ import trio
 
 from host.api import Request
 from quartet_raft.core.configuration import Configuration, encode_configuration
-from quartet_raft.core.messages import Snapshot
+from quartet_raft.core.messages import Entry, Snapshot
 from quartet_raft.core.node import Durable
+from quartet_raft.core.sessions import Sessions
+from quartet_raft.core.store import Store
+from quartet_raft.core.store.history import BUMP
 from quartet_raft.network.directory import Address, Directory, Peer, forget_founder, group_of, holds_a_log
 from quartet_raft.snapshot_task import Frozen
 from quartet_raft.storage import Storage, StorageError
@@ -35,10 +38,37 @@ async def send_backup(request: Request, frozen: Frozen) -> None:
     await request.send({"type": "http.response.body", "body": part + encode_crc(crc)})
 
 
-def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], name: str = "") -> int:
+def load_store(snapshot: Snapshot | None, entries: tuple[Entry, ...] = ()) -> tuple[Sessions, Store]:
+    """The store after a snapshot and further entries. Raises ValueError if the snapshot is no store's."""
+    store = Store()
+    sessions = Sessions(store)
+    store.index = lambda: sessions.applied_index
+    sessions.restore(snapshot.data[:] if snapshot else b"")
+    for entry in entries:
+        sessions.apply(entry)
+    return sessions, store
+
+
+def bumped(sessions: Sessions, store: Store, bump: int, term: int, configuration: bytes) -> Snapshot:
+    """The snapshot with which a store goes on after it lost writes that clients may remember.
+
+    No revision, log index or session number comes twice, and every watch must list the keys again. etcd's
+    `--bump-revision` and `--mark-compacted` do the same. Leases begin anew, because their renewals may be lost.
+    """
+    sessions.applied_index += bump
+    if store.is_upgraded:
+        store.revision += bump
+        store.history.clear(store.revision, sessions.applied_index)
+        for owner in list(store.timers.owners(b"")):
+            if (timer := store.timers.get(owner)) and (ttl_ms := timer[0]):
+                store.timers.renew(owner, ttl_ms)
+    return Snapshot(sessions.applied_index, term, configuration, sessions.snapshot())
+
+
+def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], name: str = "", bump: int = BUMP) -> int:
     """Make the folder of a first member of a new group that begins with a backup. Blocks.
 
-    All first members are made from the same file with the same peers. Returns the index up to which the data goes.
+    All first members are made with the same file, peers and `bump`. Returns the index up to which the data goes.
     Raises StorageError when the file is not whole, or the folder holds a log.
     """
     if holds_a_log(folder):
@@ -47,7 +77,12 @@ def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], na
     numbers = tuple(sorted(peers))
     configuration = encode_configuration(Configuration(numbers))
     snapshot = Snapshot(backup.index, backup.term, configuration, backup.data)
-    group = group_of(numbers, f"{name}:{crc}:{backup.index}")
+    if bump:
+        try:
+            snapshot = bumped(*load_store(backup), bump, backup.term, configuration)
+        except ValueError as error:
+            raise StorageError(f"{file} holds no store ({error}): restore it with --bump-revision 0") from None
+    group = group_of(numbers, f"{name}:{crc}:{snapshot.index}")
     others = {other: Peer(str(address)) for other, address in peers.items() if other != number}
     # The members choose the group's identity at their first start, because the same file can begin many groups.
     Directory(number, group, others, name=name or None, is_restored=True).save(folder)

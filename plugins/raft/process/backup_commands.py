@@ -11,7 +11,14 @@ import trio
 
 from host.api import Command, PluginContext, sync_file
 from plugins.raft.process.command import peers_of
-from plugins.raft.process.member_commands import HOPS_MAX, add_node_options, document_of, number, open_node_client
+from plugins.raft.process.member_commands import (
+    HOPS_MAX,
+    add_bump_option,
+    add_node_options,
+    document_of,
+    number,
+    open_node_client,
+)
 
 
 def _backup_arguments(parser: ArgumentParser) -> None:
@@ -63,7 +70,8 @@ def _restore_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--peers", type=peers_of, required=True, help="all members of the new group, as for `node`")
     parser.add_argument("--data-dir", type=Path, required=True, help="the node's new folder")
     parser.add_argument("--group", default="", help="as for `node`")
-    parser.epilog = "Do it for every first member, with the same file, then start them with `quartet raft node`."
+    add_bump_option(parser)
+    parser.epilog = "Do it for every first member, with the same file and bump, then start them."
 
 
 async def _restore(ctx: PluginContext, given: Namespace) -> int:
@@ -75,7 +83,9 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
         sys.stderr.write(f"--id {given.id} is not among --peers\n")
         return 2
     try:
-        index = await trio.to_thread.run_sync(restore, given.file, given.data_dir, given.id, given.peers, given.group)
+        index = await trio.to_thread.run_sync(
+            restore, given.file, given.data_dir, given.id, given.peers, given.group, given.bump_revision
+        )
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1

@@ -14,9 +14,12 @@ import trio
 
 from host.api import Command, PluginContext, open_client
 from plugins.raft.process.command import address, secret_of, users_of
+from quartet_raft.core.store.history import BUMP
 
 URL: Final = "http://127.0.0.1:8101"
 POLL_S: Final = 0.3
+BUMP_DIGITS_MAX: Final = 15
+"""Clients in JavaScript read larger indexes wrongly."""
 HOPS_MAX: Final = 5
 REQUEST_TIMEOUT_S: Final = 20.0
 RETRIES_MAX: Final = 30
@@ -145,10 +148,23 @@ async def _until_voter(given: Namespace) -> tuple[int, dict[str, Any]]:
 MEMBER: Final = Command("member", "List, add, replace and remove nodes of a running group.", _member, _arguments)
 
 
+def _bump(text: str) -> int:
+    if not text.isascii() or not text.isdigit() or len(text) > BUMP_DIGITS_MAX:
+        raise ArgumentTypeError(f"{text!r} is not a whole number of at most {BUMP_DIGITS_MAX} digits")
+    return int(text)
+
+
+def add_bump_option(parser: ArgumentParser) -> None:
+    """The option of the commands after which writes may be missing."""
+    text = f"how far revisions jump, so that none comes twice; raise it for each further attempt; default {BUMP:,}"
+    parser.add_argument("--bump-revision", type=_bump, default=BUMP, metavar="N", help=text)
+
+
 def _recover_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--id", type=number, required=True, help="the surviving node")
     parser.add_argument("--data-dir", type=Path, required=True, help="its folder; the node must not run")
     parser.add_argument("--yes", action="store_true", help="confirm; writes that only the lost nodes had are gone")
+    add_bump_option(parser)
     parser.epilog = "docs/raft/node.md says when, and what comes after."
 
 
@@ -164,7 +180,9 @@ async def _recover(ctx: PluginContext, given: Namespace) -> int:
     from quartet_raft.storage import StorageError
 
     try:
-        last = await trio.to_thread.run_sync(recover_alone, given.data_dir, given.id, secrets.token_hex(8))
+        last = await trio.to_thread.run_sync(
+            recover_alone, given.data_dir, given.id, secrets.token_hex(8), given.bump_revision
+        )
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1

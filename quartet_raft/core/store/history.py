@@ -13,6 +13,8 @@ STAMP: Final = struct.Struct("<qqqq")
 """The store keeps these before each value: create revision, mod revision, version and lease."""
 CHANGE_OVERHEAD_BYTES: Final = 256
 """An estimate of the memory that a change takes beside its key and values."""
+BUMP: Final = 1_000_000_000
+"""How far revisions and log indexes jump after a loss of entries. It must exceed their number."""
 PASS_MAX: Final = 500
 PASS_BYTES_MAX: Final = 1024 * 1024
 """One look at the history ends after this many changes or bytes, at the next border between two log entries."""
