@@ -2,11 +2,14 @@
 
 import gc
 import json
+import os
 import signal
 import ssl
 import sys
+import threading
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from codecs import BOM_UTF8
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -17,7 +20,9 @@ from host.api import Command, HostError, PluginContext, first_error
 SECRET_BYTES_MIN: Final = 16
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
 """Python's full garbage collection scans every log entry; 200,000 entries stall all clients for 60 ms."""
-GC_INTERVAL_S: Final = 600.0
+GC_INTERVAL_S: Final = 10.0
+STOP_TIMEOUT_S: Final = 5.0
+"""How long a node waits for its disk after a signal. It has acknowledged only what is durable, so it may leave."""
 
 if TYPE_CHECKING:
     from plugins.raft.process.client_port import ClientPort
@@ -215,31 +220,53 @@ async def run_node(
 
     process = NodeProcess(options, ctx.log.warning, port, limits)
     gc.set_threshold(*GC_THRESHOLDS)
+    gc.collect()
+    gc.freeze()  # Later collections skip the program's own objects, which are most of all.
     failure: BaseException | None = None
-    try:
-        with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-            async with trio.open_nursery() as nursery:
-                where = await nursery.start(process.run)
-                nursery.start_soon(_collect_garbage, process)
-                sys.stdout.write(json.dumps(where) + "\n")
-                sys.stdout.flush()
-                async for _ in signals:
-                    break
-                await process.hand_over()
-                nursery.cancel_scope.cancel(reason="a signal asked for the end")
-    except* HostError as group:
-        failure = first_error(group)
+    running = trio.CancelScope()
+    with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
+        async with trio.open_nursery() as helpers:
+            helpers.start_soon(_stop_at_signal, signals, process, running)
+            helpers.start_soon(_collect_garbage)
+            try:
+                with running:
+                    async with trio.open_nursery() as nursery:
+                        sys.stdout.write(json.dumps(await nursery.start(process.run)) + "\n")
+                        sys.stdout.flush()
+            except* HostError as group:
+                failure = first_error(group)
+            helpers.cancel_scope.cancel(reason="the node has ended")
     if failure is not None:
         sys.stderr.write(f"{failure}\n")
         return 1
     return 0
 
 
-async def _collect_garbage(process: "NodeProcess") -> None:
-    """Look through all objects now and then, but never while this node leads."""
+async def _stop_at_signal(signals: AsyncIterator[int], process: "NodeProcess", running: trio.CancelScope) -> None:
+    """Stop the node. Nothing cancels a thread that waits for a hung disk, so the process then exits without it."""
+    await anext(signals)
+    text = f"the node did not stop in {STOP_TIMEOUT_S:g} s, and exits: check the disk of {process.options.data_dir}\n"
+    # Two threads, because the message may go to the same disk.
+    timers = [
+        threading.Timer(STOP_TIMEOUT_S, sys.stderr.write, [text]),
+        threading.Timer(STOP_TIMEOUT_S + 1, os._exit, [1]),
+    ]
+    for timer in timers:
+        timer.start()
+    try:
+        await process.hand_over()
+        running.cancel(reason="a signal asked for the end")
+        await trio.sleep_forever()
+    finally:
+        for timer in timers:
+            timer.cancel()
+
+
+async def _collect_garbage() -> None:
+    """Look through all objects now and then, if any have reached the oldest generation since the last time."""
     while True:
         await trio.sleep(GC_INTERVAL_S)
-        if process.runner is not None and process.runner.node.leader != process.runner.id:
+        if gc.get_count()[2]:
             gc.collect()
 
 
