@@ -51,7 +51,7 @@ class StoreClient:
             await self.wait_for_upgrade()
         if not is_read(request):
             return await self._write(request)
-        if not stale or self._could_deny_its_disk(request):
+        if not stale:
             await self._replica.read(b"", self._replica.options.timeout_s)
         if type(request) is not Range:
             return self.store.query(request)
@@ -59,11 +59,6 @@ class StoreClient:
         while (result := next(steps)) is None:
             await trio.lowlevel.checkpoint()
         return result
-
-    def _could_deny_its_disk(self, request: Request) -> bool:
-        """Whether a stale answer could lack a key that is in this node's log."""
-        is_found = type(request) is Range and not request.end and self.store.value_of(request.key) is not None
-        return not is_found and self._replica.runner is not None and self._replica.runner.has_unapplied_writes
 
     async def wait_for_upgrade(self) -> None:
         """Wait until the store has revisions. Raises StoreError while older members prevent that, or NotTaken."""

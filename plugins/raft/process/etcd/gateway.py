@@ -225,7 +225,8 @@ class Gateway:
 
     async def _leases(self, body: bytes, scope: Scope) -> Pieces:
         messages.LEASES.read(parse(body))
-        leases = cast("LeaseList", await self._client.execute(ListLeases()))
+        # etcd lists them without a majority, too.
+        leases = cast("LeaseList", await self._client.execute(ListLeases(), stale=not self._member.has_leader))
         return answers.write_leases(self._member.header(leases.revision), leases)
 
     async def _members(self, body: bytes, scope: Scope) -> Pieces:
