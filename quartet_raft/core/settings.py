@@ -1,12 +1,13 @@
 """Time-outs and limits of a node, with their reasons."""
 
-from typing import Final, NamedTuple
+from functools import wraps
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 NEVER_US: Final = 1 << 62
 """A deadline that does not come."""
 
 
-class Settings(NamedTuple):
+class _Fields(NamedTuple):
     """Cluster-wide settings. `problems()` reports inconsistencies.
 
     Times in microseconds. The paper recommends 150–300 ms time-outs for elections (§5.6, §9.3), drawn anew in each
@@ -60,3 +61,27 @@ class Settings(NamedTuple):
         if self.lease_reads and not self.check_quorum:
             found.append("lease_reads need check_quorum: without its promise a lease means nothing")
         return found
+
+
+class Settings(_Fields):
+    """The settings of a group; times are in microseconds. They remember which fields the caller named.
+
+    The defaults are those of the core alone. A replica takes only the named fields, and keeps its own defaults.
+    """
+
+    _named = frozenset(_Fields._fields)
+
+    if not TYPE_CHECKING:  # Type checkers keep the signatures of the named tuple.
+
+        @wraps(_Fields.__new__)
+        def __init__(self, *values: int, **named: int) -> None:
+            self._named = frozenset((*self._fields[: len(values)], *named))
+
+        def _replace(self, **changes: int) -> "Settings":
+            return type(self)(**{name: getattr(self, name) for name in self._named} | changes)
+
+        __replace__ = _replace
+
+    def over(self, defaults: "Settings") -> "Settings":
+        """These settings, with `defaults` for each field that the caller did not name."""
+        return defaults._replace(**{name: getattr(self, name) for name in self._named})

@@ -44,6 +44,7 @@ class NodeOptions:
     """A log of this size starts a snapshot, however few entries it has."""
 
     def __post_init__(self) -> None:
+        object.__setattr__(self, "settings", self.settings.over(PROCESS_SETTINGS))
         problems = self.settings.problems()
         if self.id not in self.peers:
             problems.append(f"node {self.id!r} is not among the peers {list(self.peers)}")

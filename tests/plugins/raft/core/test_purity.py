@@ -14,10 +14,10 @@ from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 
 CORE = sorted(Path(core.__file__).parent.rglob("*.py"))
-SIM = sorted(Path(sim.__file__).parent.glob("*.py"))
+SIM = sorted(Path(sim.__file__).parent.rglob("*.py"))
 OURS = "quartet_raft.core"
 ALLOWED = {"abc", "bisect", "collections", "collections.abc", "dataclasses", "enum", "heapq", "struct", "typing"}
-ALLOWED |= {"itertools", "operator"}
+ALLOWED |= {"functools", "itertools", "operator"}
 
 
 @pytest.mark.parametrize("path", CORE, ids=lambda path: path.name)
