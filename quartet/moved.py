@@ -263,6 +263,7 @@ MOVED: Final = {
     "quartet_raft.core.membership": "quartet_raft.core.node",
     "quartet_raft.core.reads": "quartet_raft.core.node",
     "quartet_raft.core.replication": "quartet_raft.core.node",
+    "quartet_raft.core.responsive_node": "quartet_raft.core.node",
     "quartet_raft.core.snapshots": "quartet_raft.core.node",
 }
 
@@ -356,7 +357,7 @@ MOVED_NAMES: Final = {
     "plugins.raft.sim.clients:Client.reads_from_log": "quartet.former.raft",
     "plugins.raft.sim.world:MESSAGE TICK SYNCED CLIENT FAULT END": "quartet.former.raft",
     "quartet_raft.core.node:Base Elections Follower Leader": "quartet_raft.core.node:Node",
-    "quartet_raft.core.node:Membership Reads Replication Snapshots": "quartet_raft.core.node:Node",
+    "quartet_raft.core.node:Membership Reads Replication ResponsiveNode Snapshots": "quartet_raft.core.node:Node",
     "quartet_raft.network.members:CAUGHT_UP": "quartet_raft.core.refill",
     "quartet_raft.network.transport:Address": "quartet_raft.network.directory",
     "quartet_raft.replica:PROCESS_SETTINGS": "quartet_raft.network.options",

@@ -7,7 +7,6 @@ import trio
 
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Role, Status
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.runner import NodeRunner
 
 POLL_S: Final = 0.2
@@ -50,6 +49,8 @@ class Health:
         self.problem = ""
         """Why this node cannot commit or catch up; "" when nothing is known to be wrong."""
         self.leader_changes = 0
+        self.lease_commit_s = 0.0
+        """On the leader of a store, how long the last advance of the lease clock took."""
         runner.on_status.append(self._note_leader)
 
     @property
@@ -102,13 +103,12 @@ class Health:
     def _poll_peers(self) -> None:
         """On a leader, log the followers that fall behind. That is no problem as long as a majority keeps up."""
         node = self._runner.node
-        if isinstance(node, ResponsiveNode):
-            while node.losses:
-                member, loss = node.losses.popitem()
-                self._log(
-                    f"node {number_of(member)} had acknowledged entry {loss.acknowledged}, and now has at most entry "
-                    f"{loss.kept}: its folder is an older copy, or its disk lost writes. It gets the entries again"
-                )
+        while node.losses:
+            member, loss = node.losses.popitem()
+            self._log(
+                f"node {number_of(member)} had acknowledged entry {loss.acknowledged}, and now has at most entry "
+                f"{loss.kept}: its folder is an older copy, or its disk lost writes. It gets the entries again"
+            )
         self._peers = {member: self._peers.get(member) or _Stall() for member in node.progress}
         self._stalled_peers &= self._peers.keys()
         for member, stall in self._peers.items():

@@ -17,7 +17,7 @@ from quartet_raft.runner import NodeRunner
 
 RETRY_S: Final = 0.05
 FIRST_ATTEMPT_S: Final = 1.0
-"""How long the first attempt waits, so that a frozen leader cannot use up the timeout. Later attempts wait longer."""
+"""After this time a read asks again, because its message may be lost. An answer to any attempt counts."""
 SESSIONS_MAX: Final = 128
 """Commands of one node in flight; more wait for their turn. Seven nodes stay below the group's 1,024 sessions."""
 
@@ -37,7 +37,7 @@ class Proposer:
         self._idle: list[_Session] = []
         self._slots = trio.Semaphore(SESSIONS_MAX)
         self._forwarded: dict[trio.CancelScope, int] = {}
-        """The attempts that wait for another node, each with the leader that it went to."""
+        """The attempts that wait for another node, each with the term of that leader."""
         runner.on_status.append(self._give_up_on_former_leaders)
 
     async def propose(self, command: bytes, deadline: float) -> bytes:
@@ -94,9 +94,9 @@ class Proposer:
 
     async def _send(self, entry: bytes, deadline: float) -> Applied:
         unknown: OutcomeUnknown | None = None
-        attempt_s = FIRST_ATTEMPT_S
         while True:
-            timeout_s = max(0.0, min(attempt_s, deadline - trio.current_time()))
+            # A new leader or a broken connection ends an attempt. A slow commit gets all the time that is left.
+            timeout_s = max(0.0, deadline - trio.current_time())
             node = self._runner.node
             try:
                 if node.leader in (0, node.id) or not self._runner.started:
@@ -104,7 +104,7 @@ class Proposer:
                 return await self._forward(node.leader, entry, timeout_s)
             except (NotTaken, OutcomeUnknown) as error:
                 if isinstance(error, OutcomeUnknown):
-                    unknown, attempt_s = error, attempt_s * 2
+                    unknown = error
                 is_final = isinstance(error, NotTaken) and error.reason == "too-large"
                 if is_final or deadline - trio.current_time() <= 2 * RETRY_S:
                     raise unknown or error from None
@@ -112,7 +112,7 @@ class Proposer:
 
     async def _forward(self, leader: int, entry: bytes, timeout_s: float) -> Applied:
         with trio.CancelScope() as scope:
-            self._forwarded[scope] = leader
+            self._forwarded[scope] = self._runner.node.term
             try:
                 return await self._forwarder.propose(number_of(leader), entry, timeout_s)
             finally:
@@ -121,6 +121,6 @@ class Proposer:
 
     def _give_up_on_former_leaders(self, status: Status) -> None:
         """A frozen leader never answers. A lease would run out at its successor while the renewal still waited."""
-        for scope, leader in self._forwarded.items():
-            if status.leader not in (0, leader):
+        for scope, term in self._forwarded.items():
+            if status.leader and status.term != term:
                 scope.cancel(reason="another node leads")

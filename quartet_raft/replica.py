@@ -83,14 +83,11 @@ class Replica(Peering):
         """Query the local state machine, linearizably. Raises NotTaken when no majority answers in time."""
         with trio.move_on_after(timeout_s):
             runner, _, _ = await self._wait_running(timeout_s)
-            attempt_s = FIRST_ATTEMPT_S
             while True:
                 try:
-                    return (await runner.read(query, attempt_s)).result
-                except NotTaken:
+                    return (await runner.read(query, timeout_s, repeat_s=FIRST_ATTEMPT_S)).result
+                except (NotTaken, OutcomeUnknown):
                     await trio.sleep(RETRY_S)
-                except OutcomeUnknown:
-                    attempt_s *= 2
         raise NotTaken("no-leader", 0)
 
     async def add_member(self, number: int, address: str) -> None:

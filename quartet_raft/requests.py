@@ -93,7 +93,9 @@ class Call:
         self.leader = 0
 
     def finish(self, tag: int, outcome: Outcome, index: int, value: bytes | Reason, leader: int) -> None:
-        """Take the answer."""
+        """Take the answer. Of several, the first counts."""
+        if self.is_done:
+            return
         self.outcome, self.index, self.value, self.leader = outcome, index, value, leader
         if outcome is Outcome.READY and self._read is not None:
             try:

@@ -5,12 +5,13 @@ in which they were fed (hashicorp/raft #695 is what comes of two). The runner's 
 queued. The disk and the network call it directly, which saves each step of a commit a turn of the loop.
 """
 
+import math
 from collections.abc import Callable, Iterable
 from typing import Final, Protocol
 
 import trio
 
-from host.api import HostError
+from host.api import HostError, OutcomeUnknown
 from quartet_raft.callers import Callers
 from quartet_raft.clock import Clock
 from quartet_raft.core.configuration import number_of
@@ -29,7 +30,6 @@ from quartet_raft.core.inputs import (
 from quartet_raft.core.messages import COMMAND, Message
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
 from quartet_raft.disk_task import DiskWriter
@@ -84,7 +84,7 @@ class NodeRunner:
         threads: trio.CapacityLimiter | None = None,
         member: int = 0,
         in_background: bool = False,
-        node_class: type[Node] = ResponsiveNode,
+        node_class: type[Node] = Node,
         snapshot_bytes: int = 0,
     ) -> None:
         """A node that starts from `durable`, which is what `storage` holds.
@@ -121,8 +121,7 @@ class NodeRunner:
         self._is_paused = self._is_parked = self._is_working = self._was_leader = False
         self._failure: Exception | None = None
         self._found_last = node.log.last_index
-        if isinstance(node, ResponsiveNode):
-            node.recall_commit(*storage.applied)
+        node.recall_commit(*storage.applied)
         self.machine.restore(b"")
 
     @property
@@ -268,12 +267,21 @@ class NodeRunner:
             self._wake()
         return await self._timeouts.wait(call, timeout_s)
 
-    async def read(self, query: bytes, timeout_s: float, *, lease: bool = False) -> Applied:
-        """Serve a linearizable read from here. Raises NotTaken, MachineError; OutcomeUnknown means only: no answer."""
+    async def read(self, query: bytes, timeout_s: float, *, lease: bool = False, repeat_s: float = math.inf) -> Applied:
+        """Serve a linearizable read from here. It asks again after `repeat_s`, then after twice that, and so on.
+
+        Raises NotTaken, MachineError; OutcomeUnknown means only: no answer.
+        """
         machine = self.machine
         call = Call(lambda: machine.read(query))
-        self._post(Read(self._register(call.finish), lease))
-        return await self._timeouts.wait(call, timeout_s)
+        while True:
+            self._post(Read(self._register(call.finish), lease))
+            try:
+                return await self._timeouts.wait(call, min(timeout_s, repeat_s))
+            except OutcomeUnknown:
+                if call.is_done or timeout_s <= repeat_s:
+                    raise
+                timeout_s, repeat_s = timeout_s - repeat_s, 2 * repeat_s
 
     def read_into(self, query: bytes, sink: Sink, tag: int) -> None:
         """Like `read`, for callers with many concurrent reads: `sink` gets the result. Raises NodeStopped."""
@@ -357,7 +365,7 @@ class NodeRunner:
         self._execute(effects)
         if self._observer is not None:
             self._observer.fed(node, now, event, effects)
-        if (found := getattr(node, "contradiction", None)) is not None:
+        if (found := node.contradiction) is not None:
             raise LogContradicted(
                 f"entry {found.index} is committed on node {number_of(node.id)}, but its leader, node "
                 f"{number_of(found.leader)}, has another: disks of the group lost acknowledged writes, or went back to "

@@ -13,7 +13,6 @@ from quartet_raft.core.configuration import encode_configuration
 from quartet_raft.core.inputs import SnapshotTaken
 from quartet_raft.core.node import Node
 from quartet_raft.core.sessions import Sessions
-from quartet_raft.core.sized_log import SizedLog
 from quartet_raft.storage import Storage
 
 WRITE_BYTES: Final = 1024 * 1024
@@ -64,7 +63,7 @@ class Snapshotter:
     @property
     def log_bytes(self) -> int:
         """The size of the entries in memory."""
-        return self._bytes_between(0, self._node.log.last_index)
+        return self._node.log.bytes_between(0, self._node.log.last_index)
 
     @property
     def is_overdue(self) -> bool:
@@ -76,7 +75,7 @@ class Snapshotter:
         since, applied = max(self._node.snapshot.index, self._asked), self._machine.applied_index
         if applied <= since or self._frozen is not None:
             return
-        is_large = self._bytes_max > 0 and self._bytes_between(since, applied) >= self._due_bytes()
+        is_large = self._bytes_max > 0 and self._node.log.bytes_between(since, applied) >= self._due_bytes()
         if not is_large and applied - since < self._entries_max:
             return
         if self._in_background:
@@ -111,11 +110,9 @@ class Snapshotter:
         """The share of its allowed growth that the log has used since the last snapshot began."""
         if not self._bytes_max:
             return 0
-        return self._bytes_between(self._asked, self._node.log.last_index) / max(self._due_bytes(), BACKLOG_BYTES_MIN)
-
-    def _bytes_between(self, after: int, last: int) -> int:
-        log = self._node.log
-        return log.bytes_between(after, last) if isinstance(log, SizedLog) else 0
+        return self._node.log.bytes_between(self._asked, self._node.log.last_index) / max(
+            self._due_bytes(), BACKLOG_BYTES_MIN
+        )
 
 
 def freeze(node: Node, machine: Sessions) -> Frozen:

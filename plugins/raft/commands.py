@@ -22,7 +22,7 @@ from plugins.raft.sim.rules import RULES, rule_named
 from plugins.raft.sim.shrink import RUNS_MAX, shrink
 from plugins.raft.sim.soak import Found, Total, search, soak, world_of
 from plugins.raft.sim.violation import Violation
-from plugins.raft.sim.wide.days import wide_plan_of
+from plugins.raft.sim.wide.days import slow_plan_of
 from plugins.raft.sim.world import World
 
 T = TypeVar("T")
@@ -64,7 +64,7 @@ def _add_rule(parser: ArgumentParser) -> None:
 
 def _chosen_plan(arguments: Namespace) -> Plan:
     """The plan of the link, or else of the seed. Nodes that lack a rule run without the store, as in `rules`."""
-    plan: Plan = arguments.link or (plan_of if arguments.rule else wide_plan_of)(arguments.seed, arguments.rule)
+    plan: Plan = arguments.link or (plan_of if arguments.rule else slow_plan_of)(arguments.seed, arguments.rule)
     return plan
 
 

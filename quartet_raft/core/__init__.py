@@ -1,7 +1,6 @@
 """The whole of the Raft algorithm as one state machine: no Trio, no I/O, no clock, no float, no randomness of its own.
 
-This docstring is the manual of the interface. `node.Node` is the algorithm as it was first released, and old
-recordings replay on it. Its subclass `responsive_node.ResponsiveNode` has all later changes, and runs everywhere else.
+This docstring is the manual of the interface. `node.Node` is the algorithm.
 
 A shell (the Trio cluster, the simulation, a test) owns a node and does four things for it, nothing else:
 

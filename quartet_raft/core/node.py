@@ -18,14 +18,22 @@ lost or duplicated chunk costs one heartbeat. The shell decides where the bytes 
 
 Membership. One change is under way at a time, and it is in force as soon as it is in the log.
 
-Recordings store the slots of this class and replay on it, so neither its slots nor its behaviour may change. Changes go
-into `ResponsiveNode`. The simulation's `faulty_nodes` override single methods to remove one rule each.
+Versions. Recordings store the slots of this class, and they and shared links replay on it message for message. So a
+change of behaviour raises `version`, and the earlier behaviour stays behind a test of it. Since version 2:
+
+- A follower answers heartbeats while its disk is busy.
+- A leader notices a follower that has lost acknowledged entries, and sends them again.
+- A node whose committed entries contradict its leader's takes no further part.
+- The limits in bytes hold, and an oversized command is refused alone.
+- A new commit index travels with other messages where it can, and needs no answer.
+
+The simulation's `faulty_nodes` override single methods to remove one rule each.
 """
 
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, NamedTuple
 
 from quartet_raft.core.configuration import (
     Configuration,
@@ -60,7 +68,6 @@ from quartet_raft.core.inputs import (
     TransferLeadership,
     Unreachable,
 )
-from quartet_raft.core.log import Log
 from quartet_raft.core.messages import (
     COMMAND,
     CONFIGURATION,
@@ -83,6 +90,7 @@ from quartet_raft.core.progress import PROBE, REPLICATE, SNAPSHOT, Progress
 from quartet_raft.core.quorum import joint_index, joint_vote
 from quartet_raft.core.rounds import ReadRounds, Waiting
 from quartet_raft.core.settings import NEVER_US, Settings
+from quartet_raft.core.sized_log import SizedLog
 from quartet_raft.core.transfer import Transfer
 
 FOLLOWER: Final = Role.FOLLOWER
@@ -121,10 +129,25 @@ class Durable:
         return cls(snapshot=Snapshot(0, 0, encode_configuration(Configuration(())), b""))
 
 
+class Loss(NamedTuple):
+    """A peer had acknowledged the log up to `acknowledged`, and now has it up to `kept` at most."""
+
+    acknowledged: int
+    kept: int
+
+
+class Contradiction(NamedTuple):
+    """The entry at `index` is committed here, and `leader` has another one there."""
+
+    index: int  # type: ignore[assignment]
+    leader: int
+
+
 class Node:
     """One member of a group. Anybody may read its public fields, and only the node writes them. One task owns it."""
 
     __slots__ = (
+        "_answered",
         "_answers",
         "_campaign_token",
         "_change_request",
@@ -138,7 +161,9 @@ class Node:
         "_held",
         "_incoming",
         "_install",
+        "_last_answer",
         "_leader_deadline_us",
+        "_match_rounds",
         "_own_ready",
         "_pending",
         "_quorum_deadline_us",
@@ -154,6 +179,7 @@ class Node:
         "commit_index",
         "configuration",
         "configuration_index",
+        "contradiction",
         "election_deadline_us",
         "election_timeout_us",
         "heard_us",
@@ -162,6 +188,7 @@ class Node:
         "leader",
         "lease_until_us",
         "log",
+        "losses",
         "now_us",
         "prng",
         "progress",
@@ -174,6 +201,14 @@ class Node:
         "vote",
         "votes",
     )
+
+    version: ClassVar[int] = 2
+    inflight_bytes_max: ClassVar[int] = 8 * 1024 * 1024
+    """Bytes of entries that a peer has not acknowledged yet; then the leader waits."""
+    trailing_bytes_max: ClassVar[int] = 4 * 1024 * 1024
+    """The most bytes in the `snapshot_trailing_entries`."""
+    refill_bytes_max: ClassVar[int] = 128 * 1024 * 1024
+    """The most log that a leader keeps for a peer that receives a snapshot. A larger snapshot raises it to its size."""
 
     _handlers: ClassVar[dict[type, Callable[[Any, Any], None]]] = {}
 
@@ -196,7 +231,9 @@ class Node:
         snapshot = durable.snapshot or Durable.empty().snapshot
         assert snapshot is not None
         self.snapshot = snapshot
-        self.log = Log(snapshot.index, snapshot.term, tuple(e for e in durable.entries if e.index > snapshot.index))
+        self.log = SizedLog(
+            snapshot.index, snapshot.term, tuple(e for e in durable.entries if e.index > snapshot.index)
+        )
         self.commit_index = self.last_applied = snapshot.index
         self._configurations = [(snapshot.index, decode_configuration(snapshot.configuration))]
         self._configurations += [
@@ -229,9 +266,23 @@ class Node:
         self._uncommitted_bytes = 0
         self.progress: dict[int, Progress] = {}
         """The leader's replication progress for each peer; empty on all other nodes."""
+        self.losses: dict[int, Loss] = {}
+        """By peer, the latest loss that this node saw as a leader. The shell may take them out to report them."""
+        self.contradiction: Contradiction | None = None
+        """Once set, the node sends, writes and applies nothing, and refuses all requests. The shell should stop it."""
+        self._answered = (0, 0)
+        """The term and round of the last early answer."""
+        self._last_answer: Message | None = None
+        self._match_rounds: dict[int, int] = {}
+        """By peer, the round in which its `match` last rose."""
         self._status = Status(self.term, FOLLOWER, 0, self.configuration_index)
         self._draw_timeout()
         self._begin_term()
+
+    def recall_commit(self, index: int, term: int) -> None:
+        """Before the first input: this entry was committed before the node stopped. Ignored if the log lacks it."""
+        if self.version > 1 and index > self.commit_index and self.log.term_at(index) == term:
+            self.commit_index = index
 
     def handle(self, now_us: int, event: Input) -> Effects:
         """Process one input at `now_us` and return the effects to execute.
@@ -243,7 +294,12 @@ class Node:
         handler = self._handlers.get(type(event))
         if handler is None:
             raise TypeError(f"a node takes no {type(event).__name__}")
-        handler(self, event)
+        if self.contradiction is None:
+            handler(self, event)
+        elif isinstance(event, Propose):
+            self._refuse("no-leader", tuple([request for request, _ in event.items]))
+        elif isinstance(event, Read | ChangeMembership | LeaveJoint | TransferLeadership):
+            self._refuse("no-leader", (event.request_id,))
         return self._gather()
 
     @property
@@ -251,7 +307,7 @@ class Node:
         """When this node next needs a `Tick`."""
         if self.role is LEADER:
             return self._leader_deadline_us
-        return self.election_deadline_us if self.is_promotable else NEVER_US
+        return self.election_deadline_us if self.is_promotable and self.contradiction is None else NEVER_US
 
     @property
     def token(self) -> int:
@@ -344,7 +400,12 @@ class Node:
     def _gather_held(self) -> None:
         """Make held messages wait for the latest pending write. Without one, send them now."""
         if self._pending:
-            self._pending[-1][1].extend(self._held)
+            waiting, held = self._pending[-1][1], self._held
+            # One answer stands for many that wait for the same write, which may never end.
+            if self.version > 1 and waiting and len(held) == 1 and (merged := _merged(waiting[-1], held[0])):
+                waiting[-1] = merged
+            else:
+                waiting.extend(held)
         else:
             self._sends.extend(self._held)
         self._held = []
@@ -575,6 +636,28 @@ class Node:
         return True
 
     def _on_append_entries(self, message: AppendEntries) -> None:
+        if self.version == 1:
+            self._append_and_answer(message)
+            return
+        term, prev, commit = message.term, message.prev_index, self.commit_index
+        if prev <= commit and term >= self.term:
+            places = [(prev, message.prev_term)]
+            if prev < commit:
+                places += [(entry.index, entry.term) for entry in message.entries[: commit - prev]]
+            if self._finds_contradiction(message, places):
+                return
+        self._append_and_answer(message)
+        if self._held:
+            self._revise_answer(message, commit)
+        log = self.log
+        if not (self._pending or log.unwritten_from) or (term, message.round) <= self._answered:
+            return
+        # A durable entry of the leader's term proves that the logs are equal up to it (paper §5.3, Log Matching).
+        if term == self.term == log.term_at(log.durable):
+            self._answered = (term, message.round)
+            self._sends.append(AppendResponse(term, self.id, message.sender, True, log.durable, 0, 0, message.round))
+
+    def _append_and_answer(self, message: AppendEntries) -> None:
         term, sender, _, prev, prev_term, leader_commit, round_, entries = message
         if not self._hear(term, sender):
             if term < self.term:
@@ -600,6 +683,36 @@ class Node:
             hint, hint_term = log.find_conflict(prev, prev_term)
             response = AppendResponse(term, self.id, sender, False, prev, hint, hint_term, round_)
         self._held.append(response)
+
+    def _revise_answer(self, message: AppendEntries, commit_before: int) -> None:
+        """Claim no more than was compared, and do not answer a message that only brought a new commit index."""
+        answer = self._held[-1]
+        assert isinstance(answer, AppendResponse)
+        if message.prev_index < commit_before and self.log.term_at(commit_before) != message.term:
+            # The leader then sends the rest, which shows whether it has what is committed here.
+            index = min(commit_before, message.prev_index + len(message.entries))
+            answer = self._held[-1] = answer._replace(index=index)
+        elif not message.entries and self.commit_index > commit_before and answer == self._last_answer:
+            self._held.pop()
+        self._last_answer = answer
+
+    def _finds_contradiction(self, message: Message, places: list[tuple[int, int]]) -> bool:
+        """Compare a leader's (index, term) pairs with what is committed here, and withdraw if they differ.
+
+        Raft rules that out, unless disks lost what they had acknowledged, as when they go back to an older copy.
+        """
+        log = self.log
+        for index, term in places:
+            own = log.term_at(index)
+            # Terms never fall along a log, so a compacted entry had at most the term at the log's start.
+            if index and (term != own if own >= 0 else term > log.start_term):
+                self.contradiction = Contradiction(index, message.sender)
+                self._follow(self.term, 0)
+                for _, requests in self._own_ready:
+                    self._refuse("no-leader", requests)
+                self._own_ready = []
+                return True
+        return False
 
     def _take(self, entries: tuple[Entry, ...]) -> None:
         """Put a leader's entries into the log, and their configurations into force."""
@@ -711,7 +824,23 @@ class Node:
 
     # --- Proposals and replication (paper §5.3)
 
+    def _within_limits(self, event: Propose) -> Propose:
+        """Refuse each oversized command, and all commands while too much waits for the disk. Returns the rest."""
+        limit, log = self.settings.entry_bytes_max, self.log
+        if oversized := tuple([request for request, data in event.items if len(data) > limit]):
+            self._refuse("too-large", oversized)
+            event = Propose(tuple([item for item in event.items if len(item[1]) <= limit]))
+        # The others may commit while this node's disk hangs, so the limit on uncommitted entries is not enough.
+        if log.bytes_between(log.durable, log.last_index) > self.settings.uncommitted_bytes_max:
+            self._refuse("overloaded", tuple([request for request, _ in event.items]))
+            return Propose(())
+        return event
+
     def _on_propose(self, event: Propose) -> None:
+        if self.version > 1 and self.role is LEADER:
+            event = self._within_limits(event)
+            if not event.items:
+                return
         ids = tuple([item[0] for item in event.items])
         if self.role is not LEADER:
             self._refuse("not-leader" if self.leader else "no-leader", ids)
@@ -778,13 +907,19 @@ class Node:
 
     def _has_room(self, peer: Progress) -> bool:
         """Whether more entries may be on their way to `peer`."""
+        if not peer.inflight:
+            return True
+        if self.version > 1 and self.log.bytes_between(peer.match, peer.next - 1) >= self.inflight_bytes_max:
+            return False
         return len(peer.inflight) < self.settings.inflight_max
 
     def _send_commit(self) -> None:
         """Send the new commit index to the peers, together with any unsent entries."""
+        # While more entries wait for a quorum, the next entries, commit or heartbeat will carry the index.
+        is_needed = self.version == 1 or self.commit_index == self.log.last_index
         for peer in self.progress.values():
             if peer.state == REPLICATE:
-                self._send_append(peer, is_heartbeat=True)
+                self._send_append(peer, is_heartbeat=is_needed)
 
     def _answered_by(self, message: AppendResponse | SnapshotResponse) -> Progress | None:
         """Return the peer that answered in this term, or None. A newer term makes this node a follower."""
@@ -813,6 +948,11 @@ class Node:
 
     def _matched(self, peer: Progress, index: int) -> None:
         """Handle the acknowledgement that the log of `peer` matches up to `index`."""
+        if self.version > 1:
+            if index > self.log.last_index:
+                return  # A node of version 1 says this when its committed entries contradict this log.
+            if index > peer.match:
+                self._match_rounds[peer.id] = self.reads.number
         is_news = peer.acknowledged(index)
         is_told = True
         if peer.state == PROBE:
@@ -838,6 +978,14 @@ class Node:
     def _mismatched(self, peer: Progress, message: AppendResponse) -> None:
         """Handle a rejection: go back by whole terms, using the peer's hint and this log (paper §5.3, end)."""
         rejected = message.index
+        kept = min(message.hint_index, rejected - 1)
+        if self.version > 1 and peer.state != SNAPSHOT and kept < peer.match:
+            if not self._proves_loss(peer, message):
+                return
+            self.losses[peer.id] = Loss(peer.match, kept)
+            peer.match = 0
+            peer.probe()
+            peer.next = rejected + 1
         if peer.state == REPLICATE:
             if rejected <= peer.match:
                 return  # an old refusal
@@ -851,6 +999,13 @@ class Node:
         else:
             return
         self._send_append(peer, is_heartbeat=False)
+
+    def _proves_loss(self, peer: Progress, message: AppendResponse) -> bool:
+        """Whether a rejection below `match` answers a message that left after `match` was acknowledged.
+
+        Any other may be an old one. If it is not, the answer to the next heartbeat proves the loss.
+        """
+        return message.round > self._match_rounds.get(peer.id, 0)
 
     def _on_unreachable(self, event: Unreachable) -> None:
         """Handle lost messages to `peer`: pipelined entries must be resent."""
@@ -899,7 +1054,10 @@ class Node:
     # --- Reads and heartbeats (thesis §6.4)
 
     def _on_read(self, event: Read) -> None:
-        if self.role is not LEADER:
+        # Confirmed reads wait for this node's disk, which may hang.
+        if self.version > 1 and len(self._own_ready) >= self.settings.reads_max:
+            self._refuse("overloaded", (event.request_id,))
+        elif self.role is not LEADER:
             self._forward_read(event)
         elif event.lease and self._may_read_by_lease():
             self._answer_reads([(0, event.request_id)], self.commit_index)
@@ -1032,7 +1190,13 @@ class Node:
 
     def _compaction_limit(self, index: int) -> int:
         """The last index that may be discarded after a snapshot at `index`."""
-        return min(index - self.settings.snapshot_trailing_entries, self._wanted_by_peers())
+        log, limit, wanted = self.log, index - self.settings.snapshot_trailing_entries, self._wanted_by_peers()
+        if self.version == 1:
+            return min(limit, wanted)
+        limit = max(limit, log.reach_back(index, self.trailing_bytes_max))
+        # Beyond this size, the newer snapshot is the shorter way for the peer.
+        is_kept = log.bytes_between(wanted, index) <= max(self.refill_bytes_max, len(self.snapshot.data))
+        return min(limit, wanted) if is_kept and wanted >= log.start_index else limit
 
     def _compact(self) -> None:
         """Discard part of the log covered by a snapshot; the rest follows with later disk writes.
@@ -1093,6 +1257,9 @@ class Node:
             self._send_chunk(peer)
 
     def _on_install_snapshot(self, message: InstallSnapshot) -> None:
+        is_comparable = self.version > 1 and message.index <= self.commit_index and message.term >= self.term
+        if is_comparable and self._finds_contradiction(message, [(message.index, message.snapshot_term)]):
+            return
         if not self._hear(message.term, message.sender):
             if message.term < self.term:
                 self._sends.append(AppendResponse(self.term, self.id, message.sender, False, 0, 0, 0, 0))
@@ -1305,6 +1472,15 @@ class Node:
         self._set_deadline()
 
 
+def _merged(earlier: Message, later: Message) -> AppendResponse | None:
+    """One answer that tells a leader as much as these two; None if there is none."""
+    if type(earlier) is not AppendResponse or type(later) is not AppendResponse or earlier[:4] != later[:4]:
+        return None
+    if not later.success:
+        return later
+    return later._replace(index=max(earlier.index, later.index), round=max(earlier.round, later.round))
+
+
 Node._handlers = {
     AppendEntries: Node._on_append_entries,
     AppendResponse: Node._on_append_response,
@@ -1327,3 +1503,10 @@ Node._handlers = {
     ForgetLeader: Node._on_forget_leader,
     Unreachable: Node._on_unreachable,
 }
+
+
+class FirstNode(Node):
+    """The node on which recordings and links of version 1 replay."""
+
+    __slots__ = ()
+    version = 1

@@ -16,7 +16,7 @@ import trio
 
 from quartet_raft.core.codec import encode
 from quartet_raft.core.configuration import number_of
-from quartet_raft.core.messages import AppendEntries, Message
+from quartet_raft.core.messages import AppendEntries, InstallSnapshot, Message
 from quartet_raft.network.directory import parse_address
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call
 from quartet_raft.network.wire import PEER, Hello, WireError, encode_hello, framed
@@ -24,7 +24,10 @@ from quartet_raft.network.wire import PEER, Hello, WireError, encode_hello, fram
 BUFFER_BYTES_MAX: Final = 16 * 1024 * 1024
 CONNECT_TIMEOUT_S: Final = 2.0
 SEND_TIMEOUT_S: Final = 5.0
-"""Reconnect to a peer that accepts no bytes for this long."""
+SEND_BYTES: Final = 256 * 1024
+"""Reconnect to a peer that does not accept this many bytes in that time."""
+CHUNK_PAUSE_S: Final = 1.0
+"""The core repeats a snapshot's chunk with each heartbeat. The copies would fill a slow link, so they are this rare."""
 PAUSE_S: Final = (0.02, 0.5)
 """The first and the longest pause between two attempts; each is drawn from half to all of it."""
 NOTICE_PAUSE_S: Final = 0.01
@@ -34,6 +37,8 @@ BROKEN: Final = (OSError, trio.BrokenResourceError, trio.ClosedResourceError, tr
 class _Peer:
     __slots__ = (
         "address",
+        "chunk",
+        "chunk_at_s",
         "complaint",
         "idle",
         "is_connected",
@@ -53,6 +58,8 @@ class _Peer:
         self.size = 0
         self.last = (0, 0, 0)
         """The term, round and commit index of the last `AppendEntries`."""
+        self.chunk = (0, 0, 0)
+        self.chunk_at_s = 0.0
         self.notice: AppendEntries | None = None
         self.wake = trio.Event()
         self.idle: trio.SocketStream | None = None
@@ -145,6 +152,11 @@ class TcpTransport:
                 if self._holds_notices:
                     peer.notice = message
                     return
+        elif type(message) is InstallSnapshot:
+            chunk, now_s = (message.term, message.index, message.offset), trio.current_time()
+            if chunk == peer.chunk and now_s < peer.chunk_at_s + CHUNK_PAUSE_S:
+                return
+            peer.chunk, peer.chunk_at_s = chunk, now_s
         peer.add_notice()
         peer.add(message)
 
@@ -290,8 +302,9 @@ class TcpTransport:
                             peer.idle = None
                     data = b"".join(peer.parts)
                     peer.parts, peer.size = [], 0
-                    with trio.fail_after(SEND_TIMEOUT_S):
-                        await stream.send_all(data)
+                    for at in range(0, len(data), SEND_BYTES):
+                        with trio.fail_after(SEND_TIMEOUT_S):
+                            await stream.send_all(data[at : at + SEND_BYTES])
             except BROKEN:
                 nursery.cancel_scope.cancel(reason="the connection broke")
 

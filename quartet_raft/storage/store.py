@@ -3,6 +3,7 @@
 import fcntl
 import os
 import secrets
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -58,6 +59,7 @@ class Storage:
         self.segment_bytes = segment_bytes
         self.is_poisoned = False
         self.syncs = 0
+        self.sync_s = 0.0
         self.bytes_written = 0
         self.applied = (0, 0)
         """The index and term that `note_applied` had last written when the store was opened."""
@@ -218,10 +220,12 @@ class Storage:
             body = self._begin_segment(len(body)) + body
         segment = self._segments[-1]
         frame = encode_frame(self._sequence + 1, segment.head.salt, body)
+        began_s = time.monotonic()
         self.files.write(self._descriptor, frame, segment.end)
         self.files.sync(self._descriptor)
         self._sequence += 1
         self.syncs += 1
+        self.sync_s += time.monotonic() - began_s
         self.bytes_written += len(frame)
         segment.end += len(frame)
         self._note_synced()

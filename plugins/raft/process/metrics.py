@@ -52,6 +52,8 @@ class _Node(Collector):
             yield GaugeMetricFamily(f"quartet_raft_{name}", text, value)
         counters = {
             "fsyncs": ("Batches written to the log", storage.syncs),
+            "fsync_seconds": ("Time spent on writing those batches", storage.sync_s),
+            "lease_clock_seconds": ("The clock on which leases run", self._store.timers.clock_ms / 1000),
             "log_bytes": ("Bytes written to the log", storage.bytes_written),
             "messages_lost": ("Messages to peers that could not be sent", self._transport.lost),
         }
@@ -62,6 +64,8 @@ class _Node(Collector):
             yield GaugeMetricFamily("quartet_raft_is_stalled", text, int(bool(health.problem)))
             text = "For how long the disk has finished no write that waits"
             yield GaugeMetricFamily("quartet_raft_disk_wait_seconds", text, health.disk_wait_s)
+            text = "How long this leader's last advance of the lease clock took, rounded down to 0.1 s"
+            yield GaugeMetricFamily("quartet_raft_lease_commit_seconds", text, health.lease_commit_s)
             yield CounterMetricFamily("quartet_raft_leader_changes", "Leaders seen", health.leader_changes)
         connected = GaugeMetricFamily("quartet_raft_peer_connected", "1 while a peer can be reached", labels=["peer"])
         for number, is_there in self._transport.connected().items():

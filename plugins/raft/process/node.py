@@ -78,4 +78,4 @@ class NodeProcess(Replica):
         member = Member(runner, self.directory, members, self._store)
         self._gateway = gateway = Gateway(StoreClient(self, self._store), self._feed, member, self.health, login)
         nursery.start_soon(gateway.run)
-        nursery.start_soon(run_upkeep, runner, self._store, members, self._limits)
+        nursery.start_soon(run_upkeep, runner, self._store, members, self._limits, self.health)

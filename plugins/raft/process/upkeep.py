@@ -19,6 +19,7 @@ from quartet_raft.core.store import (
     encode_changes,
     encode_command,
 )
+from quartet_raft.health import Health
 from quartet_raft.network.members import Members
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner
@@ -43,34 +44,36 @@ async def wait_for_upgrade(store: Store) -> None:
     raise NotTaken("no-leader", 0)
 
 
-async def run_upkeep(runner: NodeRunner, store: Store, members: Members, limits: Limits) -> None:
+async def run_upkeep(
+    runner: NodeRunner, store: Store, members: Members, limits: Limits, health: Health | None = None
+) -> None:
     """Look after the store whenever this node leads. Runs until cancelled."""
-    keeper = Timekeeper(store, runner.node.settings.election_timeout_us)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(run_expiry, runner, store)
+        nursery.start_soon(_run_lease_clock, runner, store, health)
         while True:
             await trio.sleep(TICK_S)
+            if runner.node.role is Role.LEADER and (
+                store.limits != limits if store.is_upgraded else members.all_current()
+            ):
+                command = encode_command(Configure(*limits, wall_clock_ms()))
+                with suppress(NotTaken, OutcomeUnknown):
+                    await kv_client.write_command(runner, command, None, COMMAND_TIMEOUT_S)
+
+
+async def _run_lease_clock(runner: NodeRunner, store: Store, health: Health | None) -> None:
+    """Let the timekeeper look once per tick, however long its commands take."""
+    keeper = Timekeeper(store, runner.node.settings.election_timeout_us)
+    while True:
+        with trio.move_on_after(TICK_S):
             with suppress(NotTaken, OutcomeUnknown):
-                while runner.node.role is Role.LEADER and await _take_step(runner, store, members, limits, keeper):
-                    pass
-
-
-async def _take_step(runner: NodeRunner, store: Store, members: Members, limits: Limits, keeper: Timekeeper) -> bool:
-    """Propose what is needed now. Says whether more is due at once."""
-    if store.limits != limits if store.is_upgraded else members.all_current():
-        command = encode_command(Configure(*limits, wall_clock_ms()))
-        await kv_client.write_command(runner, command, None, COMMAND_TIMEOUT_S)
-    if not store.is_upgraded or not store.lease_count:
-        return False
-    term = runner.node.term
-    await runner.read(b"", COMMAND_TIMEOUT_S)
-    if runner.node.term != term or runner.node.role is not Role.LEADER:
-        return False
-    advance = keeper.confirmed(term, runner.clock.read())
-    if advance is None:
-        return False
-    await kv_client.write_command(runner, advance, None, COMMAND_TIMEOUT_S)
-    return store.timers.is_behind
+                while advance := keeper.look(runner.node, runner.clock.read()):
+                    await kv_client.write_command(runner, advance, None, COMMAND_TIMEOUT_S)
+                    if not store.timers.is_behind:
+                        break
+            await trio.sleep_forever()
+        if health is not None:
+            health.lease_commit_s = keeper.commit_us / 1_000_000 if runner.node.role is Role.LEADER else 0
 
 
 async def run_expiry(runner: NodeRunner, machine: Store) -> None:

@@ -2,13 +2,14 @@
 
 | what runs | a drawn plan | any other plan |
 | --- | --- | --- |
-| node version 2 with the store, watchers, leases and identities | `v2w42` | `p2.…` |
+| node version 2 with the store, watchers, leases, identities and slow parts | `v2x42` | `p3.…` |
+| the same with the first lease clock, and without slow parts | `v2w42` | `p2.…` |
 | node version 2 alone | `v2s42` or `v2s42.commit-own-term-only` | `p2.…` |
 | node version 1 | `s42` or `s42.commit-own-term-only` | `p1.…` |
 
-After `p1.` or `p2.` comes base64url of: the fields as variable-length integers in the order of `Plan`, the rule's name
+After the prefix comes base64url of: the fields as variable-length integers in the order of `Plan`, the rule's name
 with its length, the faults (each the time since the one before, kind, a, b), and the CRC-32 of all that. `p1.` has only
-the fields before `rule`.
+the fields before `rule`, and `p2.` lacks `lease_clock`.
 """
 
 import base64
@@ -20,16 +21,17 @@ from typing import Any, Final
 from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.plan import FAULTS_MAX, Fault, FaultKind, Plan
 from plugins.raft.sim.rules import FIRST_NODE_VERSION, node_class
-from plugins.raft.sim.wide.days import wide_plan_of
+from plugins.raft.sim.wide.days import slow_plan_of, wide_plan_of
 
 LINK_CHARACTERS_MAX: Final = 8192
 """More than the longest plan needs."""
 SEED_MAX: Final = (1 << 62) - 1
 
-_DRAWN: Final = re.compile(r"(?:v([0-9]{1,3}))?([sw])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
+_DRAWN: Final = re.compile(r"(?:v([0-9]{1,3}))?([swx])([0-9]{1,19})(?:\.([a-z0-9-]{1,40}))?", re.ASCII)
 _NUMBERS: Final = {
     "p1.": Plan._fields[: Plan._fields.index("rule")],
-    "p2.": tuple(name for name in Plan._fields if name not in ("rule", "faults")),
+    "p2.": tuple(name for name in Plan._fields if name not in ("rule", "faults", "lease_clock")),
+    "p3.": tuple(name for name in Plan._fields if name not in ("rule", "faults")),
 }
 _BOOLEANS: Final = frozenset({"pre_vote", "check_quorum", "lease_reads", "is_wide"})
 
@@ -41,11 +43,11 @@ class LinkError(ValueError):
 def encode_link(plan: Plan) -> str:
     """The link of a plan."""
     is_first = plan.node_version == FIRST_NODE_VERSION
-    letter = "w" if plan.is_wide else "s"
+    letter = "x" if plan.lease_clock > 1 else "w" if plan.is_wide else "s"
     if plan == _drawn(letter, plan.seed, plan.rule, plan.node_version):
         link = f"{'' if is_first else f'v{plan.node_version}'}{letter}{plan.seed}"
         return f"{link}.{plan.rule}" if plan.rule else link
-    prefix = "p1." if is_first and not plan.is_wide else "p2."
+    prefix = "p3." if plan.lease_clock > 1 else "p1." if is_first and not plan.is_wide else "p2."
     data = bytearray()
     for name in _NUMBERS[prefix]:
         _put(data, int(getattr(plan, name)))
@@ -76,7 +78,7 @@ def decode_link(link: str) -> Plan:
         elif link[:3] in _NUMBERS:
             plan = _decode(link[:3], _bytes_of(link[3:]))
         else:
-            raise LinkError("a link begins with s and a seed, with v and the node's version, or with p1. or p2.")
+            raise LinkError("a link begins with s and a seed, with v and the node's version, or with p1., p2. or p3.")
         node_class(plan.rule, plan.node_version)
     except LinkError:
         raise
@@ -88,7 +90,7 @@ def decode_link(link: str) -> Plan:
 
 
 def _drawn(letter: str, seed: int, rule: str, node_version: int) -> Plan:
-    return (wide_plan_of if letter == "w" else plan_of)(seed, rule, node_version)
+    return {"s": plan_of, "w": wide_plan_of, "x": slow_plan_of}[letter](seed, rule, node_version)
 
 
 def _bytes_of(text: str) -> bytes:

@@ -23,6 +23,7 @@ class Machine:
         "node",
         "paused_until",
         "set_us",
+        "starved_until",
         "term",
         "tick_at",
         "waiting",
@@ -36,6 +37,8 @@ class Machine:
         self.node: Node | None = None
         self.incarnation = 0
         self.paused_until = 0
+        self.starved_until = 0
+        """Equals `paused_until` while the pause is only a wait for the processor."""
         self.tick_at = 0
         """When the timer that counts is due; others in the heap are stale."""
         self.waiting: dict[int, tuple[int, int, int]] = {}
@@ -46,6 +49,10 @@ class Machine:
         self.clock_permille = 1000
         self.clock_base_us = 0
         self.set_us = 0
+
+    def is_frozen(self, now: int) -> bool:
+        """Whether the machine is paused, and not merely slow."""
+        return now < self.paused_until != self.starved_until
 
     def clock(self, now: int) -> int:
         """This machine's clock reading at the true time `now`."""

@@ -7,11 +7,12 @@ A shrunk plan is the same record with less in it.
 from enum import IntEnum
 from typing import Final, NamedTuple
 
+from quartet_raft.core.node import Node
 from quartet_raft.core.settings import Settings
 
 MS: Final = 1000
 """Microseconds in a millisecond."""
-NODE_VERSION: Final = 2
+NODE_VERSION: Final = Node.version
 """The version of the node that ships."""
 NODES_MAX: Final = 9
 CLIENTS_MAX: Final = 16
@@ -85,6 +86,10 @@ class FaultKind(IntEnum):
     """Node `a` starts from the copy of its disk. `wide.storage` says when."""
     OTHER_GROUP = 29
     """For `b` ms, the address of node `a` is swapped with that of node `a` of a group with the same name."""
+    SLOW_LINK = 30
+    """Messages from and to node `a` take `b` ms longer."""
+    STARVE = 31
+    """Node `a` gets the processor only once in `b` ms."""
 
 
 class Fault(NamedTuple):
@@ -149,6 +154,8 @@ class Plan(NamedTuple):
     """The node's limits on entries in flight, below a snapshot, and kept for a refill; 0 leaves the shipped ones."""
     probe_ms: int = 2
     """The longest time between two probes of a node that looks for its group."""
+    lease_clock: int = 1
+    """How a leader confirms that it leads: 2 as it ships, 1 by reads, as in the links of release 0.1.2."""
 
     def settings(self) -> Settings:
         """The settings of the nodes."""
@@ -190,6 +197,7 @@ class Plan(NamedTuple):
             "history_bytes": (0, 1 << 40),
             "log_bytes": (0, 1 << 40),
             "probe_ms": (1, 1000),
+            "lease_clock": (1, 2),
             "stubborn": (0, CLIENTS_MAX),
         }
         values = self._asdict()

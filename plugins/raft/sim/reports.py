@@ -16,6 +16,8 @@ etcd's semantics judges each result. The Trio code around them (HTTP, TCP, files
 | --- | --- |
 | outage | Time without a leader never counts against a lease. Of a leader's pause, at most one election time-out \
 and one tick count (250 ms here). Of the time in which it is cut off, at most twice that counts. |
+| slow disk, link or processor | Every wide run has some. A third have no other fault, and must keep \
+[the bounds](../raft/store.md#slow-machines) for leases, reads and watches. |
 | wrong clock | Wall clocks decide only the lifetimes that were set before the upgrade. A monotonic clock that is \
 more than 1 % fast shortens a lease in proportion. |
 | lost disk | It is injected while a majority of the voters keeps theirs. Otherwise the group needs `recover`. |
@@ -74,7 +76,7 @@ def soak_page(run: SoakRun) -> str:
         "",
         "| what | how many |",
         "| --- | --- |",
-        f"| runs: wide seeds {run.first:,} to {last:,}, and a quarter as many with inherited changes and slow disks |"
+        f"| runs: wide seeds {run.first:,} to {last:,} with slow parts, and a quarter as many with inherited changes |"
         f" {total.runs:,} |",
         f"| **violations** | **{len(total.failures):,}** |",
         f"| simulated events, the invariants checked after each | {total.events:,} |",

@@ -9,14 +9,10 @@ from typing import Final, NamedTuple
 from plugins.raft.sim import faulty_nodes
 from plugins.raft.sim.days import LATER, LOST_DISKS
 from plugins.raft.sim.plan import NODE_VERSION
-from quartet_raft.core.node import Node
-from quartet_raft.core.responsive_node import ResponsiveNode
+from quartet_raft.core.node import FirstNode, Node
 
-NODES: Final[dict[int, type[Node]]] = {1: Node, 2: ResponsiveNode}
-"""The node of each version. Recordings and links name their version and replay on it, message for message.
-
-A released node therefore never changes what it does. A change of behaviour is a subclass with the next number.
-"""
+NODES: Final[dict[int, type[Node]]] = {1: FirstNode, 2: Node}
+"""The node of each version. Recordings and links name their version and replay on it, message for message."""
 FIRST_NODE_VERSION: Final = 1
 """The version of recordings and links that name none."""
 

@@ -8,7 +8,7 @@ from plugins.raft.sim.days import plan_of
 from plugins.raft.sim.outcome import Outcome
 from plugins.raft.sim.plan import Plan
 from plugins.raft.sim.rules import Rule
-from plugins.raft.sim.wide.days import wide_plan_of
+from plugins.raft.sim.wide.days import slow_plan_of
 from plugins.raft.sim.wide.world import WideWorld
 from plugins.raft.sim.world import World
 
@@ -47,7 +47,7 @@ def soak(
 ) -> Iterator[tuple[Plan, Outcome]]:
     """Run seeds starting at `first`. Yields after each run so the caller can inspect it or stop."""
     for seed in range(first, first + count):
-        plan = (wide_plan_of if is_wide else plan_of)(seed, rule)
+        plan = (slow_plan_of if is_wide else plan_of)(seed, rule)
         yield plan, world_of(plan, spec=spec).run()
 
 

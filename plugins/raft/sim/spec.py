@@ -45,7 +45,6 @@ from quartet_raft.core.messages import (
 )
 from quartet_raft.core.node import Node
 from quartet_raft.core.quorum import joint_index, joint_vote
-from quartet_raft.core.responsive_node import ResponsiveNode
 
 
 class Action(NamedTuple):
@@ -123,7 +122,7 @@ class Spec:
         self._actions = []
         kind = type(event)
         if kind in _MESSAGES:
-            if isinstance(node, ResponsiveNode) and node.contradiction is not None:
+            if node.contradiction is not None:
                 self._did("DropMessage", number)
             else:
                 self._receive(number, server, event, node)  # type: ignore[arg-type]

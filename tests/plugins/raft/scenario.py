@@ -34,7 +34,6 @@ from quartet_raft.core.inputs import Input
 from quartet_raft.core.messages import COMMAND, Entry, Message
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import NEVER_US, Settings
 
 STATES = ("probe", "replicate", "snapshot")
@@ -69,7 +68,7 @@ def read_scenarios(folder: Path) -> Iterator[Scenario]:
 class Stage:
     """The nodes of a scenario, the messages under way, and what was answered."""
 
-    node_class: type[Node] = ResponsiveNode
+    node_class: type[Node] = Node
 
     def __init__(self) -> None:
         self.now = 0

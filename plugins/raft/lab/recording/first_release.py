@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from quartet_raft.core.node import Node
+from quartet_raft.core.node import FirstNode
 from quartet_raft.core.progress import Progress
 from quartet_raft.core.rounds import ReadRounds
 from quartet_raft.core.transfer import Transfer
@@ -17,10 +17,10 @@ _NODE: Final = """
     commit configuration configuration_index delivered election_deadline_us election_timeout_us heard_us id leader
     lease_until_us log now_us prng progress role settings snapshot term vote votes"""
 _PROGRESS: Final = "acked_round id inflight is_active is_paused match next offset snapshot state"
-SLOTS: Final[dict[type[Any], tuple[str, ...]]] = {Node: tuple(_NODE.split()), Progress: tuple(_PROGRESS.split())}
+SLOTS: Final[dict[type[Any], tuple[str, ...]]] = {FirstNode: tuple(_NODE.split()), Progress: tuple(_PROGRESS.split())}
 """The first-release fields of classes that have since changed, in serialization order."""
 _ADDED: Final[dict[type[Any], dict[str, Any]]] = {
-    Node: {"_checks_behind": 0, "_compact_to": 0, "_committed_at_check": 0},
+    FirstNode: {"_checks_behind": 0, "_compact_to": 0, "_committed_at_check": 0},
     Progress: {"heard_us": 0},
 }
 _RENAMED: Final = {"commit": "commit_index", "delivered": "last_applied"}
@@ -43,7 +43,7 @@ _OF_TRANSFER: Final = {
 def fields_of(kind: type[Any], found: dict[str, Any]) -> dict[str, Any]:
     """The fields that an object has now, from those that it had then."""
     fields = found | _ADDED.get(kind, {})
-    if kind is Node:
+    if kind is FirstNode:
         reads, transfer = ReadRounds(), Transfer()
         for part, names in ((reads, _OF_READS), (transfer, _OF_TRANSFER)):
             for then, now in names.items():

@@ -16,10 +16,9 @@ from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.log import Log
-from quartet_raft.core.node import Durable, Node
+from quartet_raft.core.node import Contradiction, Durable, FirstNode, Loss, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.progress import Progress
-from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode
 from quartet_raft.core.rounds import ReadRounds
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings
@@ -55,7 +54,7 @@ _RECORDS: Final[dict[int, type[Any]]] = {
     22: Contradiction,
 }
 _OBJECTS: Final[dict[int, type[Any]]] = {
-    64: Node,
+    64: FirstNode,
     65: Log,
     66: Progress,
     67: Prng,
@@ -64,7 +63,7 @@ _OBJECTS: Final[dict[int, type[Any]]] = {
     70: Durable,
     71: ReadRounds,
     72: Transfer,
-    73: ResponsiveNode,
+    73: Node,
     74: SizedLog,
 }
 _NUMBERS: Final = {kind: number for number, kind in (_RECORDS | _OBJECTS).items()}
@@ -81,18 +80,29 @@ def slots_of(kind: type[Any]) -> tuple[str, ...]:
 
 
 _SLOTS: Final = {kind: slots_of(kind) for kind in _OBJECTS.values()}
+_SINCE_VERSION_2: Final = ("_answered", "_last_answer", "_match_rounds", "contradiction", "losses")
+_SLOTS[FirstNode] = tuple(name for name in _SLOTS[Node] if name not in _SINCE_VERSION_2)
+_NAMES_IN_FORMAT: Final = {FirstNode: "Node", Node: "ResponsiveNode"}
+
+
+def _blank(kind: type[Any]) -> Any:
+    """An object with only the fields that no recording holds."""
+    twin: Any = object.__new__(kind)
+    if kind is FirstNode:
+        twin.contradiction, twin.losses = None, {}
+    return twin
 
 
 def _format() -> str:
     """Names all types and fields."""
     records = [(number, kind.__name__, kind._fields) for number, kind in _RECORDS.items()]
-    objects = [(number, kind.__name__, _SLOTS[kind]) for number, kind in _OBJECTS.items()]
+    objects = [(number, _NAMES_IN_FORMAT.get(kind, kind.__name__), _SLOTS[kind]) for number, kind in _OBJECTS.items()]
     return hashlib.sha256(repr(records + objects).encode()).hexdigest()[:16]
 
 
 FORMAT: Final = _format()
 SECOND_FORMAT: Final = "fca4aaa5a498727f"
-"""The second release's format. It lacked `ResponsiveNode` and its parts; the other types are unchanged."""
+"""The second release's format. It lacked the node of version 2 and its parts; the other types are unchanged."""
 FORMATS: Final = frozenset({FORMAT, SECOND_FORMAT, first_release.FORMAT})
 """Bytes of any other format are not read."""
 
@@ -115,7 +125,7 @@ def copy(value: Any) -> Any:
     slots = _SLOTS.get(kind)
     if slots is None:
         raise TypeError(f"{kind.__name__} cannot be frozen")
-    twin: Any = object.__new__(kind)
+    twin = _blank(kind)
     for name in slots:
         if hasattr(value, name):
             # A frozen dataclass takes its fields only this way.
@@ -256,7 +266,7 @@ class _Reader:
             found[name] = self.value(depth + 1)
         if self.is_first:
             found = first_release.fields_of(kind, found)
-        twin: Any = object.__new__(kind)
+        twin = _blank(kind)
         for name, value in found.items():
             object.__setattr__(twin, name, value)
         return twin

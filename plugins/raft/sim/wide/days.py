@@ -45,6 +45,24 @@ def wide_plan_of(seed: int, rule: str = "", node_version: int = NODE_VERSION) ->
     return plan._replace(faults=tuple(sorted(faults)[:FAULTS_MAX]))
 
 
+def slow_plan_of(seed: int, rule: str = "", node_version: int = NODE_VERSION) -> Plan:
+    """A wide plan with slow disks, links or processors. Every third has no other fault, and `bounds` times it."""
+    prng = Prng(seed * 2 + 1)
+    plan = wide_plan_of(seed, rule, node_version)._replace(lease_clock=2)
+    is_only_slow = seed % 3 == 0
+    if is_only_slow:
+        size = (1, 3, 3, 3, 5)[prng.below(5)]
+        plan = Plan(seed, size, size, duration_ms=5000, clients=1, think_ms=400, rule=rule, node_version=node_version)
+        plan = plan._replace(is_wide=True, holders=1, watchers=1, settle_ms=6000, lease_clock=2)
+    faults, chosen = [], 1 + prng.below(7)
+    for bit, (kind, ms_max) in enumerate(((K.SLOW_DISK, 250), (K.SLOW_LINK, 50), (K.STARVE, 60))):
+        if chosen >> bit & 1:
+            at = (500 + prng.below(300) if is_only_slow else prng.below(plan.duration_ms)) * MS
+            nodes, ms = all_nodes(plan) if prng.chance(500) else [1 + prng.below(plan.nodes)], 10 + prng.below(ms_max)
+            faults += [Fault(at + prng.below(ms * MS), kind, node, ms) for node in nodes]
+    return plan._replace(faults=tuple(sorted([*faults, *plan.faults][:FAULTS_MAX])))
+
+
 def _outages(plan: Plan, prng: Prng) -> tuple[Plan, list[Fault]]:
     """Nobody can renew a lease for longer than it lasts."""
     plan = plan._replace(duration_ms=2500, think_ms=80, check_quorum=prng.chance(700))

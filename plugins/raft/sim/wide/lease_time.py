@@ -45,7 +45,7 @@ class LeaseTime:
         self._counted_us, self._at_us = self._counted_us + passed_us, world.now
         leaders = [machine for machine in world.machines if machine.led_term]
         self._permille = max((max(leader.clock_permille, TOLERATED_PERMILLE) for leader in leaders), default=0)
-        awake = [leader for leader in leaders if world.now >= leader.paused_until]
+        awake = [leader for leader in leaders if not leader.is_frozen(world.now)]
         gaps_before, self._gaps = self._gaps, 2 if awake else 1 if leaders else 0
         if any(self._has_majority(leader) for leader in awake):
             self._outage_left_us = None
@@ -61,6 +61,6 @@ class LeaseTime:
         reached = [
             other is leader or (links[leader.id][other.id] is not None and links[other.id][leader.id] is not None)
             for other in voters
-            if other.node is not None and world.now >= other.paused_until
+            if other.node is not None and not other.is_frozen(world.now)
         ]
         return 2 * sum(reached) > len(voters)

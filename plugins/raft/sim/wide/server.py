@@ -122,7 +122,10 @@ class Server:
             world.feed(machine, ChangeMembership(-1, AUTO, change.voters, change.learners))
         wall_ms = world.wall_ms(machine.id)
         if store.is_upgraded:
-            if store.lease_count:
+            if world.plan.lease_clock > 1:
+                if machine.node and (command := self._keeper.look(machine.node, world.keeper_clock_us(machine))):
+                    self._propose(command, Tick())
+            elif store.lease_count:
                 world.feed(machine, Read(-1 - term, False))
         elif world.now >= world.plan.upgrade_ms * MS:
             configure = Configure(world.plan.quota_bytes, world.plan.history_bytes, wall_ms)

@@ -8,6 +8,7 @@ from plugins.raft.sim.outcome import Outcome
 from plugins.raft.sim.plan import MS, WALL_RIGHT, FaultKind
 from plugins.raft.sim.recovery import check_recovery, must_recover
 from plugins.raft.sim.violation import Violation
+from plugins.raft.sim.wide.bounds import READ, Bounds
 from plugins.raft.sim.wide.clients import Holder, StoreCaller
 from plugins.raft.sim.wide.groups import Groups
 from plugins.raft.sim.wide.judge import Judge
@@ -20,7 +21,6 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Answer, Changed, Role
 from quartet_raft.core.messages import Entry, Message, Snapshot
 from quartet_raft.core.node import Node
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.store import Store, Timekeeper, Watcher
 
 K = FaultKind
@@ -68,6 +68,8 @@ class WideWorld(World):
         self.storage = Storage(self, self.groups)
         self._wall_offsets_ms = [0] * len(self.machines)
         self._hung_until_us = [0] * len(self.machines)
+        self._link_delays_us = [0] * len(self.machines)
+        self._bounds = Bounds(self)
         self._is_recovered = False
         kinds = [StoreCaller] * plan.clients + [Holder] * plan.holders
         self.clients = [kind(n, self, self._prng.split()) for n, kind in enumerate(kinds)]
@@ -101,8 +103,7 @@ class WideWorld(World):
             self.spec.disk_replaced(machine.member)
 
     def _prepare(self, machine: Machine, node: Node) -> None:
-        if isinstance(node, ResponsiveNode):
-            node.recall_commit(*self.groups.folders[machine.id].applied)
+        node.recall_commit(*self.groups.folders[machine.id].applied)
 
     def stop(self, machine: Machine) -> None:
         """Stop a machine's process as a crash does."""
@@ -119,11 +120,21 @@ class WideWorld(World):
             self.servers[machine.id].leads()
 
     def _on_message(self, target: int, message: Message) -> None:
+        delay_us = max(self._link_delays_us[target], self._link_delays_us[number_of(message.sender)])
+        if delay_us and self.now < self.heal_us:
+            self.put(self.now + delay_us, self._deliver, target, message)
+        else:
+            self._deliver(target, message)
+
+    def _deliver(self, target: int, message: Message) -> None:
         if not self.groups.admits(target, message):
+            return
+        if self.now < self.machines[target].paused_until:
+            self.put(self.machines[target].paused_until, self._deliver, target, message)
             return
         super()._on_message(target, message)
         node = self.machines[target].node
-        if isinstance(node, ResponsiveNode):
+        if node is not None:
             if node.contradiction is not None:
                 raise Violation("CommitStable", f"node {target} finds its leader contradict {node.contradiction}")
             if node.losses:
@@ -154,7 +165,9 @@ class WideWorld(World):
         super()._answered(machine, answers)
         for answer in answers:
             for request in () if isinstance(answer, Changed) else answer.request_ids:
-                if request < -1:
+                if request == READ:
+                    self._bounds.answered(machine.id, answer)
+                elif request < -1:
                     self.servers[machine.id].answered(answer, request)
 
     # --- Faults
@@ -175,14 +188,29 @@ class WideWorld(World):
             self.storage.restore(a)
         elif kind == K.OTHER_GROUP:
             self.groups.wire(a, until_us)
+        elif kind == K.SLOW_LINK:
+            self.counts["slow links"] += 1
+            self._link_delays_us[a] = b * MS
+        elif kind == K.STARVE:
+            self.counts["starved processors"] += 1
+            self._starve(a, b * MS)
         else:
             super()._inject(kind, a, b)
         if kind == K.SKEW:
             self.counts["changes of a monotonic clock's rate"] += 1
+        elif kind == K.SLOW_DISK:
+            self.counts["slow disks"] += 1
         elif kind == K.PAUSE:
             self.counts["pauses"] += 1
             self.put(self.now + b * MS, lambda *_: self.lease_time.update(), 0)
         self.lease_time.update()
+
+    def _starve(self, number: int, pause_us: int) -> None:
+        machine = self.machines[number]
+        if self.now + pause_us < self.heal_us:
+            if self.now > machine.paused_until:
+                machine.paused_until = machine.starved_until = self.now + pause_us
+            self.put(machine.paused_until + MS, self._starve, number, pause_us)
 
     def _on_synced(self, target: int, incarnation: int) -> None:
         if self.now < self._hung_until_us[target]:

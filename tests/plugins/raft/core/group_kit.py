@@ -5,7 +5,6 @@ from quartet_raft.core.inputs import Input, Persisted, Tick
 from quartet_raft.core.messages import Message
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import Settings
 
 FIRST = Durable.first(Configuration((1, 2, 3)))
@@ -15,7 +14,7 @@ MESSAGES_MAX = 200
 class Group:
     """Three nodes with instant disks and a network that keeps the order. Node 1 leads."""
 
-    def __init__(self, *disks: Durable, node_class: type[Node] = ResponsiveNode) -> None:
+    def __init__(self, *disks: Durable, node_class: type[Node] = Node) -> None:
         self.now = 0
         self.node_class = node_class
         self.nodes: dict[int, Node] = {}

@@ -7,8 +7,8 @@ import pytest
 from quartet_raft.core.effects import Accepted, Refused
 from quartet_raft.core.inputs import Campaign, Persisted, Propose, Read, SnapshotTaken
 from quartet_raft.core.messages import COMMAND, AppendEntries, AppendResponse, Entry, ReadIndexResponse
+from quartet_raft.core.node import Node
 from quartet_raft.core.progress import SNAPSHOT
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import Settings
 from quartet_raft.core.sized_log import SizedLog
 from tests.plugins.raft.core.group_kit import Group
@@ -59,14 +59,14 @@ def test_silent_peer_is_sent_a_limited_window() -> None:
     group.cut = {3}
     write(group, 30)
     sent = [entry for m in group.sent if type(m) is AppendEntries and m.to == 3 for entry in m.entries]
-    assert sum(len(entry.data) for entry in sent) == ResponsiveNode.inflight_bytes_max
+    assert sum(len(entry.data) for entry in sent) == Node.inflight_bytes_max
 
 
 def test_snapshot_keeps_few_large_entries() -> None:
     group = led()
     write(group, 30)
     group.feed(1, SnapshotTaken(31, b"state"))
-    assert group.nodes[1].log.bytes_between(0, 31) == ResponsiveNode.trailing_bytes_max
+    assert group.nodes[1].log.bytes_between(0, 31) == Node.trailing_bytes_max
 
 
 @pytest.mark.parametrize(("count", "is_kept"), [(100, True), (130, False)])

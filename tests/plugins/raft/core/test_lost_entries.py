@@ -5,9 +5,8 @@ import pytest
 from quartet_raft.core.effects import Refused, Role
 from quartet_raft.core.inputs import Campaign, Propose, Read, Tick
 from quartet_raft.core.messages import COMMAND, AppendEntries, AppendResponse, Entry, InstallSnapshot, Message, Snapshot
-from quartet_raft.core.node import Durable, Node
+from quartet_raft.core.node import Contradiction, Durable, FirstNode, Loss, Node
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import Contradiction, Loss, ResponsiveNode
 from quartet_raft.core.settings import Settings
 from tests.plugins.raft.core.group_kit import FIRST, Group
 
@@ -17,7 +16,7 @@ def disk(*terms: int) -> Durable:
     return Durable(max(terms, default=0), 0, FIRST.snapshot, entries)
 
 
-def with_six_entries(node_class: type[Node] = ResponsiveNode) -> Group:
+def with_six_entries(node_class: type[Node] = Node) -> Group:
     group = Group(node_class=node_class)
     group.feed(1, Campaign())
     for request in range(5):
@@ -40,7 +39,7 @@ def test_follower_from_an_older_copy_catches_up_within_two_heartbeats(kept: int,
 
 
 def test_released_node_shows_the_busy_loop() -> None:
-    group = with_six_entries(Node)
+    group = with_six_entries(FirstNode)
     group.start(2, disk(1))
     with pytest.raises(AssertionError, match="busy loop"):
         group.feed(1, Propose(((10, b"x"),)))
@@ -78,13 +77,13 @@ def test_node_whose_committed_entries_the_leader_lacks_withdraws(kept: int, lose
     [AppendEntries(3, 1, 2, 4, 3, 0, 1, ()), InstallSnapshot(3, 1, 2, 4, 3, 0, True, b"", b"")],
 )
 def test_contradiction_shows_in_compacted_entries(message: Message) -> None:
-    node = ResponsiveNode(2, Settings(), Durable(2, 0, Snapshot(9, 2, FIRST.snapshot.configuration, b"")), Prng(1), 0)
+    node = Node(2, Settings(), Durable(2, 0, Snapshot(9, 2, FIRST.snapshot.configuration, b"")), Prng(1), 0)
     assert node.handle(0, message).send == ()
     assert node.contradiction == Contradiction(4, 1)
 
 
 @pytest.mark.parametrize(("place", "applied"), [((2, 1), 2), ((3, 1), 0), ((4, 2), 0), ((0, 0), 0)])
 def test_node_applies_the_recalled_commit_only_if_its_log_has_that_entry(place: tuple[int, int], applied: int) -> None:
-    node = ResponsiveNode(2, Settings(), disk(1, 1, 2), Prng(1), 0)
+    node = Node(2, Settings(), disk(1, 1, 2), Prng(1), 0)
     node.recall_commit(*place)
     assert len(node.handle(0, Tick()).apply) == applied

@@ -3,9 +3,8 @@
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.inputs import Persisted
 from quartet_raft.core.messages import NOOP, AppendEntries, Entry
-from quartet_raft.core.node import Durable
+from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
-from quartet_raft.core.responsive_node import ResponsiveNode
 from quartet_raft.core.settings import Settings
 from tests.plugins.raft.scenario import Scenario, Stage
 
@@ -29,12 +28,12 @@ expect 1 commit 2"""
 
 def test_leader_stays_and_serves_reads_while_both_followers_wait_for_their_disks() -> None:
     stage = Stage()
-    stage.node_class = ResponsiveNode
+    stage.node_class = Node
     stage.run(Scenario(__name__, "busy disks", "", tuple(enumerate(BUSY_DISKS.splitlines(), 1))))
 
 
 def test_follower_does_not_acknowledge_an_old_leaders_entry_to_a_new_leader() -> None:
-    node = ResponsiveNode(2, Settings(), Durable.first(Configuration((1, 2, 3))), Prng(1), 0)
+    node = Node(2, Settings(), Durable.first(Configuration((1, 2, 3))), Prng(1), 0)
     node.handle(0, AppendEntries(1, 1, 2, 0, 0, 0, 1, (Entry(1, 1, NOOP, b""),)))
     node.handle(0, Persisted(node.token))
     assert node.log.durable == 1

@@ -149,8 +149,8 @@ def test_absence_of_a_rule_of_progress_is_noticed_and_the_rule_helps(name: str, 
 
 def test_rules_are_named_and_the_shipping_node_is_none_of_them() -> None:
     assert len({rule.name for rule in RULES}) == len(RULES) >= 20
-    assert node_class("").__module__ == "quartet_raft.core.responsive_node"
-    assert node_class("sessions").__bases__ == (rule_named("sessions").without, node_class(""))
+    assert node_class("").__module__ == "quartet_raft.core.node"
+    assert node_class("sessions", 1).__bases__ == (rule_named("sessions").without, node_class("", 1))
     with pytest.raises(ValueError, match="there is no rule 'x'; there are commit-own-term-only"):
         rule_named("x")
 

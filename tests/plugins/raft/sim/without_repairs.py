@@ -5,9 +5,9 @@ from collections.abc import Iterator, Mapping
 
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS
-from plugins.raft.sim.wide.days import wide_plan_of
+from plugins.raft.sim.wide.days import slow_plan_of
 from plugins.raft.sim.wide.world import WideWorld
-from quartet_raft.core.responsive_node import ResponsiveNode
+from quartet_raft.core.node import Node
 from quartet_raft.core.settings import NEVER_US
 from quartet_raft.core.store import Store, Timekeeper, Watcher
 from quartet_raft.core.store.records import Event
@@ -94,7 +94,7 @@ class DerivedGroupId(WideWorld):
         return "derived"
 
 
-class _TrustsOldAcknowledgements(ResponsiveNode):
+class _TrustsOldAcknowledgements(Node):
     def _proves_loss(self, *_: object) -> bool:
         return False
 
@@ -123,7 +123,7 @@ CAUGHT_BY = {
 def first_catch(world: type[WideWorld], seeds: range) -> int | None:
     """The first seed in which `world` breaks its promise, and the shipped code breaks none."""
     for seed in seeds:
-        plan = wide_plan_of(seed)
+        plan = slow_plan_of(seed)
         if world(plan, spec=False).run().violation == CAUGHT_BY[world] and not WideWorld(plan).run().violation:
             return seed
     return None

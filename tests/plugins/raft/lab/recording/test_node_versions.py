@@ -16,7 +16,7 @@ from plugins.raft.lab.recording.simulation_runs import recording_of
 from plugins.raft.sim.link import decode_link
 from plugins.raft.sim.plan import NODE_VERSION
 from plugins.raft.sim.rules import NODES
-from quartet_raft.core.responsive_node import ResponsiveNode
+from quartet_raft.core.node import Node
 from tests.plugins.raft.lab.helpers import SteadyClock, recorded
 
 SLOW_DISK = BranchRequest.model_validate(
@@ -87,7 +87,7 @@ async def test_lab_and_its_branches_run_the_shipped_node(tmp_path: Path, clock: 
     for recording in (life, through_a_file(branch), LESSONS["figure-8"]()):
         replay = Replay(recording)
         assert replay.run()
-        assert {type(core) for core in replay.cores.values()} == {NODES[NODE_VERSION]} == {ResponsiveNode}
+        assert {type(core) for core in replay.cores.values()} == {NODES[NODE_VERSION]} == {Node}
     assert any("so far it confirms entry" in step["text"] for step in steps_between(branch, 0, 500))
 
 
