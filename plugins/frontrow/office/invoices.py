@@ -3,9 +3,11 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import astuple
 from datetime import datetime
+from decimal import Decimal
 from typing import Final
 
 from babel.dates import format_datetime
+from babel.numbers import get_decimal_symbol
 
 from host.api import Postgres
 from plugins.frontrow.core.money import plain_amount
@@ -55,8 +57,14 @@ def invoice_pdf(
     is_credit = invoice.kind == "credit_note"
     title = words["Credit note {number}" if is_credit else "Invoice {number}"].format(number=invoice.number)
 
+    point = get_decimal_symbol(content["language"]) if content.get("has_local_numbers") else "."
+
     def sums(amount: int) -> str:
-        return f"{plain_amount(-amount if is_credit else amount, invoice.currency)} {invoice.currency}"
+        number = plain_amount(-amount if is_credit else amount, invoice.currency)
+        return f"{number.replace('.', point)} {invoice.currency}"
+
+    def per_cent(rate: Decimal) -> str:
+        return f"{rate.normalize():f} %".replace(".", point)
 
     page = FPDF(format="A4")
     page.set_margin(_MARGIN_MM)
@@ -87,14 +95,14 @@ def invoice_pdf(
     with page.table(col_widths=(52, 44, 36, 38), text_align=("LEFT", "LEFT", "RIGHT", "RIGHT"), **style) as table:
         table.row([words[name] for name in ("Place", "Category", "Tax rate", "Gross")])
         for item in items:
-            table.row([item.places, item.category, f"{item.tax_rate.normalize():f} %", sums(item.amount)])
+            table.row([item.places, item.category, per_cent(item.tax_rate), sums(item.amount)])
         table.row([words["Total"], "", "", sums(invoice.total)], style=bold)
     page.ln(6)
     with page.table(col_widths=(28, 26, 26, 28), text_align="RIGHT", **style) as table:
         table.row([words[name] for name in ("Tax rate", "Net", "Tax", "Gross")])
         for rate, gross in by_tax(invoice.total, [Part(item.amount, item.tax_rate) for item in items]):
             entry = Entry(invoice.issued_at, invoice.order_id, gross, rate)
-            table.row([f"{rate:f} %", sums(entry.net), sums(entry.tax), sums(gross)])
+            table.row([per_cent(rate), sums(entry.net), sums(entry.tax), sums(gross)])
     page.ln(6)
     if content["voucher"]:
         write(f"{words['Voucher code']}: {content['voucher']}")

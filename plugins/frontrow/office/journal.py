@@ -4,14 +4,15 @@ An order has lines, and parts that it gave back while the rest stayed. What it w
 entries of an order add up to what it was paid less what it gave back, whatever happened to it.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Final
 
 from plugins.frontrow.core.shares import shares
+from plugins.frontrow.orders.invoices import Invoice
 from plugins.frontrow.orders.refund_states import Refund
 
 _PAID: Final = ("captured", "confirmed", "refunding")
@@ -41,6 +42,7 @@ class Entry:
     """Money that came in, or went out when it is negative. `tax_rate` is in per cent, and contained in `gross`.
 
     A refund that failed has a second, positive entry. `document` is the number of a refund's credit note.
+    A correction of tax rates moves no money: its credit note and its new invoice have entries that add up to 0.
     """
 
     at: datetime
@@ -51,6 +53,7 @@ class Entry:
     document: str = ""
     is_refund: bool = False
     by_hand: bool = False
+    is_correction: bool = False
 
     @property
     def tax(self) -> int:
@@ -64,16 +67,35 @@ class Entry:
 
 
 def entries_of(
-    order_id: str, captured: int, refunded: int, steps: str, kept: Sequence[Part], given_back: Sequence[Part]
+    order_id: str,
+    captured: int,
+    refunded: int,
+    steps: str,
+    kept: Sequence[Part],
+    given_back: Sequence[Part],
+    corrections: Sequence[Invoice] = (),
 ) -> Iterator[Entry]:
-    """The entries of an order. `kept` is what its places cost, `given_back` the parts that were refunded before."""
+    """The entries of an order. `kept` is what its places cost, `given_back` the parts that were refunded before.
+
+    `corrections` are the documents that changed its tax rates. They count on their own day, and the payment keeps
+    the rates of its day, so a month that was exported stays as it was.
+    """
     if not captured:
         return
     times = times_of(steps)
     paid_at = next(times[name] for name in (*_PAID, *times) if name in times)
     parts = [*kept, *(part for part in given_back if part.lowers_price)]
+    corrected = []
+    for document in corrections:
+        sign = 1 if document.kind == "invoice" else -1
+        listed = [Part(item.amount, item.tax_rate, places=item.places) for item in document.items if item.amount]
+        parts += (replace(part, amount=-sign * part.amount) for part in listed)
+        for rate, amount in by_tax(document.total, listed):
+            about = _places(listed, rate), document.number
+            corrected.append(Entry(document.issued_at, order_id, sign * amount, rate, *about, is_correction=True))
     for tax_rate, amount in by_tax(captured, parts):
         yield Entry(paid_at, order_id, amount, tax_rate, _places(parts, tax_rate))
+    yield from corrected
     for part in given_back:
         places = part.places or _places(kept, part.tax_rate)
         for at, gross in ((part.at, -part.amount), (part.at and part.failed_at, part.amount)):
@@ -117,4 +139,8 @@ def times_of(steps: str) -> dict[str, datetime]:
 
 
 def _places(parts: Iterable[Part], tax_rate: Decimal) -> str:
-    return ", ".join(part.places for part in parts if part.places and part.tax_rate == tax_rate)
+    names: Counter[str] = Counter()
+    for part in parts:
+        if part.places and part.tax_rate == tax_rate:
+            names[part.places] += -1 if part.amount < 0 else 1
+    return ", ".join(names.elements())

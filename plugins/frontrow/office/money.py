@@ -14,6 +14,7 @@ from host.api import Postgres
 from plugins.frontrow.core.desk import DESK_METHODS
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of, parts_of
+from plugins.frontrow.orders.invoices import Invoice, Invoices
 from plugins.frontrow.orders.refund_ledger import refunds_of
 from plugins.frontrow.sale.order_lines import lines_of
 from plugins.frontrow.sale.performances import zone_of
@@ -77,7 +78,7 @@ class Sums:
 
     def add(self, entry: Entry) -> None:
         """Count an entry."""
-        if entry.gross > 0 and not entry.is_refund:
+        if entry.is_correction or (entry.gross > 0 and not entry.is_refund):
             self.paid += entry.gross
         else:
             self.refunded -= entry.gross
@@ -121,6 +122,9 @@ async def journal(
         for refund in await refunds_of(postgres, ids):
             parts[refund.order_id] += parts_of(refund)
         invoices: dict[str, str] = dict(await postgres.fetch_all(_FIRST_INVOICES, [ids]))
+        corrections: dict[str, list[Invoice]] = defaultdict(list)
+        for document in await Invoices(postgres).rate_corrections(ids):
+            corrections[document.order_id].append(document)
         booked = []
         for (
             order_id,
@@ -138,12 +142,12 @@ async def journal(
         ) in rows:
             zone = zone_of(zone_name)
             kept = [Part(line.price, line.tax_rate, places=line.places) for line in lines.get(order_id, ())]
-            for entry in entries_of(order_id, captured, refunded, steps, kept, parts[order_id]):
+            for entry in entries_of(order_id, captured, refunded, steps, kept, parts[order_id], corrections[order_id]):
                 at = entry.at.astimezone(zone)
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
                     way = BY_HAND if entry.by_hand and method not in DESK_METHODS else method
-                    number = entry.document if entry.is_refund else invoices.get(order_id, "")
+                    number = entry.document if entry.is_refund or entry.is_correction else invoices.get(order_id, "")
                     about = of_event, event, starts, buyer, entry.places, way, currency, number
                     booked.append(JournalRow(at, entry, *about))
         yield booked

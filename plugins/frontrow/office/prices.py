@@ -15,7 +15,7 @@ from psycopg.types.json import Jsonb
 from host.api import HostError, Postgres
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.sale.order_lines import KEEP_LINES_OF_EVENT
-from plugins.frontrow.sale.venues import Venues
+from plugins.frontrow.sale.venues import REDUCTION_LIMITS, Venues
 
 TIERS_MAX: Final = 100
 REDUCTIONS_MAX: Final = 20
@@ -45,8 +45,8 @@ DELETE FROM frontrow.tiers AS tier WHERE event_id = %(event)s AND code = %(code)
 _REDUCTIONS: Final = "SELECT name, tier, price FROM frontrow.reductions WHERE event_id = %s ORDER BY name"
 _REMOVE_REDUCTIONS: Final = "DELETE FROM frontrow.reductions WHERE event_id = %s AND name = ANY(%s)"
 _ADD_REDUCTION: Final = """
-INSERT INTO frontrow.reductions (event_id, tier, name, price)
-SELECT event_id, code, %s, reduced.price
+INSERT INTO frontrow.reductions (event_id, tier, name, price, per_order_max)
+SELECT event_id, code, %s, reduced.price, %s::int
   FROM frontrow.tiers JOIN unnest(%s::text[], %s::bigint[]) AS reduced (code, price) USING (code) WHERE event_id = %s
 """
 _CURRENCY: Final = "SELECT coalesce(currency, 'EUR') FROM frontrow.events WHERE id = %s FOR NO KEY UPDATE"
@@ -67,8 +67,8 @@ _COPY: Final = (
     "DELETE FROM frontrow.tiers WHERE event_id = %(to)s",
     """INSERT INTO frontrow.tiers (event_id, code, name, price, tax_rate)
        SELECT %(to)s, code, name, price, tax_rate FROM frontrow.tiers WHERE event_id = %(from)s""",
-    """INSERT INTO frontrow.reductions (event_id, tier, name, price)
-       SELECT %(to)s, tier, name, price FROM frontrow.reductions WHERE event_id = %(from)s""",
+    """INSERT INTO frontrow.reductions (event_id, tier, name, price, per_order_max)
+       SELECT %(to)s, tier, name, price, per_order_max FROM frontrow.reductions WHERE event_id = %(from)s""",
     """UPDATE frontrow.events SET revision = revision + 1,
               currency = (SELECT currency FROM frontrow.events WHERE id = %(from)s) WHERE id = %(to)s""",
     """UPDATE frontrow.areas SET tier = old.tier FROM frontrow.areas AS old
@@ -173,12 +173,24 @@ class Prices:
             found.setdefault(name, {})[code] = price
         return found
 
+    async def reduction_limits(self, event_id: int) -> dict[str, int]:
+        """The `per_order_max` of the reductions that have one, by name."""
+        return dict(await self._postgres.fetch_all(REDUCTION_LIMITS, [event_id]))
+
     async def set_reduction(
-        self, event_id: int, name: str, prices: Mapping[str, int], actor: str, *, replaces: str = ""
+        self,
+        event_id: int,
+        name: str,
+        prices: Mapping[str, int],
+        actor: str,
+        *,
+        replaces: str = "",
+        per_order_max: int | None = None,
     ) -> None:
         """Set a reduction's prices by category code. No prices remove it. `replaces` is its name before a renaming.
 
-        Names that differ only in case are the same reduction.
+        Names that differ only in case are the same reduction. `per_order_max` limits the places of an online
+        order that have it; with 0, only the desk sells it.
 
         Raises:
             InvalidPrices: there are `REDUCTIONS_MAX` others.
@@ -190,8 +202,11 @@ class Prices:
             if prices and len(known) - len(replaced) >= REDUCTIONS_MAX:
                 raise InvalidPrices(f"a performance has at most {REDUCTIONS_MAX} reductions")
             await connection.execute(_REMOVE_REDUCTIONS, [event_id, replaced])
-            await connection.execute(_ADD_REDUCTION, [name, list(prices), list(prices.values()), event_id])
-            await connection.execute(_LOG, [actor, event_id, Jsonb({"reduction": name, "prices": dict(prices)})])
+            await connection.execute(
+                _ADD_REDUCTION, [name, per_order_max, list(prices), list(prices.values()), event_id]
+            )
+            detail = {"reduction": name, "prices": dict(prices), "per_order_max": per_order_max}
+            await connection.execute(_LOG, [actor, event_id, Jsonb(detail)])
         self._venues.forget(event_id)
 
     async def assign(self, event_id: int, section: str, rows: Sequence[str], code: str, actor: str) -> int:

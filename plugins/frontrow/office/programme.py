@@ -95,6 +95,11 @@ _LAST_THERE: Final = """
 SELECT event.id FROM frontrow.events AS event JOIN frontrow.performances AS known ON known.event_id = event.id
  WHERE event.venue_id = %s AND event.is_public AND event.id <> %s ORDER BY event.id DESC LIMIT 1
 """
+_PLANS: Final = """
+SELECT venue.id, venue.name, venue.places, coalesce(bool_or(event.sample <> ''), false) AS is_sample
+  FROM frontrow.venues AS venue LEFT JOIN frontrow.events AS event ON event.venue_id = venue.id
+ GROUP BY venue.id ORDER BY is_sample, greatest(venue.created_at, max(event.created_at)) DESC LIMIT %s
+"""
 
 
 class InvalidProgramme(HostError):
@@ -112,6 +117,10 @@ class Programme:
         self._prices = prices
         self._performances = performances
         self._drafts = drafts
+
+    async def plans_to_choose(self, limit: int) -> list[tuple[int, str, int, bool]]:
+        """Each seat plan's id, name, places and whether it is a sample. The last used comes first, and samples last."""
+        return await self._postgres.fetch_all(_PLANS, [limit])
 
     async def create(self, venue_id: int, name: str, starts_at: datetime | None, zone: str, actor: str) -> int:
         """Make a draft in a venue, with the place, address and texts of the last performance there; its event's id.

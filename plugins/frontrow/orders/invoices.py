@@ -58,7 +58,36 @@ _OF_PERIOD: Final = f"""
  ORDER BY issued_at, position
 """
 _LOCK_ORDER: Final = """
-SELECT FROM frontrow.orders WHERE id = %s AND state = 'confirmed' AND price > 0 AND erased_at IS NULL FOR NO KEY UPDATE
+SELECT erased_at IS NOT NULL FROM frontrow.orders WHERE id = %s AND state = 'confirmed' AND price > 0 FOR NO KEY UPDATE
+"""
+# A line's category is the one that it was sold in. After a renaming, it is that of its place.
+_OTHER_RATES: Final = """
+SELECT line.order_id, line.seat_id, line.nth, today.tax_rate
+  FROM frontrow.orders AS known
+  JOIN frontrow.order_lines AS line ON line.order_id = known.id AND line.seat_id = ANY(known.seats || 0::bigint)
+  LEFT JOIN frontrow.places AS place ON place.seat_id = line.seat_id
+  LEFT JOIN frontrow.areas AS area ON area.id = known.area_id,
+       LATERAL (SELECT tier.tax_rate FROM frontrow.tiers AS tier WHERE tier.event_id = known.event_id
+                 ORDER BY tier.name <> line.tier_name, tier.code <> coalesce(place.tier, area.tier) LIMIT 1) AS today
+ WHERE line.tax_rate <> today.tax_rate AND known.state = 'confirmed' AND known.price > 0
+   AND NOT frontrow.is_demo(known.id)
+"""
+_WITH_OTHER_RATES: Final = f"""
+SELECT DISTINCT order_id::text
+  FROM ({_OTHER_RATES} AND known.event_id = %s AND known.id = coalesce(%s::uuid, known.id)) AS other
+"""
+_TAKE_RATES: Final = f"""
+WITH changed AS (
+    UPDATE frontrow.order_lines AS kept SET tax_rate = other.tax_rate FROM ({_OTHER_RATES} AND known.id = %s) AS other
+     WHERE (kept.order_id, kept.seat_id, kept.nth) = (other.order_id, other.seat_id, other.nth) RETURNING kept.order_id
+)
+UPDATE frontrow.orders SET changed_at = clock_timestamp() WHERE id IN (SELECT order_id FROM changed)
+"""
+_RATE_CORRECTIONS: Final = f"""
+{_SELECT}
+ WHERE number IN (SELECT unnest(ARRAY[number, content ->> 'old_rates_in']) FROM frontrow.invoices
+                   WHERE order_id = ANY(%s::uuid[]) AND kind = 'invoice' AND content ? 'old_rates_in')
+ ORDER BY position
 """
 _PARTIES: Final = ("seller", "buyer_name", "buyer_address", "language")
 
@@ -68,6 +97,8 @@ class Invoice:
     """An invoice or a credit note as it was issued. Times are those of the place; amounts are positive in both.
 
     In `content`, "corrects" is the invoice of a credit note, and "refunded" is a remark on invoices of format 2.
+    An invoice that corrects tax rates names its credit note in "old_rates_in". Documents up to format 3 lack
+    "has_local_numbers", and keep their decimal point in every language.
     """
 
     number: str
@@ -132,19 +163,36 @@ class Invoices:
         row = await self._postgres.fetch_one(f"{_DETAILS} AND known.erased_at IS NULL", [[invoice.order_id]])
         return row is not None and _differ(invoice.content, row[1])
 
-    async def correct(self, order_id: str) -> bool:
-        """Cancel an outdated invoice with a credit note, and issue a new one. Returns whether it was outdated."""
+    async def with_other_rates(self, event_id: int, order_id: str | None = None) -> list[str]:
+        """The paid orders of an event, or the one given, whose tax rates are no longer those of their categories."""
+        return [row[0] for row in await self._postgres.fetch_all(_WITH_OTHER_RATES, [event_id, order_id])]
+
+    async def rate_corrections(self, order_ids: Sequence[str]) -> list[Invoice]:
+        """The credit notes and invoices that have changed the tax rates of these orders, the oldest first."""
+        return [_invoice(row) for row in await self._postgres.fetch_all(_RATE_CORRECTIONS, [list(order_ids)])]
+
+    async def correct(self, order_id: str, *, with_rates: bool = False) -> bool:
+        """Cancel an outdated invoice with a credit note, and issue a new one. Returns whether it was outdated.
+
+        `with_rates` also gives the order today's tax rates. What the buyer pays stays the same.
+        """
         async with self._postgres.transaction() as connection:
-            if await (await connection.execute(_LOCK_ORDER, [order_id])).fetchone() is None:
+            if (locked := await (await connection.execute(_LOCK_ORDER, [order_id])).fetchone()) is None:
                 return False
+            (is_erased,) = locked
             await prepare_change(connection, order_id)
-            old = await _newest_invoice(connection, order_id)
-            ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
-            if old is None or not _differ(old.content, details):
+            if (old := await _newest_invoice(connection, order_id)) is None:
                 return False
-            items = items_of(await lines_in(connection, order_id))
-            await issue_credit_note(connection, order_id, items)
-            await _insert(connection, "invoice", {order_id: details | {"items": items_to_json(items)}})
+            ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
+            before = items_of(await lines_in(connection, order_id))
+            if with_rates:
+                await connection.execute(_TAKE_RATES, [order_id])
+            after = items_of(await lines_in(connection, order_id))
+            if before == after and (is_erased or not _differ(old.content, details)):
+                return False
+            credit_note = await issue_credit_note(connection, order_id, before)
+            mark = {"old_rates_in": credit_note} if before != after else {}
+            await _insert(connection, "invoice", {order_id: details | {"items": items_to_json(after)} | mark})
         return True
 
 
@@ -193,7 +241,8 @@ async def _insert(connection: Any, kind: Kind, contents: Mapping[str, Mapping[st
         last[year] += 1
         numbered = {"number": f"{_PREFIX[kind]}{year}-{last[year]}", "year": year, "nth": last[year]}
         total = sum(item["amount"] for item in content["items"])
-        rows.append(numbered | {"order_id": order_id, "total": total, "content": content})
+        stored = {**content, "has_local_numbers": True}
+        rows.append(numbered | {"order_id": order_id, "total": total, "content": stored})
     await connection.execute(_INSERT, [kind, now, records(rows)])
     return [row["number"] for row in rows]
 

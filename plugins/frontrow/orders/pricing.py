@@ -15,7 +15,7 @@ from plugins.frontrow.orders.payments import PaymentProvider
 from plugins.frontrow.orders.store import NewOrder, Order, OrderStore, find_by_hold, insert_order, made_or_found
 from plugins.frontrow.orders.vouchers import Vouchers
 from plugins.frontrow.sale.hold_service import price_of
-from plugins.frontrow.sale.reductions import PricedPlace, keep_places, priced_places
+from plugins.frontrow.sale.reductions import PricedPlace, check_online_limits, keep_places, priced_places
 from plugins.frontrow.sale.venues import SeatMap, Venues
 
 
@@ -37,6 +37,7 @@ class Pricing:
     async def quote(self, hold: Hold, wanted: QuoteRequest) -> dict[str, Any]:
         """What an order of the hold would cost now. Reserves nothing."""
         event = await self._event(hold)
+        check_online_limits(event, wanted.reductions)
         price, currency = price_with(event, hold, wanted.reductions)[0], event.currency or "EUR"
         discount = 0
         if wanted.voucher:
@@ -51,6 +52,7 @@ class Pricing:
                 places without a buyer's name.
         """
         event = await self._event(hold)
+        check_online_limits(event, wanted.reductions)
         price, places = price_with(event, hold, wanted.reductions)
         if not price and not places and not wanted.name:
             raise HttpProblem(422, "there is nothing to pay: book the hold, or give a name", type="nothing-to-pay")

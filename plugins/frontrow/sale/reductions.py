@@ -48,11 +48,19 @@ def priced_places(event: SeatMap, hold: Hold, reductions: Sequence[str]) -> list
     priced: list[PricedPlace] = []
     for place, name in zip_longest(places, reductions):
         seat_id, nth, tier = place
-        price = event.reductions_of(tier).get(name) if name else event.prices.get(tier, 0)
+        price = event.reductions.get(tier, {}).get(name) if name else event.prices.get(tier, 0)
         if price is None:
             raise _refusal(f"place {len(priced) + 1} of the hold has no reduction {name!r}")
         priced.append(PricedPlace(seat_id, nth, tier, name or "", price))
     return priced
+
+
+def check_online_limits(event: SeatMap, reductions: Sequence[str]) -> None:
+    """Raise `HttpProblem` 422 if an online order asks for a reduction more often than the organiser allows."""
+    for name, most in event.reduction_limits.items():
+        if reductions.count(name) > most:
+            limit = f"is for at most {most} of an order's places" if most else "is sold at the box office only"
+            raise _refusal(f"the reduction {name!r} {limit}")
 
 
 async def keep_places(connection: Any, order_id: str, event_id: int, places: Sequence[PricedPlace]) -> None:

@@ -80,6 +80,9 @@ SELECT code, name, price,
          WHERE (reductions.event_id, reductions.tier) = (tier.event_id, tier.code))
   FROM frontrow.tiers AS tier WHERE event_id = %s ORDER BY price DESC, code
 """
+REDUCTION_LIMITS: Final = """
+SELECT name, per_order_max FROM frontrow.reductions WHERE event_id = %s AND per_order_max IS NOT NULL
+"""
 _AREAS: Final = "SELECT id, name, tier, x, y, capacity FROM frontrow.areas WHERE event_id = %s ORDER BY id"
 _PLACES: Final = """
 SELECT seat.id, seat.label, seat.position,
@@ -134,19 +137,26 @@ class SeatMap:
     reductions: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
     is_sample: bool = False
     """Whether it is a sample that no organiser has taken over."""
+    reduction_limits: Mapping[str, int] = field(default_factory=dict)
+    """How many places of an online order may have a reduction, by its name. Only the desk sells one with 0."""
 
     def reductions_of(self, tier: str) -> Mapping[str, int]:
-        """The reduced prices of a category by their names, the highest first."""
-        return self.reductions.get(tier, {})
+        """The reduced prices that a category offers online by their names, the highest first."""
+        offered = self.reductions.get(tier, {})
+        return {name: price for name, price in offered.items() if self.reduction_limits.get(name) != 0}
 
     def tier_documents(self) -> list[dict[str, Any]]:
         """The categories as the API shows them."""
+        limits = {name: {"per_order_max": most} for name, most in self.reduction_limits.items()}
         return [
             {
                 "code": code,
                 "name": name,
                 "price": price,
-                "reductions": [{"name": each, "price": less} for each, less in self.reductions_of(code).items()],
+                "reductions": [
+                    {"name": each, "price": less, **limits.get(each, {})}
+                    for each, less in self.reductions_of(code).items()
+                ],
             }
             for code, name, price in self.tiers
         ]
@@ -302,12 +312,13 @@ class Venues:
             rows += some
         tiers = await self._postgres.fetch_all(_TIERS, [event_id])
         areas = await self._postgres.fetch_all(_AREAS, [event_id])
-        found = await trio.to_thread.run_sync(_seat_map, event, rows, tiers, areas)
+        limits: dict[str, int] = dict(await self._postgres.fetch_all(REDUCTION_LIMITS, [event_id]))
+        found = await trio.to_thread.run_sync(_seat_map, event, rows, tiers, areas, limits)
         self._seat_maps[event_id] = found
         return found
 
 
-def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any]) -> SeatMap:
+def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any], limits: dict[str, int]) -> SeatMap:
     event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample = event
     places = tuple(_plain(row[1], row[2]) if row[3] is None else Place(*row[3:]) for row in rows)
     seat_ids = tuple(row[0] for row in rows)
@@ -328,6 +339,7 @@ def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any]) -
         has_sections=len({place.section for place in places}) > 1,
         reductions={code: reduced for code, _, _, reduced in tiers if reduced},
         is_sample=is_sample,
+        reduction_limits=limits,
     )
 
 

@@ -41,6 +41,10 @@ export class HeldPlaces {
       // A reduction that the organiser has removed leaves the choice empty, so any other counts as a change.
       select.value = reduction;
       select.disabled = sale.order !== "" || sale.isOrderSent;
+      for (const option of select.options) {
+        const taken = sale.reductions.filter((name, other) => name === option.value && other !== at).length;
+        option.disabled = taken >= Number(option.dataset.most);
+      }
     }
     for (const item of this.#list.querySelectorAll("[data-sum]")) item.remove();
     this.#list.append(...sumsOf(sale, this.#rows.length));
@@ -95,9 +99,12 @@ export class HeldPlaces {
     const name = html("span", { class: "basket-name" }, swatch, html("span", {}, place.label, kind));
     const item = html("li", {}, name, html("span", { class: "figure" }));
     if (this.#onChoose === null || !tier?.reductions?.length) return item;
-    const options = [{ name: "", price: tier.price ?? 0 }, ...tier.reductions].map((each) =>
-      html("option", { value: each.name }, `${each.name || say("Full price")} · ${money(each.price, sale.currency)}`),
-    );
+    /** @type {{name: string, price: number, per_order_max?: number}[]} */
+    const prices = [{ name: "", price: tier.price ?? 0 }, ...tier.reductions];
+    const options = prices.map(({ name, price, per_order_max: n }) => {
+      const parts = [name || say("Full price"), money(price, sale.currency), n && say("at most {n} per order", { n })];
+      return html("option", { value: name, "data-most": n ?? Infinity }, parts.filter(Boolean).join(" · "));
+    });
     const label = say("Price for {place}", { place: place.label });
     const select = html("select", { class: "basket-reduction", "aria-label": label }, ...options);
     select.addEventListener("change", () => this.#choose());

@@ -3,7 +3,7 @@
 from typing import Any
 from uuid import UUID
 
-from quart import Response
+from quart import Response, request
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
@@ -36,7 +36,8 @@ class InvoicePages:
         return Response(await print_in_thread(self._ctx, invoice), content_type="application/pdf", headers=headers)
 
     async def correct_invoice(self, order_id: UUID) -> ResponseReturnValue:
-        if not await self._office().orders.invoices.correct((await self._page.found(order_id)).id):
+        order, with_rates = await self._page.found(order_id), "keep_rates" not in await request.form
+        if not await self._office().orders.invoices.correct(order.id, with_rates=with_rates):
             return await self._page.refuse(order_id, say("There is nothing to correct on this order’s invoice."))
         return self._page.saved(order_id)
 
@@ -47,4 +48,5 @@ class InvoicePages:
         return {
             "documents": [invoice_document(each) | {"issued_at": each.issued_at} for each in documents],
             "is_outdated": newest is not None and await invoices.is_outdated(newest),
+            "has_other_rates": bool(await invoices.with_other_rates(order.event_id, order.id)),
         }

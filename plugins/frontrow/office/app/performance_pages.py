@@ -16,6 +16,7 @@ from plugins.frontrow.office.open_refunds import count_refunds
 from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.overview import list_performances
 from plugins.frontrow.office.pictures import InvalidPicture
+from plugins.frontrow.office.prices import Tier
 from plugins.frontrow.office.programme import InvalidProgramme
 from plugins.frontrow.office.setup import read_setup
 from plugins.frontrow.orders.disputes import open_disputes
@@ -127,6 +128,13 @@ class PerformancePages:
         if state == "draft" and await self._office().prices.has_orders(event_id):
             return await self._refuse(event_id, say("Somebody has ordered already. Pause the sale instead."))
         is_offered = state == "open" or (state == "paused" and found.state == "draft")
+        # The page requires the rate. Scripts for earlier releases send none.
+        if is_offered and "tax" in form.values:
+            rate = form.per_cent("tax")
+            if form.errors:
+                return await self._page(event_id, form), 422
+            tiers = [replace(tier, tax_rate=rate) for tier in await self._untaxed(event_id)]
+            await self._office().prices.save(event_id, found.currency or "EUR", tiers, account().name)
         if is_offered and form.values.get("sure") != "yes":
             free = [tier for tier in await self._office().prices.tiers(event_id) if tier.places and not tier.price]
             if free:
@@ -192,6 +200,9 @@ class PerformancePages:
         addresses, without = await self._office().mails.count_buyers(event_id)
         return (addresses, without) if self._ctx.config.mail_server else (0, addresses + without)
 
+    async def _untaxed(self, event_id: int) -> list[Tier]:
+        return [tier for tier in await self._office().prices.tiers(event_id) if tier.price and not tier.tax_rate]
+
     async def _found(self, event_id: int) -> Performance:
         found = await self._office().sale.performances.find(event_id)
         if found is None:
@@ -202,7 +213,7 @@ class PerformancePages:
         return await self._page(event_id, Form({}), refused=text), 422
 
     async def _new(self, form: Form) -> str:
-        venues, _ = await self._office().sale.venues.venues(with_drafts=True, after=0, limit=VENUES_MAX)
+        venues = await self._office().programme.plans_to_choose(VENUES_MAX)
         return await render_template("new_performance.html", form=form, venues=venues, zones=_zones())
 
     async def _page(
@@ -222,6 +233,7 @@ class PerformancePages:
             refund_counts=found.cancelled_at and await count_refunds(self._ctx.postgres, event_id),
             earlier_check_ins=await count_earlier(self._ctx.postgres, event_id),
             has_orders=await self._office().prices.has_orders(event_id),
+            untaxed=await self._untaxed(event_id),
             repeats=REPEATS_MAX,
             zones=_zones(),
             saved=saved,

@@ -2,6 +2,7 @@
 
 import unicodedata
 
+import trio
 from quart import abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
@@ -9,11 +10,14 @@ from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.prices import REDUCTIONS_MAX, InvalidPrices, Tier
+from plugins.frontrow.orders.models import HOLDERS_MAX
 from plugins.frontrow.sale import reductions
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.venue_plan import PRICE_MAX
 
 NAME_CHARS_MAX = 80
+CORRECTIONS_S = 20.0
+"""One press corrects invoices for this long, so that no proxy gives up. The page then offers the rest."""
 
 
 class PricePages:
@@ -25,9 +29,24 @@ class PricePages:
         guard.add_action("/performances/<int:event_id>/prices/add", self.add_price)
         guard.add_action("/performances/<int:event_id>/prices/assign", self.assign_price)
         guard.add_action("/performances/<int:event_id>/prices/reductions", self.save_reduction)
+        guard.add_action("/performances/<int:event_id>/prices/invoices", self.correct_rates)
 
     async def prices(self, event_id: int) -> ResponseReturnValue:
-        return await self._page(event_id, Form({}), saved=say("Saved.") if "saved" in request.args else "")
+        saved = say("Saved.") if "saved" in request.args else ""
+        if (corrected := request.args.get("corrected", type=int)) is not None:
+            saved = say("Corrected invoices: {count}. Buyers find them on their order’s page.", count=corrected)
+        return await self._page(event_id, Form({}), saved=saved)
+
+    async def correct_rates(self, event_id: int) -> ResponseReturnValue:
+        """Correct the invoices whose tax rates differ from those of their categories."""
+        await self._found(event_id)
+        invoices, corrected = self._office().orders.invoices, 0
+        ends_at = trio.current_time() + CORRECTIONS_S
+        for order_id in await invoices.with_other_rates(event_id):
+            corrected += await invoices.correct(order_id, with_rates=True)
+            if trio.current_time() > ends_at:
+                break
+        return redirect(url_for("prices", event_id=event_id, corrected=corrected), 303)
 
     async def save_prices(self, event_id: int) -> ResponseReturnValue:
         found, prices = await self._found(event_id), self._office().prices
@@ -70,11 +89,15 @@ class PricePages:
                 await prices.set_reduction(event_id, removed, {}, account().name)
             return self._saved(event_id)
         name, reduced = _read_reduction(form, found.currency or "EUR", await prices.tiers(event_id))
+        most = 0 if form.is_checked("desk_only") else form.integer("per_order_max", 1, HOLDERS_MAX)
+        if most is None and "per_order_max" not in form.values:
+            # A script for an earlier release changes the prices alone.
+            most = (await prices.reduction_limits(event_id)).get(was or name)
         if was and any(each != was and each.casefold() == name.casefold() for each in known):
             form.refuse("reduction", say("Another reduction has this name."))
         if not form.errors:
             try:
-                await prices.set_reduction(event_id, name, reduced, account().name, replaces=was)
+                await prices.set_reduction(event_id, name, reduced, account().name, replaces=was, per_order_max=most)
                 return self._saved(event_id)
             except InvalidPrices:
                 form.refuse("reduction", say("A performance has at most {most} reductions.", most=REDUCTIONS_MAX))
@@ -130,6 +153,8 @@ class PricePages:
             empty=Form({}),
             reduction=reduction or Form({}),
             reductions=await prices.reductions(event_id),
+            reduction_limits=await prices.reduction_limits(event_id),
+            other_rates=len(await self._office().orders.invoices.with_other_rates(event_id)),
             reduction_chars_max=reductions.NAME_CHARS_MAX,
             performance=await self._found(event_id),
             tiers=await prices.tiers(event_id),

@@ -5,10 +5,11 @@ from tests.plugins.frontrow.shop import ORDERS
 
 
 async def reduce(organiser, shop, name, **fields):
-    """Send a reduction's form. Other names than those of its buttons are categories."""
+    """Send a reduction's form. Other names than those of its buttons and limits are categories."""
     path = f"/performances/{shop.event_id}/prices"
     await organiser.see(path)
-    sent = {key if key in ("was", "remove") else f"reduced-{key}": value for key, value in fields.items()}
+    own = "was", "remove", "per_order_max", "desk_only"
+    sent = {key if key in own else f"reduced-{key}": value for key, value in fields.items()}
     return await organiser.send(f"{path}/reductions", reduction=name, **sent)
 
 

@@ -89,3 +89,21 @@ async def test_providers_unit_and_minimum_apply_after_the_voucher_and_only_onlin
     assert (await buy(shop, token, voucher="THIRD"))["price"] == 600
     await sell(organiser, shop, voucher="THIRD", **{f"area-{shop.area}-Child": "1"})
     assert "Take 2.68 EUR." in organiser.text
+
+
+async def test_limits_bind_online_orders_and_not_the_desk(organiser, shop):
+    assert "Anybody can book free places" in await reduce(organiser, shop, "Carer", gold="0")
+    assert "Anybody can" not in await reduce(organiser, shop, "Carer", gold="0", desk_only="yes")
+    await reduce(organiser, shop, "Child", gold="20", per_order_max="2")
+    await reduce(organiser, shop, "Child", gold="20", tin="6")
+    assert {name for _, name, _ in await offered(shop, shop.event_id)} == {"Child"}
+    token = await shop.hold(0, 1, 6)
+    for wrong, reason in ((["Carer"], "box office only"), (["Child"] * 3, "at most 2")):
+        for url in (QUOTES, ORDERS):
+            assert reason in (await shop.client.post(url, json={"token": token, "reductions": wrong})).json()["detail"]
+    assert (await buy(shop, token, reductions=["Child", "", "Child"]))["price"] == 7600
+    desk = await sell(organiser, shop, 2, **{f"reduction-{shop.seats[2]}": "Carer"})
+    assert await lines(shop, desk) == [("Main A 3 (Carer)", 0)]
+    await organiser.send(f"/performances/{shop.event_id}", **details())
+    await organiser.send(f"/performances/{shop.event_id}/repeat", repeat_0="2031-07-16T20:00")
+    assert await shop.front_row.office.prices.reduction_limits(shop.event_id + 1) == {"Carer": 0, "Child": 2}
