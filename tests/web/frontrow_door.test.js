@@ -5,8 +5,9 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
+import { Choice } from "../../web/frontrow/door/choice.js";
 import { matchOf, spellingsOf } from "../../web/frontrow/door/name-search.js";
-import { TicketList } from "../../web/frontrow/door/ticket-list.js";
+import { forgetOthers, TicketList } from "../../web/frontrow/door/ticket-list.js";
 
 const CASES = new URL("../plugins/frontrow/core/name_search_cases.json", import.meta.url);
 const KEEPER = { changes: [], is_keeper: true, keeper_door: "Front" };
@@ -51,4 +52,46 @@ test("a phone of release 0.1.1 sends its unsent admissions and loads all others 
   const old = { used: { plain: { door: "Front", at: 1 } }, untold, after: 7, isKeeper: true, keeperDoor: "Front" };
   const list = new TicketList(storage({ "frontrow:door:1": JSON.stringify(old) }), 1);
   assert.deepEqual([list.message, list.known.isKeeper], [{ after: 0, admitted: untold }, false]);
+});
+
+test("a phone keeps nothing of other performances but their unsent admissions", () => {
+  const kept = storage();
+  for (const id of [1, 2, 3]) {
+    const list = new TicketList(kept, id);
+    list.replace({ tickets: [["x", "A 1", "Ada", ""]] });
+    list.hear(list.message, KEEPER);
+    if (id === 2) list.decide("x", "Front", 1);
+  }
+  assert.deepEqual(forgetOthers(kept, 3), [{ eventId: 2, count: 1 }]);
+  assert.deepEqual(Object.keys(kept).sort(), ["frontrow:door:2", "frontrow:door:3", "frontrow:door:3:list"]);
+});
+
+test("only the choice of the next performance lasts for days, and none outlasts its performance", (context) => {
+  const DAY_S = 86_400;
+  let day = 1;
+  context.mock.method(Date, "now", () => day * DAY_S * 1000);
+  const slots = [3, 5].map((id) => {
+    const times = { opens_at: id * DAY_S, yields_at: (id + 1) * DAY_S, over_at: (id + 1) * DAY_S };
+    return { id, title: "", is_sample: false, read_at: 1, ...times };
+  });
+  const phones = slots.map(({ id }) => {
+    const kept = storage();
+    new Choice(kept, slots).choose(id, "Front");
+    return kept;
+  });
+  const holding = () => phones.map((kept) => new Choice(kept, slots).holds);
+  assert.deepEqual(holding(), [true, true]);
+  day = 2;
+  assert.deepEqual(holding(), [true, false]);
+  day = 4;
+  assert.deepEqual(holding(), [false, true]);
+});
+
+test("a phone of release 0.1.2 goes on with tonight's performance and with no earlier one", () => {
+  const now = Date.now() / 1000;
+  const slots = [{ id: 2, title: "", is_sample: false, read_at: now, opens_at: 1, yields_at: 1, over_at: 2 * now }];
+  for (const event of [1, 2]) {
+    const kept = storage({ "frontrow:door": JSON.stringify({ event, name: "Front" }) });
+    assert.equal(new Choice(kept, slots).holds, event === 2);
+  }
 });

@@ -15,7 +15,10 @@ from plugins.frontrow.core.name_search import sort_key
 from plugins.frontrow.core.ticket_code import CHARS, BadCode, TicketPlace, decode, digest_of, encode
 from plugins.frontrow.door.admissions import Admissions
 from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX, InvalidPicture, code_in
+from plugins.frontrow.door.schedule import offered_first, read_slots, title_of
 from plugins.frontrow.models import StrictBody
+from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests
+from plugins.frontrow.office.printed import label_words
 from plugins.frontrow.sale.shop import read_shop
 from plugins.frontrow.texts import Language, date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.check_in import Decision, Reason, Verdict
@@ -26,17 +29,17 @@ API: Final = "/frontrow/door/api"
 TICKETS: Final = f"{API}/events/{{event_id}}/tickets"
 ADMISSIONS: Final = f"{API}/events/{{event_id}}/admissions"
 SYNC: Final = f"{API}/events/{{event_id}}/sync"
+SEARCH: Final = f"{API}/events/{{event_id}}/search"
 CODES: Final = f"{API}/codes"
 ADMITTED_MAX: Final = 200
 """Admissions that a phone tells at once."""
 SYNC_BYTES_MAX: Final = 64 * 1024
 _ID_DIGITS_MAX: Final = 18
 
-_EVENTS: Final = """
-SELECT event.id FROM frontrow.events AS event LEFT JOIN frontrow.performances AS known ON known.event_id = event.id
- WHERE event.is_public AND event.state <> 'draft' AND known.archived_at IS NULL AND known.cancelled_at IS NULL
-   AND coalesce(known.starts_at > clock_timestamp() - interval '1 day', true)
- ORDER BY known.starts_at NULLS LAST, event.id DESC LIMIT 100
+_EVENT_OF: Final = "SELECT event_id FROM frontrow.bookings WHERE id = %s"
+_ONLY_SECTION: Final = """
+SELECT min(section) FROM frontrow.seats JOIN frontrow.places ON seat_id = seats.id WHERE event_id = %s
+HAVING min(section) = max(section)
 """
 _IS_CANCELLED: Final = "SELECT cancelled_at IS NOT NULL FROM frontrow.performances WHERE event_id = %s"
 
@@ -78,6 +81,12 @@ class SyncRequest(StrictBody):
     list_version: str = Field("", max_length=200)
 
 
+class SearchRequest(StrictBody):
+    """What an usher has typed. It is in the body, so that no name reaches a log."""
+
+    words: str = Field(max_length=WORDS_CHARS_MAX, pattern=r"^[^\x00]*[^\x00\s][^\x00]*$")
+
+
 class TicketAtDoor(BaseModel):
     """What staff see of a ticket. They may ask for proof of a `reduction`."""
 
@@ -89,13 +98,17 @@ class TicketAtDoor(BaseModel):
 
 
 class AdmissionAnswer(BaseModel):
-    """Whether somebody may go in. When the ticket was used: where and when (Unix seconds)."""
+    """Whether somebody may go in. When the ticket was used: where and when (Unix seconds).
+
+    `valid_for` has the name and date of the other performance that a ticket is valid for.
+    """
 
     verdict: Verdict
     door: str
     at: float | None
     reason: Reason = ""
     ticket: TicketAtDoor | None = None
+    valid_for: str = ""
 
 
 class CodeAnswer(BaseModel):
@@ -131,7 +144,15 @@ class DoorRoutes:
         found = await self._admitting(event_id, language_of(request))
         rows = [[ticket.code, ticket.label, ticket.holder, ticket.tier] for ticket in found]
         details = {ticket.code: _details(ticket) for ticket in found}
-        document = {"event_id": event_id, "tickets": rows, "details": details}
+        slots = await read_slots(self._postgres, language_of(request), event_id)
+        document = {
+            "event_id": event_id,
+            "tickets": rows,
+            "details": details,
+            "slot": next(asdict(each) for each in slots if each.id == event_id),
+            # Invoices name a hall's only section, and tickets do not.
+            "label_words": f"{label_words()} {await self._postgres.fetch_value(_ONLY_SECTION, [event_id]) or ''}",
+        }
         return json_response(document, 200, {"cache-control": "no-store"})
 
     @Operation(
@@ -158,7 +179,36 @@ class DoorRoutes:
         # Read first: an error after the admission would leave the guest outside with a used ticket.
         ticket = await self._tickets.at_place(event_id, place, language_of(request))
         decision = await self._admissions.admit(event_id, place, str(asked.device), asked.door, asked.scan)
+        if decision.reason == "other-performance" and ticket is not None:
+            its_event = await self._postgres.fetch_value(_EVENT_OF, [ticket.booking_id])
+            return _answer(decision, None, (await self._titles([its_event], language_of(request))).get(its_event, ""))
         return _answer(decision, None if decision.verdict == "invalid" else ticket)
+
+    @Operation(
+        "POST",
+        SEARCH,
+        "Find tickets that a phone's list cannot: by an invoice or an order, or for another performance",
+        request=SearchRequest,
+        responses={
+            200: "Tickets",
+            400: "Malformed JSON",
+            403: _NOBODY,
+            404: "No such event",
+            422: "No words",
+            503: _AWAY,
+        },
+    )
+    async def search(self, request: Request) -> Response:
+        event_id = await self._event_of(request)
+        found, has_more = await find_guests(self._postgres, event_id, (await request.json(SearchRequest)).words)
+        titles = await self._titles([order.event_id for order, _ in found], language_of(request)) | {event_id: ""}
+        tickets = [
+            {"code": encode(guest.ticket, self._secret), "label": guest.place, "holder": guest.name}
+            | {"valid_for": titles[order.event_id]}
+            for order, guest in found
+            if order.event_id in titles
+        ]
+        return json_response({"tickets": tickets, "has_more": has_more})
 
     @Operation(
         "POST",
@@ -215,17 +265,9 @@ class DoorRoutes:
         language = language_of(request)
         if not await self._may_enter(request):
             return await self._frame(language) | {"is_signed_in": False, "events": []}
-        ids = [row[0] for row in await self._postgres.fetch_all(_EVENTS)]
-        found = await self._tickets.performances.find_many(ids)
-        events = [
-            {
-                "id": event_id,
-                "name": found[event_id].name,
-                "starts": date_and_time(starts, language) if (starts := found[event_id].starts_at) else "",
-            }
-            for event_id in ids
-        ]
-        return await self._frame(language) | {"is_signed_in": True, "events": events}
+        slots = await read_slots(self._postgres, language)
+        events = {"events": [asdict(each) for each in slots], "offered": offered_first(slots)}
+        return await self._frame(language) | {"is_signed_in": True} | events
 
     async def printed_list(self, request: Request) -> dict[str, Any]:
         """Every ticket of an event by name, to be ticked off on paper."""
@@ -245,6 +287,11 @@ class DoorRoutes:
     async def _frame(self, language: Language) -> dict[str, Any]:
         """The context of the page's frame. It has no logo and no colours, which an offline phone would lack."""
         return page_texts(language) | {"shop": {"name": (await read_shop(self._postgres)).name}}
+
+    async def _titles(self, event_ids: list[int], language: Language) -> dict[int, str]:
+        """The names and dates of those of the performances that take place."""
+        found = await self._tickets.performances.find_many(event_ids)
+        return {event_id: title_of(each, language) for event_id, each in found.items() if not each.cancelled_at}
 
     async def _admitting(self, event_id: int, language: Language) -> tuple[Ticket, ...]:
         """The tickets of an event, and none if it is cancelled."""
@@ -279,9 +326,10 @@ class DoorRoutes:
 OPERATIONS: Final = operations_of(DoorRoutes)
 
 
-def _answer(decision: Decision, ticket: Ticket | None) -> Response:
+def _answer(decision: Decision, ticket: Ticket | None, valid_for: str = "") -> Response:
     at = decision.at.timestamp() if decision.at else None
-    return json_response(asdict(decision) | {"at": at, "ticket": _shown(ticket) if ticket else None})
+    elsewhere = {"valid_for": valid_for} if valid_for else {}
+    return json_response(asdict(decision) | {"at": at, "ticket": _shown(ticket) if ticket else None} | elsewhere)
 
 
 def _shown(ticket: Ticket) -> dict[str, str]:

@@ -1,12 +1,17 @@
 """Builds the guest list of a performance, with one line per ticket."""
 
 import uuid
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search, sort_key
 from plugins.frontrow.core.ticket_code import TicketPlace, number_of
+from plugins.frontrow.office.order_search import FoundOrder, find_orders, ticket_with_code
+from plugins.frontrow.office.printed import without_labels
+
+WORDS_CHARS_MAX: Final = 200
 
 # Who booked without an order has only the name that the program gave.
 _GUESTS: Final = """
@@ -24,6 +29,7 @@ SELECT coalesce(nullif(ticket.holder, ''), CASE WHEN booking.buyer NOT LIKE '%% 
  WHERE ticket.event_id = %(event)s AND (%(booking)s::uuid IS NULL OR ticket.booking_id = %(booking)s)
  ORDER BY booking.id, ticket.nth
 """
+_IS_INVOICE: Final = "SELECT EXISTS (SELECT FROM frontrow.invoices WHERE number = upper(%s))"
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,3 +86,35 @@ async def guests(
     if by_place:
         return sorted(found, key=lambda guest: (guest.position, guest.area, sort_key(guest.name)))
     return sorted(found, key=lambda guest: (not guest.name, sort_key(guest.name), guest.position))
+
+
+async def guests_named(postgres: Postgres, among: Sequence[Guest], words: str) -> list[Guest]:
+    """The guests whose name, place, ticket number or ticket code was typed."""
+    scanned, bare = await ticket_with_code(postgres, words), without_labels(words)
+    # "Row B, seat 1" is neither seat 12 nor Bob in seat A 1.
+    if seated := [each for each in among if bare.lower() in (each.place.lower(), f"{each.row} {each.number}".lower())]:
+        return seated
+    searches = [Search(each) for each in {words, bare}]
+    return [each for each in among if each.ticket == scanned or any(map(each.is_found_by, searches))]
+
+
+async def find_guests(postgres: Postgres, event_id: int, words: str) -> tuple[list[tuple[FoundOrder, Guest]], bool]:
+    """The valid tickets that the search for orders leads to, and whether there are more.
+
+    Other performances are searched only if this one has none.
+    """
+    found: list[tuple[FoundOrder, Guest]] = []
+    # The number or code of a ticket that was given back does not stand for the rest of its order.
+    bare = without_labels(words)
+    is_ticket = await ticket_with_code(postgres, words) or (
+        Search(bare).number and not await postgres.fetch_value(_IS_INVOICE, [bare])
+    )
+    for scope in (event_id, None):
+        orders, has_more = await find_orders(postgres, words, event_id=scope)
+        for order in orders:
+            party = await guests(postgres, order.event_id, by_place=True, booking_id=order.id)
+            named = await guests_named(postgres, party, words)
+            found += ((order, guest) for guest in named or ([] if is_ticket else party))
+        if found:
+            break
+    return found, has_more

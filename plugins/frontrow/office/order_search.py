@@ -1,4 +1,4 @@
-"""Finding orders: by a name or an e-mail, by a seat, by a ticket's number or code, or by the order's own number."""
+"""Finds orders by all that FrontRow prints: names, seats, codes, and the numbers of tickets, invoices and orders."""
 
 import uuid
 from collections.abc import Sequence
@@ -12,6 +12,7 @@ import trio
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, TicketPlace, decode
+from plugins.frontrow.office.printed import without_labels
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import zone_of
 
@@ -40,7 +41,11 @@ _CANDIDATES: Final = f"""
 SELECT known.id::text,
        concat_ws(' ', known.buyer_name, array_to_string(known.holders, ' '), known.buyer_email,
                  CASE WHEN known.buyer NOT LIKE '%% %%' AND known.buyer_name = '' THEN known.buyer END),
-       known.buyer = %(words)s
+       %(words)s IN (known.buyer, known.payment_id)
+       OR known.id IN (SELECT order_id FROM frontrow.invoices WHERE number = upper(%(bare)s))
+       OR known.id IN (SELECT order_id FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
+                        WHERE translate(upper(code), ' -', '') = translate(upper(%(bare)s), ' -', ''))
+       OR known.area_id IN (SELECT id FROM frontrow.areas WHERE lower(name) = lower(%(words)s))
        OR known.state NOT IN ('expired', 'cancelled', 'declined', 'voided') AND known.seats && %(seats)s::bigint[]
        OR %(number)s <> '' AND (starts_with(known.id::text, %(number)s) OR EXISTS (
           SELECT FROM (SELECT seat_id, 0 FROM frontrow.booking_seats WHERE booking_id = known.id
@@ -51,26 +56,26 @@ SELECT known.id::text,
                       {NUMBER_DIGITS}) = %(number)s))
   FROM frontrow.orders AS known WHERE {_OF_EVENT} ORDER BY known.created_at DESC, known.id
 """
-_SEATS: Final = """
-SELECT place.seat_id FROM frontrow.places AS place JOIN frontrow.seats AS known ON known.id = place.seat_id
- WHERE (%(event)s::bigint IS NULL OR known.event_id = %(event)s) AND lower(%(words)s) IN (
-       lower(concat_ws(' ', place.section, place.row_label, place.number)),
-       lower(concat_ws(' ', place.row_label, place.number)), lower(place.row_label || place.number),
-       lower(place.row_label || '-' || place.number))
+_SEAT_NAMES: Final = """
+lower(concat_ws(' ', place.section, place.row_label, place.number)), lower(seat.label),
+lower(place.section || ' ' || place.row_label || place.number), lower(concat_ws(' ', place.row_label, place.number)),
+lower(place.row_label || place.number), lower(place.row_label || '-' || place.number)
+"""
+_SEATS: Final = f"""
+SELECT seat.id FROM frontrow.places AS place JOIN frontrow.seats AS seat ON seat.id = place.seat_id
+ WHERE (%(event)s::bigint IS NULL OR seat.event_id = %(event)s)
+   AND ARRAY[lower(%(words)s), lower(%(bare)s)] && ARRAY[{_SEAT_NAMES}]
 """
 _FIND_ALL: Final = f"""
 SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = ANY(%s::uuid[]) ORDER BY known.created_at DESC, known.id
 """
 _FIND: Final = f"SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = %s"
 # A name that several sections have is none.
-_NAMED: Final = """
+_NAMED: Final = f"""
 SELECT (SELECT CASE WHEN count(*) = 1 THEN min(seat.id) END
           FROM frontrow.seats AS seat JOIN frontrow.places AS place ON place.seat_id = seat.id
-         WHERE seat.event_id = %(event)s AND lower(asked.name) IN (
-               lower(concat_ws(' ', place.section, place.row_label, place.number)),
-               lower(concat_ws(' ', place.row_label, place.number)), lower(place.row_label || place.number),
-               lower(place.row_label || '-' || place.number)))
-  FROM unnest(%(names)s::text[]) WITH ORDINALITY AS asked (name, nth) ORDER BY nth
+         WHERE seat.event_id = %(event)s AND ARRAY[lower(asked.name), lower(asked.bare)] && ARRAY[{_SEAT_NAMES}])
+  FROM unnest(%(names)s::text[], %(bare)s::text[]) WITH ORDINALITY AS asked (name, bare, nth) ORDER BY nth
 """
 
 
@@ -115,11 +120,12 @@ async def find_orders(
     elif order_id := await _order_named(postgres, words):
         rows = await postgres.fetch_all(_FIND, [order_id])
     else:
-        values = {"event": event_id, "words": words}
+        values = {"event": event_id, "words": words, "bare": (bare := without_labels(words))}
         seats = [row[0] for row in await postgres.fetch_all(_SEATS, values)]
         # The seat "B 1" is no search for Bob at bob1@example.org.
         search = Search("" if seats else words)
-        candidates = await postgres.fetch_all(_CANDIDATES, values | {"seats": seats, "number": search.number})
+        number = "" if seats else Search(bare).number
+        candidates = await postgres.fetch_all(_CANDIDATES, values | {"seats": seats, "number": number})
         ids = await trio.to_thread.run_sync(_matching, search, candidates, page * limit, limit + 1)
         rows = await postgres.fetch_all(_FIND_ALL, [ids])
     return await _with_lines(postgres, rows[:limit]), len(rows) > limit
@@ -132,8 +138,9 @@ async def find_order(postgres: Postgres, order_id: str) -> FoundOrder | None:
 
 
 async def seats_named(postgres: Postgres, event_id: int, names: list[str]) -> list[int | None]:
-    """The seats that somebody names as "B 12", "B12", "B-12" or "Parterre B 12"; None for what names no one seat."""
-    return [row[0] for row in await postgres.fetch_all(_NAMED, {"event": event_id, "names": names})]
+    """The seats that somebody names as "B12", "Parterre B 12" or "Row B, seat 12"; None for what names no one seat."""
+    values = {"event": event_id, "names": names, "bare": [without_labels(name) for name in names]}
+    return [row[0] for row in await postgres.fetch_all(_NAMED, values)]
 
 
 async def ticket_with_code(postgres: Postgres, code: str) -> TicketPlace | None:
@@ -150,7 +157,7 @@ async def _order_named(postgres: Postgres, words: str) -> str | None:
     """The order that the words name by its id or by a ticket's code."""
     ticket = await ticket_with_code(postgres, words)
     try:
-        return str(uuid.UUID(bytes=ticket.booking) if ticket else uuid.UUID(words))
+        return str(uuid.UUID(bytes=ticket.booking) if ticket else uuid.UUID(without_labels(words)))
     except ValueError:
         return None
 

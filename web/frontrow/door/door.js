@@ -3,12 +3,16 @@
 import { one, html, write } from "/assets/dom.js";
 import { say } from "../sale/words.js";
 import { readCodes } from "./camera.js";
+import { Choice } from "./choice.js";
+import { GuestSearch, usedAt } from "./guest-search.js";
 import { HostLink } from "./host-link.js";
-import { TicketList } from "./ticket-list.js";
+import { forgetOthers, TicketList } from "./ticket-list.js";
 
 /** @typedef {import("./ticket-list.js").Decision} Decision */
 
-const FOUND_MAX = 20;
+const LOOK_MS = 2000;
+/** A start page that nobody has touched for this long loads the programme again. */
+const START_PAGE_MS = 600_000;
 
 const start = one("#start", HTMLFormElement);
 const scan = one("#scan", HTMLElement);
@@ -16,8 +20,10 @@ const verdict = one("#verdict", HTMLElement);
 const state = one("#state", HTMLElement);
 const keeper = one("#keeper", HTMLElement);
 const takeOver = one("#take-over", HTMLButtonElement);
-const search = one("#search", HTMLInputElement);
-const found = one("#found", HTMLUListElement);
+const choice = new Choice(localStorage, JSON.parse(start.dataset["slots"] ?? "[]"));
+let isPageKept = true;
+/** The request with earlier scans. It writes to their list, so a door opens after it. */
+let sending = Promise.resolve();
 
 class Door {
   #list;
@@ -26,9 +32,8 @@ class Door {
   #checking = Promise.resolve();
   /** @type {Set<string>} */
   #waitingCodes = new Set();
-  #shownResults = "";
-  /** @type {{words: string, tickets: import("./ticket-list.js").Ticket[]}} */
-  #results = { words: "", tickets: [] };
+  #search;
+  #isClosing = false;
 
   /**
    * @param {number} eventId
@@ -37,6 +42,11 @@ class Door {
   constructor(eventId, name) {
     this.#list = new TicketList(localStorage, eventId);
     this.link = new HostLink(eventId, { device: deviceId(), door: name }, this.#list, () => this.show());
+    this.link.onSlot = (slot, asked_at) => choice.update(slot, asked_at);
+    this.#search = new GuestSearch(this.#list, this.link, (code) => {
+      this.check(code);
+      verdict.scrollIntoView({ block: "center" });
+    });
   }
 
   get untold() {
@@ -45,6 +55,8 @@ class Door {
 
   /** @param {string} scanned */
   check(scanned) {
+    // A phone that wakes up a day later may read a code before its timers run.
+    if (!choice.holds) return void this.close();
     if (this.#waitingCodes.has(scanned)) return;
     this.#waitingCodes.add(scanned);
     this.#checking = this.#checking.then(async () => {
@@ -62,39 +74,21 @@ class Door {
     });
   }
 
-  /** Shows the tickets that match the search field. */
-  async find() {
-    const words = search.value;
-    const listed = await this.#list.listedCode(words.trim());
-    if (words !== search.value) return;
-    // While the words stay, so does each row: another guest's button must not move under a finger.
-    const before = words === this.#results.words ? this.#results.tickets : [];
-    const now = [...before, ...this.#list.find(listed).slice(0, FOUND_MAX)];
-    const tickets = [...new Map(now.map((each) => [each.code, this.#list.tickets.get(each.code) ?? each])).values()];
-    this.#results = { words, tickets };
-    const rows = tickets.map(({ code, holder, label, reduction = "" }) => {
-      const admission = this.#list.known.used[code];
-      const used = admission === undefined ? "" : usedAt(admission);
-      return { code, holder, label, reduction, status: this.#list.tickets.has(code) ? used : say("No longer valid") };
-    });
-    // Unchanged rows stay, with the focus and a finger on them.
-    const shown = JSON.stringify([rows, listed === ""]);
-    if (shown === this.#shownResults) return;
-    this.#shownResults = shown;
-    const items = rows.map(({ code, holder, label, reduction, status }) => {
-      const button = html("button", { type: "button", class: "button" }, say("Let in"));
-      button.addEventListener("click", () => {
-        this.check(code);
-        verdict.scrollIntoView({ block: "center" });
-      });
-      const notes = [reduction, status].filter(Boolean).map((note) => html("small", {}, note));
-      return html("li", {}, html("span", {}, html("b", {}, holder || say("No name")), ` ${label}`, ...notes), button);
-    });
-    if (items.length === 0 && listed !== "") items.push(html("li", {}, say("No ticket matches.")));
-    found.replaceChildren(...items);
+  /** Stops scanning and returns to the start page. */
+  async close() {
+    if (this.#isClosing) return;
+    this.#isClosing = true;
+    scan.hidden = true;
+    await this.#checking;
+    await this.link.leave().catch(console.warn);
+    location.reload();
   }
 
   show() {
+    if (!choice.holds) return void this.close();
+    write(one("#title", HTMLElement), choice.slot?.title ?? "");
+    const warnings = { over: say("This performance is over."), early: say("This performance starts in more than 12 hours."), now: "", undated: "" };
+    showNote("#untimely", warnings[choice.timing]);
     const { isKeeper, keeperDoor: door } = this.#list.known;
     const offline = door === "" ? say("No network.") : say("No network: send people to “{door}”.", { door });
     const network = {
@@ -108,10 +102,13 @@ class Door {
     const other = this.link.isKeeperSilent
       ? say("“{door}” is offline. A ticket that it admits can be used here again.", { door })
       : say("Only “{door}” can scan without a network.", { door });
-    write(keeper, isKeeper ? say("This phone can scan without a network.") : other);
+    const own = isPageKept && this.#list.isStored
+      ? say("This phone can scan without a network.")
+      : say("This phone can scan without a network only while this page stays open.");
+    write(keeper, isKeeper ? own : other);
     keeper.hidden = this.link.state !== "online" || door === "";
     takeOver.hidden = keeper.hidden || isKeeper;
-    void this.find();
+    void this.#search.show();
   }
 
   /**
@@ -126,6 +123,7 @@ class Door {
       const text = say("{reduction}: ask for proof", { reduction: ticket.reduction });
       lines.push(html("strong", { class: "door-reduction" }, text));
     }
+    if (decision.valid_for) lines.push(html("small", {}, decision.valid_for));
     if (ticket) lines.push(html("small", {}, [ticket.label, ticket.holder].filter(Boolean).join(", ")));
     verdict.dataset.verdict = isAdmitted ? "admitted" : "refused";
     verdict.replaceChildren(...lines);
@@ -135,7 +133,8 @@ class Door {
 }
 
 /** @param {Decision} decision */
-function wordsFor({ verdict: said, door, at, reason = "" }) {
+function wordsFor({ verdict: said, door, at, reason = "", valid_for }) {
+  if (valid_for) return say("Ticket for another performance");
   /** @type {Record<string, string>} */
   const reasons = {
     cancelled: say("This performance is cancelled"),
@@ -154,10 +153,14 @@ function wordsFor({ verdict: said, door, at, reason = "" }) {
   }[said];
 }
 
-/** @param {{door: string, at: number}} admission */
-function usedAt({ door, at }) {
-  const time = new Date(at * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit" });
-  return say("Already used at {time}, {door}", { time, door });
+/**
+ * @param {string} selector
+ * @param {string} text an empty one hides the element
+ */
+function showNote(selector, text) {
+  const note = one(selector, HTMLElement);
+  write(note, text);
+  note.hidden = text === "";
 }
 
 /** This phone to the others: random, and kept. */
@@ -169,25 +172,22 @@ function deviceId() {
   return made;
 }
 
-/** @param {{event: number, name: string}} chosen */
-async function open({ event, name }) {
+/** @param {number} event */
+async function open(event) {
   start.hidden = true;
   scan.hidden = false;
-  const door = new Door(event, name);
+  const door = new Door(event, choice.doorName);
+  door.show();
+  setInterval(() => choice.holds || door.close(), LOOK_MS);
   takeOver.addEventListener("click", () => {
     const text = say("Continue only if the other phone is off. Tickets that it scanned offline could be used again.");
     if (!door.link.isKeeperSilent || confirm(text)) door.link.takeOver();
   });
-  one("#stop", HTMLButtonElement).addEventListener("click", async () => {
-    const text = say("{n} scans are not sent yet. They are sent when you choose this performance again.", {
-      n: door.untold,
-    });
-    if (door.untold > 0 && !confirm(text)) return;
-    await door.link.leave().catch(console.warn);
-    localStorage.removeItem("frontrow:door");
-    location.reload();
+  one("#stop", HTMLButtonElement).addEventListener("click", () => {
+    if (door.link.state === "offline" && !confirm(say("This phone needs a network to start scanning again."))) return;
+    choice.leave();
+    void door.close();
   });
-  search.addEventListener("input", () => void door.find());
   void door.link.run();
   try {
     await readCodes(one("#camera", HTMLVideoElement), (code) => door.check(code));
@@ -196,6 +196,57 @@ async function open({ event, name }) {
     if (verdict.children.length === 0) verdict.replaceChildren(say("There is no camera. Look for the name below."));
     console.warn(error);
   }
+}
+
+/** Sends what this phone admitted offline at other performances, as soon as it can. */
+async function sendEarlierScans() {
+  for (;;) {
+    const unsent = forgetOthers(localStorage, choice.slot?.id);
+    const n = unsent.reduce((sum, { count }) => sum + count, 0);
+    showNote("#unsent", n > 0 ? say("Earlier scans that are not sent yet: {n}. Keep this page open, with a network.", { n }) : "");
+    if (n === 0) return;
+    for (const { eventId } of unsent) {
+      if (eventId === choice.slot?.id) continue;
+      const list = new TicketList(localStorage, eventId);
+      const door = list.known.used[list.known.untold[0]?.code ?? ""]?.door ?? say("Door");
+      sending = new HostLink(eventId, { device: deviceId(), door }, list, () => {}).leave().catch(console.warn);
+      await sending;
+    }
+    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+  }
+}
+
+/** Asks for the performance and the name of the door. */
+function offer() {
+  const [select, name] = [one("select", HTMLSelectElement, start), one("input", HTMLInputElement, start)];
+  if (choice.slot) showNote("#ended", say("This phone last scanned for {title}.", { title: choice.slot.title }));
+  choice.leave();
+  if (select.selectedOptions[0]?.defaultSelected) select.value = String(choice.offered?.id ?? "");
+  if (name.value === name.defaultValue) name.value = choice.doorName || name.value;
+  // A phone's list cuts a long name off before its date.
+  const showSelected = () => showNote("#selected", select.value && (select.selectedOptions[0]?.text ?? ""));
+  showSelected();
+  let touchedAt = Date.now();
+  start.addEventListener("input", () => {
+    touchedAt = Date.now();
+    showSelected();
+  });
+  const watch = setInterval(() => {
+    if (Date.now() - touchedAt < START_PAGE_MS) return;
+    clearInterval(watch);
+    location.reload();
+  }, LOOK_MS);
+  const button = one("button", HTMLButtonElement, start);
+  start.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    clearInterval(watch);
+    button.disabled = true;
+    const chosen = Number(select.value);
+    choice.choose(chosen, name.value.trim() || say("Door"));
+    await sending;
+    void open(chosen);
+  });
+  button.disabled = false;
 }
 
 async function begin() {
@@ -211,17 +262,14 @@ async function begin() {
     const text = isSecureContext ? say("The door is open in another tab of this browser. Close that one first.") : say("Scanning needs HTTPS: phones give pages no camera without it.");
     return start.prepend(html("p", { role: "alert" }, text));
   }
-  start.addEventListener("submit", (event) => {
-    event.preventDefault();
-    const values = new FormData(start);
-    const chosen = { event: Number(values.get("event")), name: String(values.get("door")).trim() || say("Door") };
-    localStorage.setItem("frontrow:door", JSON.stringify(chosen));
-    void open(chosen);
+  forgetOthers(localStorage, choice.slot?.id);
+  if (choice.slot && choice.holds) void open(choice.slot.id);
+  else offer();
+  void sendEarlierScans();
+  await keepPage().catch((error) => {
+    isPageKept = Boolean(navigator.serviceWorker?.controller);
+    console.warn(error);
   });
-  one("button", HTMLButtonElement, start).disabled = false;
-  const chosen = localStorage.getItem("frontrow:door");
-  if (chosen !== null) void open(JSON.parse(chosen));
-  await keepPage();
 }
 
 /** Lets the browser open this page without a network. */

@@ -32,6 +32,8 @@ export class HostLink {
   /** @type {"offline" | "online" | "signed-out"} */
   state = "offline";
   isKeeperSilent = false;
+  /** @type {(slot: import("./choice.js").Slot, asked_at: number) => void} */
+  onSlot = () => {};
 
   /**
    * @param {number} eventId
@@ -78,6 +80,15 @@ export class HostLink {
     const body = { ...this.#about, ...message, leaves: true };
     const { data } = await requestJson(`${this.#url}/sync`, { method: "POST", body, timeout_ms: ANSWER_MS });
     this.#list.hear(message, data);
+  }
+
+  /**
+   * The host's search, which also knows invoices, orders and other performances. Rejects without a network.
+   * @param {string} words
+   * @returns {Promise<{tickets: import("./ticket-list.js").Ticket[], has_more: boolean}>}
+   */
+  async search(words) {
+    return (await requestJson(`${this.#url}/search`, { method: "POST", body: { words }, headers: HEADERS })).data;
   }
 
   /**
@@ -144,7 +155,9 @@ export class HostLink {
 
   async #loadTickets() {
     const began = Date.now();
-    this.#list.replace((await requestJson(`${this.#url}/tickets`, { headers: HEADERS })).data);
+    const { data } = await requestJson(`${this.#url}/tickets`, { headers: HEADERS });
+    this.#list.replace(data);
+    if (data.slot) this.onSlot(data.slot, began / 1000);
     this.#loaded = { version: this.#version, at: Date.now(), took_ms: Date.now() - began };
   }
 

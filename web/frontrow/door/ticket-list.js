@@ -4,7 +4,7 @@ import { digitsOf, matchOf, spellingsOf } from "./name-search.js";
 
 /** @typedef {{label: string, holder: string, tier: string, reduction?: string, number?: string}} Shown */
 /** @typedef {{reduction?: string, number?: string, buyer?: string, plain_digest?: string}} Details */
-/** @typedef {Shown & Details & {code: string, spellings?: import("./name-search.js").Spellings}} Ticket */
+/** @typedef {Shown & Details & {code: string, valid_for?: string, spellings?: import("./name-search.js").Spellings}} Ticket */
 /** @typedef {{door: string, at: number}} Admission `at` in Unix seconds */
 /** @typedef {{code: string, at: number, scan?: string}} Untold an admission that the host has not heard of */
 /**
@@ -13,6 +13,7 @@ import { digitsOf, matchOf, spellingsOf } from "./name-search.js";
  * @property {string} door
  * @property {number | null} at
  * @property {string} [reason] why the ticket is invalid
+ * @property {string} [valid_for] the other performance that it is for
  * @property {Shown | null} [ticket]
  */
 /** @typedef {{place: string, position: number, state: string, door: string, at: number}} Change */
@@ -33,9 +34,32 @@ const FORMAT = 2;
 const DIGEST_BYTES = 12;
 const PREFIX = "frontrow:door:";
 
+/**
+ * Removes all that is stored about other performances, except admissions that the host has not heard of.
+ * The rest would fill the storage within a season, and it holds names.
+ * @param {Storage} storage
+ * @param {number | undefined} eventId the performance to keep
+ * @returns {{eventId: number, count: number}[]} the unsent admissions
+ */
+export function forgetOthers(storage, eventId) {
+  const unsent = [];
+  for (const name of Object.keys(storage).filter((each) => each.startsWith(PREFIX))) {
+    const [id, part] = name.slice(PREFIX.length).split(":");
+    if (Number(id) === eventId && part !== "tickets") continue;
+    const count = part ? 0 : JSON.parse(storage.getItem(name) ?? "{}").untold?.length;
+    if (count) unsent.push({ eventId: Number(id), count });
+    else storage.removeItem(name);
+  }
+  return unsent;
+}
+
 export class TicketList {
   #storage;
   #name;
+  /** @type {string[]} */
+  #labelWords = [];
+  /** Whether a reload without a network finds the list again. */
+  isStored = true;
   /** @type {Map<string, Ticket>} */
   tickets = new Map();
   /** @type {Known} */
@@ -55,21 +79,18 @@ export class TicketList {
     } else if (kept !== null) {
       this.#keep({ ...this.known, untold: kept.untold });
     }
-    // Lists of other performances would fill the storage, and they hold names. Unsent admissions stay.
-    for (const name of Object.keys(storage)) {
-      const isList = name.startsWith(PREFIX) && /:(list|tickets)$/.test(name);
-      if (isList && name !== `${this.#name}:list`) storage.removeItem(name);
-    }
   }
 
-  /** @param {{tickets: string[][], details?: Record<string, Details>}} list as the host sends it */
+  /** @param {{tickets: string[][], details?: Record<string, Details>, label_words?: string}} list as the host sends it */
   replace(list) {
     this.#take(list);
     try {
       this.#storage.setItem(`${this.#name}:list`, JSON.stringify(list));
+      this.isStored = true;
     } catch (error) {
       // The list of a stadium may not fit. The open page goes on, and a reload needs the network.
       this.#storage.removeItem(`${this.#name}:list`);
+      this.isStored = false;
       console.warn(error);
     }
   }
@@ -158,6 +179,16 @@ export class TicketList {
   find(words) {
     const scanned = this.tickets.get(words.trim());
     if (scanned !== undefined) return [scanned];
+    const found = this.#matching(words);
+    if (found.length > 0) return found;
+    // The ticket may be in another language than this page. A single letter is a row.
+    const isLabel = (/** @type {string} */ word) =>
+      word.replace(",", "").length > 1 && spellingsOf(word)[0].every((part) => this.#labelWords.includes(part));
+    return this.#matching(words.split(/\s+/).filter((word) => !isLabel(word)).join(" "));
+  }
+
+  /** @param {string} words */
+  #matching(words) {
     const [typed, digits] = [spellingsOf(words), digitsOf(words)];
     const matches = [...this.tickets.values()].map((ticket) => {
       ticket.spellings ??= spellingsOf(`${ticket.holder} ${ticket.buyer ?? ""} ${ticket.label}`);
@@ -176,8 +207,9 @@ export class TicketList {
     this.known = known;
   }
 
-  /** @param {{tickets: string[][], details?: Record<string, Details>}} list */
-  #take({ tickets, details = {} }) {
+  /** @param {{tickets: string[][], details?: Record<string, Details>, label_words?: string}} list */
+  #take({ tickets, details = {}, label_words = "" }) {
+    this.#labelWords = spellingsOf(label_words)[0];
     this.tickets = new Map(
       tickets.map(([code = "", label = "", holder = "", tier = ""]) => [code, { code, label, holder, tier, ...details[code] }]),
     );

@@ -1,22 +1,17 @@
 """The list of guests with their check-in state, to search, to print or to take along as a workbook."""
 
 from dataclasses import replace
-from typing import Final
 
 from quart import Response, abort, render_template, request
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
-from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.office.app.guard import Guard
 from plugins.frontrow.office.app.texts import say
-from plugins.frontrow.office.guests import guests
-from plugins.frontrow.office.order_search import ticket_with_code
+from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests, guests, guests_named
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, table
 from plugins.frontrow.sale.performances import zone_of
 from plugins.frontrow.tickets.check_in import admissions_of, incidents_of
-
-_WORDS_CHARS_MAX: Final = 100
 
 
 class GuestPages:
@@ -33,12 +28,14 @@ class GuestPages:
         if performance is None:
             abort(404)
         by_place = request.args.get("by") == "place"
-        words = request.args.get("words", "").strip()[:_WORDS_CHARS_MAX]
+        words = request.args.get("words", "").replace("\x00", "").strip()[:WORDS_CHARS_MAX]
         postgres, zone = self._ctx.postgres, zone_of(performance.time_zone)
         found = everybody = await guests(postgres, event_id, by_place=by_place)
-        if words:
-            search, scanned = Search(words), await ticket_with_code(postgres, words)
-            found = [guest for guest in everybody if guest.ticket == scanned or guest.is_found_by(search)]
+        elsewhere, has_more = [], False
+        if words and not (found := await guests_named(postgres, everybody, words)):
+            ordered, has_more = await find_guests(postgres, event_id, words)
+            found = [guest for order, guest in ordered if order.event_id == event_id]
+            elsewhere = [(order, guest) for order, guest in ordered if order.event_id != event_id]
         known = await admissions_of(postgres, event_id)
         admissions = {
             guest: replace(admission, at=admission.at.astimezone(zone))
@@ -49,6 +46,8 @@ class GuestPages:
             "guests.html",
             performance=performance,
             guests=found,
+            elsewhere=elsewhere,
+            has_more=has_more,
             by_place=by_place,
             words=words,
             admissions=admissions,

@@ -124,7 +124,7 @@ def _publish(theatre: Theatre, currency: Currency, days: int, has_sale_end: bool
     times = {"starts_at": start, "doors_at": start - 30 * MINUTE_S, "ends_at": start + 2 * HOUR_S}
     times |= {"sale_ends_at": start - HOUR_S} if has_sale_end else {}
     theatre.tell(f"publish {name} in {currency.code}, {days} days ahead")
-    venue = _draw_hall(theatre, currency)
+    venue = draw_hall(theatre, currency)
     form = theatre.form(f"{OFFICE}/performances/new", "[name=venue]", "create a performance")
     typed = {"venue": venue, "name": name, "starts_at": _typed(start), "time_zone": ZONE.key}
     path = theatre.submit(form, "create a performance", **typed).partition("?")[0]
@@ -145,7 +145,7 @@ def _publish(theatre: Theatre, currency: Currency, days: int, has_sale_end: bool
     theatre.counts["performances"] += 1
 
 
-def _draw_hall(theatre: Theatre, currency: Currency) -> str:
+def draw_hall(theatre: Theatre, currency: Currency) -> str:
     def line(y: int) -> dict:
         return {"count": SEATS_PER_ROW, "start": {"x": -3, "y": y}, "end": {"x": 3, "y": y}}
 
