@@ -5,10 +5,16 @@ from datetime import datetime
 from typing import Any, Final
 
 from host.api import Postgres
+from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.sale.performances import zone_of
 
 PAGE: Final = 50
 
+_NAMES: Final = """
+SELECT event.id, concat_ws(' ', event.name, series.name, known.place) FROM frontrow.events AS event
+  LEFT JOIN frontrow.performances AS known ON known.event_id = event.id
+  LEFT JOIN frontrow.series AS series ON series.id = known.series_id WHERE event.is_public
+"""
 # A day after its end a performance is in the archive by itself.
 _PAGE: Final = """
 WITH listed AS (
@@ -29,7 +35,7 @@ WITH listed AS (
 ), chosen AS MATERIALIZED (
     SELECT * FROM listed
      WHERE is_archived = (%(direction)s < 0)
-       AND position(lower(%(words)s) IN lower(concat_ws(' ', name, series, place))) > 0
+       AND (%(ids)s::bigint[] IS NULL OR id = ANY(%(ids)s))
      ORDER BY rank NULLS FIRST, id LIMIT %(limit)s OFFSET %(offset)s
 )
 SELECT id, name, state, currency, starts_at, zone, place, series, is_cancelled,
@@ -70,7 +76,11 @@ async def list_performances(
 
     Those without a date come first, then the next ones; in the archive, the latest ones.
     """
-    values = {"direction": -1 if is_archived else 1, "words": words, "limit": PAGE + 1, "offset": page * PAGE}
+    ids = None
+    if words:
+        search, names = Search(words), await postgres.fetch_all(_NAMES)
+        ids = [event_id for event_id, text in names if words in text or search.finds(text)]
+    values = {"direction": -1 if is_archived else 1, "ids": ids, "limit": PAGE + 1, "offset": page * PAGE}
     found = []
     for row in await postgres.fetch_all(_PAGE, values):
         zone = zone_of(row[5])

@@ -14,7 +14,7 @@ from quart_trio import QuartTrio
 
 from plugins.frontrow.accounts.accounts import COOKIE, COOKIE_PATH, SESSION_S, Account, Role, cookie_of
 from plugins.frontrow.office.app.once import REPEAT_COOKIE, act_once, form_id
-from plugins.frontrow.office.app.texts import method_of, money, plain, say, when
+from plugins.frontrow.office.app.texts import method_of, money, number, plain, say, when
 from plugins.frontrow.office.sent_forms import SentForms
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.texts import COOKIE as LANGUAGE_COOKIE
@@ -46,6 +46,7 @@ class Guard:
         app.after_request(_finish)
         app.context_processor(_context)
         app.add_template_global(form_id)
+        app.add_template_global(number)
 
     def add(
         self,

@@ -5,11 +5,13 @@ The English sentence is the key; the files in `translations/` have the others.
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
+from decimal import Decimal
 from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
 from babel.dates import format_datetime
+from babel.numbers import format_decimal
 from quart import g, has_request_context
 
 from plugins.frontrow.core.money import plain_amount
@@ -69,6 +71,11 @@ def reason_of(reason: str) -> str:
         "dispute lost": say("The dispute was lost."),
     }
     return words.get(reason, reason)
+
+
+def number(value: int | Decimal) -> str:
+    """A count or a rate in the page's language."""
+    return format_decimal(value, locale=language_now())
 
 
 def plain(amount: int, currency: str) -> str:
