@@ -5,6 +5,7 @@ from typing import Final
 from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres
+from plugins.frontrow.orders.buyers import ERASED
 from plugins.frontrow.orders.invoices import prepare_change
 
 _OF_BUYER: Final = """
@@ -28,10 +29,7 @@ _ERASE: Final = (
     """DELETE FROM frontrow.buyer_counts AS counted USING frontrow.orders AS known
         WHERE known.id = %(order)s AND (counted.event_id, counted.buyer) = (known.event_id, known.buyer)
           AND places = 0""",
-    """UPDATE frontrow.orders
-          SET buyer = %(buyer)s, buyer_name = '', buyer_email = '', buyer_address = '', holders = '{}',
-              erased_at = clock_timestamp()
-        WHERE id = %(order)s""",
+    f"UPDATE frontrow.orders SET buyer = %(buyer)s, {ERASED}, erased_at = clock_timestamp() WHERE id = %(order)s",
     "UPDATE frontrow.bookings SET buyer = %(buyer)s WHERE id = %(order)s",
     """UPDATE frontrow.outbox SET payload = jsonb_set(payload - 'renamed', '{buyer}', to_jsonb(%(buyer)s::text), false)
         WHERE booking_id = %(order)s""",

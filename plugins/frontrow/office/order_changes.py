@@ -265,4 +265,5 @@ def _names(given_back: Sequence[Line], taken: Sequence[Line]) -> dict[str, Any]:
 async def _tell(connection: Any, order: _Locked, actor: str, action: str, change: dict[str, Any]) -> None:
     told = {"buyer": order.buyer} | change
     await connection.execute(_TELL, [order.id, order.event_id, Jsonb(told)])
-    await connection.execute(_LOG, [actor, action, order.event_id, Jsonb(told | {"order": order.id})])
+    # The audit trail never changes, so it must not name the buyer.
+    await connection.execute(_LOG, [actor, action, order.event_id, Jsonb(change | {"order": order.id})])

@@ -6,6 +6,8 @@ and the booking in the same statement.
 
 from typing import Final
 
+from plugins.frontrow.orders import buyers
+
 LOOKS_MAX: Final = 12
 """How often the provider is asked about an ended order before the pauses grow to an hour: about five minutes."""
 
@@ -22,16 +24,15 @@ _TELLS_MORE: Final = """(
     OR known.payment_id IS NULL AND {0}.payment_id <> '')"""
 NEW_MANY: Final = f"""
 INSERT INTO frontrow.orders AS known
-       (id, event_id, buyer, hold_nonce, seats, area_id, quantity, currency, price, method, buyer_name, buyer_email,
-        buyer_address, language, holders, pay_by, try_at, steps)
+       (id, event_id, buyer, hold_nonce, seats, area_id, quantity, currency, price, method, {buyers.NAMES},
+        pay_by, try_at, steps)
 SELECT id, event_id, buyer, hold_nonce, seats::bigint[], nullif(area_id, 0), quantity, currency, price, method,
-       buyer_name, buyer_email, buyer_address, language, holders,
+       {buyers.NAMES},
        clock_timestamp() + make_interval(secs => pay_s), clock_timestamp() + make_interval(secs => pay_s),
        frontrow.step('held')
   FROM json_to_recordset(%s::json)
        AS given (id uuid, event_id bigint, buyer text, hold_nonce text, seats text, area_id bigint, quantity int,
-                 currency text, price bigint, method text, buyer_name text, buyer_email text, buyer_address text,
-                 language text, holders text[], pay_s float8)
+                 currency text, price bigint, method text, {buyers.DEFINITIONS}, pay_s float8)
  ORDER BY hold_nonce
 ON CONFLICT DO NOTHING
 RETURNING {_COLUMNS}

@@ -10,6 +10,7 @@ from psycopg import errors as sql_error
 from host.api import HostError, Postgres, ServiceUnavailable
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.models import BuyerDetails
 from plugins.frontrow.orders.statements import (
     BY_HAND,
@@ -275,11 +276,7 @@ def _columns_of_new(new: NewOrder) -> dict[str, Any]:
         "currency": new.currency,
         "price": new.price,
         "method": new.method,
-        "buyer_name": new.details.name,
-        "buyer_email": new.details.email,
-        "buyer_address": new.details.address,
-        "language": new.details.language,
-        "holders": new.details.holders,
+        **{column.name: getattr(new.details, name) for name, column in buyers.COLUMNS.items()},
         "pay_s": new.pay_s,
     }
 

@@ -12,13 +12,10 @@ from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.order_search import find_orders
+from plugins.frontrow.orders.buyers import correct_buyer
 from plugins.frontrow.texts import LANGUAGE_NAMES
 
 _PAGES_MAX: Final = 10_000
-_SET_BUYER: Final = """
-UPDATE frontrow.orders SET buyer_name = %s, buyer_email = %s, buyer_address = %s, language = %s, erased_at = NULL
- WHERE id = %s
-"""
 
 
 class OrderPages:
@@ -49,12 +46,16 @@ class OrderPages:
     async def save_buyer(self, order_id: UUID) -> ResponseReturnValue:
         await self._page.found(order_id)
         form = Form(await request.form)
-        values = [form.text("name"), form.email("email"), form.text("address", chars_max=500)]
-        language = form.choice("language", list(LANGUAGE_NAMES))
+        details = {
+            "name": form.text("name"),
+            "email": form.email("email"),
+            "address": form.text("address", chars_max=500),
+            "language": form.choice("language", list(LANGUAGE_NAMES)),
+        }
         if form.errors:
             return await self._page.render(order_id, form), 422
         await self._office().orders.invoices.issue_due(str(order_id))
-        await self._ctx.postgres.execute(_SET_BUYER, [*values, language, str(order_id)])
+        await correct_buyer(self._ctx.postgres, str(order_id), details)
         return self._page.saved(order_id)
 
     async def send_ticket(self, order_id: UUID) -> ResponseReturnValue:
