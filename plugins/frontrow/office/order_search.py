@@ -13,6 +13,7 @@ from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, TicketPlace, decode
 from plugins.frontrow.office.printed import without_labels
+from plugins.frontrow.orders import buyers
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import zone_of
 
@@ -39,7 +40,7 @@ SELECT {_COLUMNS} FROM {_TABLES}
 # start of the order's id.
 _CANDIDATES: Final = f"""
 SELECT known.id::text,
-       concat_ws(' ', known.buyer_name, array_to_string(known.holders, ' '), known.buyer_email,
+       concat_ws(' ', {buyers.SEARCHED},
                  CASE WHEN known.buyer NOT LIKE '%% %%' AND known.buyer_name = '' THEN known.buyer END),
        %(words)s IN (known.buyer, known.payment_id)
        OR known.id IN (SELECT order_id FROM frontrow.invoices WHERE number = upper(%(bare)s))

@@ -1,7 +1,7 @@
 """Pages to list, create and edit performances."""
 
 from dataclasses import replace
-from typing import Any, Final
+from typing import Final
 from zoneinfo import ZoneInfo, available_timezones
 
 from quart import Response, abort, redirect, render_template, request, url_for
@@ -19,7 +19,6 @@ from plugins.frontrow.office.pictures import InvalidPicture
 from plugins.frontrow.office.prices import Tier
 from plugins.frontrow.office.programme import InvalidProgramme
 from plugins.frontrow.office.setup import read_setup
-from plugins.frontrow.orders.disputes import open_disputes
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.tickets.check_in import count_earlier
 
@@ -53,7 +52,7 @@ class PerformancePages:
         found, has_more = await list_performances(self._ctx.postgres, words=words, page=page, is_archived=is_archived)
         return await render_template(
             "performances.html",
-            **await self._alerts(),
+            setup=await read_setup(self._ctx.postgres, self._ctx.config, self._office()) if account().may() else None,
             performances=found,
             has_more=has_more,
             words=words,
@@ -82,10 +81,7 @@ class PerformancePages:
         return await self._new(form), 422
 
     async def performance(self, event_id: int) -> ResponseReturnValue:
-        told = request.args.get("told", 0, type=int)
-        saved = ""
-        if "saved" in request.args:
-            saved = say("Saved. {count} ticket holders are told of the change.", count=told) if told else say("Saved.")
+        saved = say("Saved.") if "saved" in request.args else ""
         return await self._page(event_id, Form({}), saved=saved)
 
     async def save_performance(self, event_id: int) -> ResponseReturnValue:
@@ -114,8 +110,8 @@ class PerformancePages:
             return await self._page(event_id, form), 422
         # A sale of a moment ago gets its invoice with the details that the buyer saw.
         await self._office().orders.invoices.issue_due()
-        is_moved = await programme.correct(details, account().name) > 0
-        return _saved(event_id, *await self._reach(event_id) if is_moved else ())
+        await programme.correct(details, account().name)
+        return _saved(event_id)
 
     async def set_sale(self, event_id: int) -> ResponseReturnValue:
         found = await self._found(event_id)
@@ -163,9 +159,8 @@ class PerformancePages:
         reason = form.text("reason", chars_max=500)
         if form.errors or not form.is_checked("sure"):
             return await self._refuse(event_id, say("Tick the box to cancel the performance and refund everybody."))
-        reach = await self._reach(event_id)
-        has_holders = await self._office().programme.cancel(event_id, reason, account().name) > 0
-        return _saved(event_id, *reach if has_holders else ())
+        await self._office().programme.cancel(event_id, reason, account().name)
+        return _saved(event_id)
 
     async def archive(self, event_id: int) -> ResponseReturnValue:
         found = await self._found(event_id)
@@ -183,22 +178,9 @@ class PerformancePages:
             abort(404)
         return Response(found[2], content_type=found[1], headers={"x-content-type-options": "nosniff"})
 
-    async def _alerts(self) -> dict[str, Any]:
-        """What the start page asks the signed-in account to attend to."""
-        office, postgres = self._office(), self._ctx.postgres
-        alerts: dict[str, Any] = {}
-        if account().may("box-office"):
-            alerts["payment_problem"] = await office.orders.payment_status.problem()
-            alerts["refund_counts"] = await count_refunds(postgres)
-        if account().may():
-            alerts["disputes"] = await open_disputes(postgres)
-            alerts["setup"] = await read_setup(postgres, self._ctx.config, office)
-        return alerts
-
-    async def _reach(self, event_id: int) -> tuple[int, int]:
-        """How many buyers of a performance get an e-mail about a change, and how many get none."""
-        addresses, without = await self._office().mails.count_buyers(event_id)
-        return (addresses, without) if self._ctx.config.mail_server else (0, addresses + without)
+    async def _reach(self, event_id: int) -> int:
+        """How many buyers of a performance would get an e-mail about a change."""
+        return (await self._office().mails.count_buyers(event_id))[0] if self._ctx.config.mail_server else 0
 
     async def _untaxed(self, event_id: int) -> list[Tier]:
         return [tier for tier in await self._office().prices.tiers(event_id) if tier.price and not tier.tax_rate]
@@ -228,8 +210,7 @@ class PerformancePages:
             performance=found,
             times=TIMES,
             holders=await self._office().programme.bookings(event_id),
-            reached=(await self._reach(event_id))[0],
-            untold=request.args.get("untold", 0, type=int) if saved else 0,
+            reached=await self._reach(event_id),
             refund_counts=found.cancelled_at and await count_refunds(self._ctx.postgres, event_id),
             earlier_check_ins=await count_earlier(self._ctx.postgres, event_id),
             has_orders=await self._office().prices.has_orders(event_id),
@@ -241,8 +222,8 @@ class PerformancePages:
         )
 
 
-def _saved(event_id: int, told: int = 0, untold: int = 0) -> ResponseReturnValue:
-    return redirect(url_for("performance", event_id=event_id, saved=1, told=told or None, untold=untold or None), 303)
+def _saved(event_id: int) -> ResponseReturnValue:
+    return redirect(url_for("performance", event_id=event_id, saved=1), 303)
 
 
 def _zones() -> list[str]:

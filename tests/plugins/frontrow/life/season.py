@@ -109,6 +109,8 @@ class Season:
             self._open_doors(show)
             if nth:
                 self._check_count(self.shows[nth - 1])
+                desks = (f"{OFFICE}/performances/{each.id}/sell" for each in (self.shows[nth - 1], show))
+                assert ["Check the date" in self.theatre.browser.text(path) for path in desks] == [True, False]
             early, absent = self._sell(show), self._sell(show)
             self.side.check(early, early.printed[nth % len(early.printed)], re.compile(f"Let in.*{early.name}"))
             self.front.check(early, early.code, re.compile("Already used.*Side"))
