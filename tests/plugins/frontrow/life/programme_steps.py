@@ -1,8 +1,12 @@
 """The organiser publishes, moves and cancels performances, and time passes."""
 
+import io
+from collections import Counter
 from datetime import datetime
+from decimal import Decimal
 from zoneinfo import ZoneInfo
 
+import openpyxl
 from hypothesis import strategies as st
 
 from tests.plugins.frontrow.life.browser import API, OFFICE, Form
@@ -92,6 +96,30 @@ def write_to_buyers(theatre: Theatre, pick: int) -> None:
     theatre.submit(form, what, subject=subject, text="Use the side entrance.")
     for order in performance.orders:
         order.mails[subject] += order.status == "sold"
+
+
+@step(weight=2, pick=PICK)
+def correct_the_tax(theatre: Theatre, pick: int) -> None:
+    """All categories get another rate. The money of each settled order must then stand under that rate alone."""
+    performance = pick_from([each for each in theatre.performances if each.orders], pick)
+    path, rate = f"{OFFICE}/performances/{performance.id}/prices", 20 + next(theatre.numbers) % 70
+    theatre.tell(f"correct the tax of {performance.name} to {rate} %", *performance.orders)
+    taxes = {f"tax-{category}": rate for category in CATEGORIES}
+    theatre.submit(theatre.form(path, "[name=tax-front]", "set taxes"), "set taxes", **taxes)
+    sold = [each for each in performance.orders if each.status == "sold" and each.price and not each.is_abandoned]
+    for order in sold:
+        order.corrections += 1
+    if form := theatre.browser.form(path, "form[action$='/invoices']"):
+        theatre.submit(form, "correct the invoices")
+    export = theatre.browser.get(f"{OFFICE}/money.xlsx?performance={performance.id}").content
+    names, *rows = openpyxl.load_workbook(io.BytesIO(export)).worksheets[0].values
+    for order in sold:
+        sums: Counter[int] = Counter()
+        for row in (dict(zip(names, each, strict=True)) for each in rows if order.id in each):
+            sums[round(row["Tax rate"] * 100)] += Decimal(str(row["Gross"]))
+        is_settled = sums.total() == order.currency.major(order.price)
+        if is_settled and {each for each, gross in sums.items() if gross} != {rate}:
+            theatre.record(Fault("the export keeps a corrected tax rate", str(sums), order))
 
 
 @step()
