@@ -56,17 +56,21 @@ class Settings(BaseModel):
         description="Memory for all open boards. Idle boards close first; then no board may open or grow.",
     )
     clients_per_room_max: int = Field(1000, ge=1, description="The most clients per room on this host.")
-    operations_max: int = Field(200_000, ge=1, description="The most operations per board.")
+    operations_max: int = Field(200_000, ge=1, description="The most operations per board, without its history.")
     board_bytes_max: Size = Field(64 * 2**20, ge=1024, description="The largest total size of a board's operations.")
     archive_bytes_max: Size = Field(
-        64 * 2**20, ge=0, description="How much compacted history each board keeps. The oldest part goes first."
+        64 * 2**20,
+        ge=0,
+        description="How much history each board keeps, of operations and of images each. The oldest part goes first.",
     )
     sites_max: int = Field(10_000, ge=1, description="The most sites per board. Each tab that draws is one site.")
     lamport_jump_max: int = Field(
         1 << 20, ge=1, le=1 << 40, description="How far a client's clock may be ahead of its board's."
     )
     image_bytes_max: Size = Field(2 * 2**20, ge=1, description="The largest image.")
-    images_bytes_max: Size = Field(32 * 2**20, ge=1, description="The largest total size of a room's images.")
+    images_bytes_max: Size = Field(
+        256 * 2**20, ge=1, description="The largest total size of a room's images, without its history."
+    )
 
     frame_bytes_max: Size = Field(256 * 1024, ge=65_536, description="The largest message from a client.")
     operations_per_s: float = Field(500.0, gt=0, description="Operations per second and client. A faster client waits.")

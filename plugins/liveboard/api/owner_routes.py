@@ -1,4 +1,4 @@
-"""The HTTP API of a board's owner: renew a link, keep the board, delete it. Also the look-up behind "My boards"."""
+"""The HTTP API of a board's owner: links, expiry and deletion. Also the look-up behind "My boards"."""
 
 import re
 from collections.abc import Awaitable, Callable
@@ -7,9 +7,10 @@ from typing import Any, Final
 from host.api import HttpProblem, Operation, Request, Response, json_response
 from plugins.liveboard.access import permissions
 from plugins.liveboard.api.models import LookupRequest
-from plugins.liveboard.rooms.registry import Rooms
+from plugins.liveboard.rooms.purge import purge
+from plugins.liveboard.rooms.registry import NoRoom, Rooms
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.storage.store import LINKS, RoomRow
+from plugins.liveboard.storage.store import LINKS, LOAD_ROWS, RoomRow
 
 _CHOSEN_KEY: Final = re.compile(r"[0-9a-f]{32}")
 KEPT_SHARES: Final = 4
@@ -31,10 +32,27 @@ class OwnerRoutes:
         responses={204: "Deleted.", **_OWNER},
     )
     async def delete(self, request: Request) -> Response:
-        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
-        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
-            await self._owned(request)
+        await self._check_may_delete(request)
         return await delete_room(self._rooms, request.params["room"])
+
+    @Operation(
+        "DELETE",
+        "/api/liveboard/rooms/{room}/history",
+        "Make space: drop a room's deleted objects and their images for good. The admin token may replace the key.",
+        responses={204: "Deleted.", **_OWNER, 409: "The board kept changing."},
+    )
+    async def delete_history(self, request: Request) -> Response:
+        await self._check_may_delete(request)
+        try:
+            room = await self._rooms.get(request.params["room"], request.scope, may_create=False)
+        except NoRoom:
+            raise HttpProblem(404, "there is no such room") from None
+        self._rooms.visitors.reads.take(request.scope, max(room.log.rev, LOAD_ROWS))
+        await self._rooms.storage.save()
+        if not await purge(room):
+            raise HttpProblem(409, "the board keeps changing; try again when nobody draws")
+        await self._rooms.changed(room.id)
+        return Response(204, b"", [])
 
     @Operation(
         "POST",
@@ -112,6 +130,11 @@ class OwnerRoutes:
         # The title is behind the password.
         title = {"title": row.title} if row.password is None else {}
         return {"room": row.id, "state": "ok", "role": role, **title, **expiry_of(row, self._rooms.settings)}
+
+    async def _check_may_delete(self, request: Request) -> None:
+        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
+        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
+            await self._owned(request)
 
     async def _owned(self, request: Request) -> RoomRow:
         row = await self._admit(request)

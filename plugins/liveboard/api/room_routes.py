@@ -270,7 +270,7 @@ class RoomRoutes:
     async def _store_image(self, row: RoomRow, visitor: str, sha256: bytes, kind: str, data: bytes) -> str:
         """Store an image unless the board has it. Returns why there is no space, or nothing."""
         store, bytes_max = self.rooms.store, self.rooms.settings.images_bytes_max
-        if await store.has_image(row.id, sha256):
+        if await store.history.upload_again(row.id, sha256):
             return ""
         size = len(data) + IMAGE_ROW_BYTES
         if (full := await self._storage.take(row, visitor, size)) is not None:
@@ -283,7 +283,10 @@ class RoomRoutes:
             self._storage.refund(row, visitor, size)
             raise
         self._storage.refund(row, visitor, size)
-        return f"the images of a room may take {bytes_max} bytes"
+        return (
+            f"the images of a board may take {bytes_max / 2**20:.4g} MiB (images_bytes_max); "
+            "delete some, then have the owner choose Delete history under Share"
+        )
 
     @Operation(
         "GET", "/api/liveboard/rooms/{room}/images/{sha256}", "An image.", responses={200: "The image.", **_ENTRY}

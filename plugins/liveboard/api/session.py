@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Iterable
+from itertools import chain
 from typing import Any, Final
 
 import trio
@@ -26,7 +27,8 @@ from plugins.liveboard.core.ids import SERVER_SITES
 from plugins.liveboard.core.opset import Entry, entry_of
 from plugins.liveboard.core.properties import StandIn
 from plugins.liveboard.core.redaction import Redaction
-from plugins.liveboard.core.versions import sorted_versions
+from plugins.liveboard.core.spent import Spent
+from plugins.liveboard.core.versions import missing_ranges, sorted_versions
 from plugins.liveboard.rooms.fanout import Goodbye, Subscriber
 from plugins.liveboard.rooms.presence import Present
 from plugins.liveboard.rooms.redactor import viewer_frames
@@ -37,6 +39,8 @@ from plugins.liveboard.storage.quotas import Full
 from plugins.liveboard.storage.usage import OPERATION_ROW_BYTES
 
 SUBPROTOCOL: Final = "liveboard.v1"
+LEAN: Final = "lean"
+"""A client offers this as a second subprotocol to do without spent operations. Older hosts ignore it."""
 BYE_S: Final = 5.0
 """How long the goodbye may take to be sent."""
 VISITOR_SOCKETS_MIN: Final = 2000
@@ -165,6 +169,8 @@ class Session:
             room.fanout, socket, rooms.start_soon, self._end, hello.version, visitor=self._visitor
         )
         self.sites = {hello.site}
+        self.is_lean = LEAN in (socket.scope.get("subprotocols") or ())
+        self._spent_told = 0
         self._author = Author(room, rooms.store, self.sites)
         self._may_change_others = permissions.may_change_others(room.row, hello.key)
         self._socket = socket
@@ -241,7 +247,10 @@ class Session:
         last = log.rev if redaction is None else redaction.rev
         is_prefix = hello.rev <= last and (hello.rev == 0 or log.digest_at(hello.rev) == hello.digest)
         room.counts["resynced" if not is_prefix else "resumed" if hello.rev else "joined"] += 1
-        is_resync = not is_prefix or (redaction is not None and max(redaction.blanked, default=0) > hello.rev)
+        spent = room.committer.rules.spent
+        skips_spent = self.is_lean and hello.rev == 0 and 0 < spent.rev <= last
+        has_blanks = redaction is not None and max(redaction.blanked, default=0) > hello.rev
+        is_resync = not is_prefix or (has_blanks and not skips_spent)
         versions = sorted_versions(log.board.versions)[: f.VERSIONS_SITES_MAX] if is_resync else ()
         welcome = f.Welcome(
             hello.version,
@@ -257,10 +266,31 @@ class Session:
         self.subscriber.control(f.encode_frame(welcome))
         if is_resync:
             self._awaits_known = True
+        elif skips_spent:
+            self._stream_live(spent, last)
         elif redaction is None:
             self.subscriber.stream_from(hello.rev, self._synced)
         else:
             self._stream_redacted(range(hello.rev + 1, last + 1), redaction, is_resync=False)
+
+    def _stream_live(self, spent: Spent, last: int) -> None:
+        log, version, bytes_max = self.room.log, self.hello.version, self.settings.chunk_bytes
+        revs = chain(spent.live_revs, range(spent.rev + 1, last + 1))
+        if self._redaction is None:
+            frames = log.frames_without_revision(revs, bytes_max, version)
+        else:
+            frames = viewer_frames(log, revs, self._redaction, version, bytes_max, is_resync=True)
+        balance = f.committed_bytes(0, [(bytes(f.RECEIPT_BYTES), spent.balance)])
+        self._spent_told = spent.operations
+        self.subscriber.stream_after(chain(frames, [balance]), last, self._synced)
+
+    def _tell_live(self, digest: bytes) -> None:
+        """Tell a lean client that is up to date which operations it still needs."""
+        log, spent = self.room.log, self.room.committer.rules.spent
+        if self.is_lean and spent.operations > self._spent_told and digest == log.digest_at(log.rev):
+            self._spent_told = spent.operations
+            runs = (*spent.live_runs, *missing_ranges(spent.versions, log.board.versions))
+            self.subscriber.control(f.encode_frame(f.Live(digest, runs)))
 
     def _resync(self, versions: dict[bytes, int]) -> None:
         missing = self.room.log.board.missing_in(versions)
@@ -305,6 +335,7 @@ class Session:
             case f.Report(rev, digest):
                 self.room.presence.report(self._present, rev, digest)
                 self.room.check(rev, digest)
+                self._tell_live(digest)
             case f.Probe(level, index):
                 await self.room.settle()
                 self.subscriber.control(f.encode_frame(self._nodes(level, index)))
@@ -405,7 +436,8 @@ class Session:
 
     async def _claim(self, site: bytes, token: bytes) -> None:
         if len(self.sites) >= SITES_MAX:
-            raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed")
+            # A page takes a new site after each refusal, so an honest one gets here on a full board.
+            raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed", 1000)
         self.rooms.visitors.claims.take(self._socket.scope)
         if self.role == f.EDIT and await claim(self.rooms, self.room, site, token, may_be_retired=True):
             self.sites.add(site)

@@ -5,12 +5,13 @@ would make replicas differ.
 """
 
 from collections.abc import Callable, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final, Protocol
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.core.spent import Spent
 
 LAMPORT_JUMP_MAX: Final = 1 << 20
 """How far an operation's clock may be ahead of the board's. One that ran away would lie above all others for ever and
@@ -35,6 +36,7 @@ class Rules:
     lamport_jump_max: int = LAMPORT_JUMP_MAX
     floor: int = 0
     retired: Set[bytes] = frozenset()
+    spent: Spent = field(default_factory=Spent, compare=False)
 
 
 class Board(Protocol):
@@ -108,13 +110,13 @@ def admit(
     clock_max = min(board.lamport_max + rules.lamport_jump_max, o.INTEGER_MAX)
     if operation.lamport > clock_max:
         return Refused(Refusal.CLOCK, clock_max)
-    if last == 0 and board.sites >= rules.sites_max:
+    if last == 0 and board.sites - rules.spent.sites >= rules.sites_max:
         return Refused(Refusal.LIMIT, rules.sites_max)
     # On a full board one can still undo, delete and clear: for these there is a tenth more room.
     share = 1.1 if isinstance(operation.body, (o.Visibility, o.Erase, o.Clear)) else 1
-    if len(board) >= rules.operations_max * share:
+    if len(board) - rules.spent.operations >= rules.operations_max * share:
         return Refused(Refusal.BOARD_FULL, rules.operations_max)
-    if board.bytes + len(entry.data) > rules.bytes_max * share:
+    if board.bytes - rules.spent.size + len(entry.data) > rules.bytes_max * share:
         return Refused(Refusal.BOARD_FULL, rules.bytes_max)
     if may_change is not None and not may_change(operation):
         return Refused(Refusal.FORBIDDEN)

@@ -1,16 +1,15 @@
 """Drops the bodies of marks that can never show again, without changing any digest or picture.
 
-Forgetting is safe only where nobody can speak about it any more. Two things are needed:
+Forgetting is safe only where nobody can undo the removal. A *retired* site writes nothing more (`Refusal.RETIRED`), so
+what it hid, erased or cleared stays so.
 
-- the *floor*: the least of the last clocks of all sites that may still write. Whatever they write next lies above it,
-  and new sites are refused below it (`Refusal.FLOOR`), so the order up to the floor is final;
-- *retired* sites: those whose writing is over for good (`Refusal.RETIRED`). What they hid stays hidden, what they
-  erased or cleared stays so.
+A mark is pruned when its own site is retired and has hidden it, or when a retired site's erasure or clearing, which
+that site has not taken back, removes all of it. With it goes what changed its words, box and other properties, and
+nothing else. Ids, clocks and hashes stay: versions, digest and root are those of the whole board, and a replica that
+has pruned shows what one that has not shows, whatever comes later.
 
-A mark at or below the floor is pruned when its own site is retired and has hidden it, or when a retired site's erasure
-or clearing, which that site has not taken back, removes all of it. With it goes what changed its words, box and other
-properties, and nothing else. Ids, clocks and hashes stay: versions, digest and root are those of the whole board, and a
-replica that has pruned shows what one that has not shows, whatever comes later.
+The *floor* is the least of the last clocks of all sites that may still write. New operations lie above it
+(`Refusal.FLOOR`). Pruning does not wait for it, because one tab that stays open would hold it down.
 
 The server moves the dropped bodies to an archive, which only History reads.
 
@@ -41,7 +40,7 @@ def prunable(board: OperationSet, floor: int, retired: Set[bytes]) -> list[Entry
     """The marks at or below the floor that can never show again, with their properties, in the board's order."""
     final = _final_visibility(board, retired)
     erased: set[o.OpId] = set()
-    clears: list[dict[bytes, int]] = []
+    cleared: dict[bytes, int] = {}
     for entry in board:
         operation = entry.operation
         is_server = operation.site == STAND_IN_SITE
@@ -52,7 +51,7 @@ def prunable(board: OperationSet, floor: int, retired: Set[bytes]) -> list[Entry
             # What the server erases of others' shows on, for those who know its properties.
             erased.update(id for id, ranges in pairs if not ranges and (not is_server or id.site == STAND_IN_SITE))
         elif isinstance(operation.body, o.Clear):
-            clears.append(dict(operation.body.seen))
+            cleared |= {site: seq for site, seq in operation.body.seen if seq > cleared.get(site, 0)}
     gone = {
         entry.operation.id
         for entry in board
@@ -61,7 +60,7 @@ def prunable(board: OperationSet, floor: int, retired: Set[bytes]) -> list[Entry
         and (
             not final.get(entry.operation.id, True)
             or entry.operation.id in erased
-            or any(entry.operation.seq <= seen.get(entry.operation.site, 0) for seen in clears)
+            or entry.operation.seq <= cleared.get(entry.operation.site, 0)
         )
     }
     return [entry for entry in board if entry.operation.id in gone or _is_of(entry.operation, gone, floor)]
@@ -89,7 +88,7 @@ def pruning(datas: Iterable[bytes], floor: int, retired: Set[bytes]) -> tuple[in
     """
     board = OperationSet(_without_points(entry_of(data)) for data in datas)
     floor = max(floor, stable_floor(board, retired))
-    return floor, [pruned(entry) for entry in prunable(board, floor, retired)]
+    return floor, [pruned(entry) for entry in prunable(board, board.lamport_max, retired)]
 
 
 def _without_points(entry: Entry) -> Entry:

@@ -25,6 +25,7 @@ INK_BYTES_MAX: Final = 4096
 FRAME_OPERATIONS_MAX: Final = 4096
 VERSIONS_SITES_MAX: Final = 4096
 PEOPLE_MAX: Final = 10_000
+RUNS_MAX: Final = 2**24
 
 VIEW, EDIT = 0, 1
 
@@ -232,6 +233,14 @@ class PrunedFrame:
     operations: tuple[bytes, ...]
 
 
+@dataclass(frozen=True, slots=True)
+class Live:
+    """For a lean client whose board has this digest: the operations to keep, as (site, first seq, last seq)."""
+
+    digest: bytes
+    runs: tuple[tuple[bytes, int, int], ...]
+
+
 class ByeReason:
     """Why a socket is closed; 4000 + this is the close code."""
 
@@ -314,7 +323,7 @@ MOVE: Final = _tuple(_INTEGER, _block(STATE_BYTES_MAX), _many(_block(INK_BYTES_M
 
 Frame = (
     Hello | Offer | Restore | Presence | Ping | Probe | Report | Claim | Known
-    | Welcome | Committed | Synced | Have | Refused | People | Moves | Pong | Nodes | Reports | Bye | PrunedFrame
+    | Welcome | Committed | Synced | Have | Refused | People | Moves | Pong | Nodes | Reports | Bye | PrunedFrame | Live
 )  # fmt: skip
 
 _TYPES: Final[dict[int, tuple[type, tuple[Pair, ...]]]] = {
@@ -340,6 +349,7 @@ _TYPES: Final[dict[int, tuple[type, tuple[Pair, ...]]]] = {
     138: (Reports, (_many(_tuple(_INTEGER, _INTEGER, _HASH), PEOPLE_MAX),)),
     139: (Bye, (_INTEGER, _INTEGER, _text(KEY_BYTES_MAX * 2))),
     140: (PrunedFrame, (_INTEGER, _many(_OPERATION, FRAME_OPERATIONS_MAX))),
+    141: (Live, (_HASH, _many(_tuple(_SITE, _INTEGER, _INTEGER), RUNS_MAX))),
 }  # fmt: skip
 NUMBERS: Final = {kind: number for number, (kind, _) in _TYPES.items()}
 _FIRST_OF_SERVER: Final = 128

@@ -52,6 +52,10 @@ class Ledger:
         """The operation of a revision, from 1 on."""
         return self._datas[rev - 1]
 
+    def datas(self) -> list[bytes]:
+        """A copy of all operations, by revision."""
+        return self._datas.copy()
+
     def leaf(self, rev: int) -> bytes:
         """The hash of the operation at `rev`."""
         return self._leaves[rev - 1]
@@ -78,6 +82,7 @@ class Ledger:
         """Put a pruned operation in the place of the whole one it is the hash of."""
         rev = self._revs.get(_ID.pack(*entry.operation.id))
         if rev is not None and self._leaves[rev - 1] == entry.leaf:
+            self.bytes += len(entry.data) - len(self._datas[rev - 1])
             self._datas[rev - 1] = entry.data
 
     def missing_in(self, versions: Versions) -> Iterator[int]:

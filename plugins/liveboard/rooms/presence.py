@@ -5,7 +5,7 @@ limit.
 """
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from plugins.liveboard.core.frames import (
@@ -19,6 +19,8 @@ from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
 
 INKS_MAX: Final = 16
 """Pieces of ink of one client within a tick; older ones are dropped, and the stroke itself comes when it is done."""
+COLOURS: Final = (0x2468CF, 0x0C8577, 0x7247D6, 0xB97300, 0xC2417C, 0x55791A, 0xC4431F, 0x5B6675, 0x7D4E2D, 0x9B26A8)
+"""The colours of people. A client that asks for any other colour keeps it."""
 
 
 @dataclass(slots=True)
@@ -126,6 +128,20 @@ class PresenceBoard:
         for host in self.elsewhere.values():
             people += host.people
         return people
+
+    def separate_colours(self) -> None:
+        """Give a free colour to each person here who shares one. Between hosts, the lower number keeps its colour."""
+        used = {person.color for person in self.people()}
+        free = [colour for colour in COLOURS if colour not in used]
+        remote = [person for host in self.elsewhere.values() for person in host.people]
+        taken: set[int] = set()
+        for number, present in self.here.items():
+            colour = present.person.color
+            if not free or colour not in COLOURS:
+                continue
+            if colour in taken or any(other.color == colour and other.number < number for other in remote):
+                present.person = replace(present.person, color=free.pop(0))
+            taken.add(colour)
 
     def whole_people(self) -> bytes:
         """A frame that lists everybody."""

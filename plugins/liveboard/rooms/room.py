@@ -78,6 +78,8 @@ class Room:
         self._logger = logger
         self._slices = slices
         self._moved = trio.Event()
+        self._purged = trio.Event()
+        self._compacting = trio.Lock()
         self.committer = Committer(
             row.id, self.log, store, settings, self._on_saved, self._rules(), logger, self._interval_factor, slices
         )
@@ -107,6 +109,7 @@ class Room:
         """Read the board from the database. Raises `ServiceUnavailable`."""
         try:
             await self.committer.catch_up()
+            await compactor.count_spent(self.committer)
         except BaseException:
             self._forget_the_board()
             raise
@@ -153,6 +156,8 @@ class Room:
             return
         if row.crashes > self.row.crashes:
             self.crash()
+        if row.purges > self.row.purges:
+            self._purged.set()
         self._take_row(row, self.row.floor)
         for session in list(self.sessions):
             session.check_access()
@@ -170,6 +175,7 @@ class Room:
         self.fanout.forget_frames()
         self.redactor = Redactor()
         self.committer.waiting.clear()
+        self.committer.rules = self._rules()
 
     async def settle(self) -> None:
         """Hash the board's new operations so that its root is available immediately."""
@@ -229,10 +235,21 @@ class Room:
             if before is None or before.reports != reports.reports:
                 self.presence.reports_changed = True
 
-    async def compact(self) -> int:
+    async def compact(self, *, keep_history: bool = True) -> int:
         """Compact the board now, and return the number of pruned operations."""
-        connected = {site for session in self.sessions for site in session.sites}
-        return await compactor.compact(self.committer, connected, self._on_pruned)
+        async with self._compacting:
+            connected = {site for session in self.sessions for site in session.sites}
+            return await compactor.compact(self.committer, connected, self._on_pruned, keep_history=keep_history)
+
+    async def _renew_sites(self) -> None:
+        """Have tabs that stay open take new sites. Otherwise their deletions would never become final."""
+        sessions = [session for session in self.sessions if session.is_lean]
+        sites = {site for session in sessions for site in session.sites}
+        life_s = compactor.site_life_s(self.settings)
+        aged = await self._store.history.aged_sites(self.id, sites, life_s, self.settings.compact_interval)
+        for session in sessions:
+            if session.sites & aged:
+                session.bye(Goodbye(ByeReason.SITE_TAKEN, "it renews connections that stay open for long", 1))
 
     def tally(self) -> Counter[str]:
         """This room's counters on this host."""
@@ -291,6 +308,7 @@ class Room:
             presence.forget_silent(now, settings.presence_ttl)
             has_changed = presence.people_changed or presence.reports_changed
             if presence.people_changed:
+                presence.separate_colours()
                 latest["people"].tell(presence.people_news())
             if presence.reports_changed:
                 latest["reports"].tell(encode_frame(Reports(tuple(presence.reports()))))
@@ -320,10 +338,15 @@ class Room:
         return len(first).to_bytes(4, "big") + first + encode_frame(Reports(tuple(self.presence.reports_here())))
 
     async def _compact_regularly(self) -> None:
+        # A board that is only ever opened for a minute needs compaction too.
+        wait_s = min(self.settings.compact_interval, self.settings.room_idle / 2)
         while True:
-            await trio.sleep(self.settings.compact_interval)
+            with trio.move_on_after(wait_s):
+                await self._purged.wait()
+            self._purged, wait_s = trio.Event(), self.settings.compact_interval
             try:
                 await self.compact()
+                await self._renew_sites()
             except ServiceError as error:
                 self._logger.warning("a board was not pruned", room=self.id, error=str(error))
 

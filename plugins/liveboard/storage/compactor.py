@@ -1,39 +1,78 @@
-"""Compacts a saved board: retires its absent sites, and moves the bodies of deleted marks to the archive.
+"""Compacts a saved board: retires its absent sites, and moves deleted marks and their images to the archive.
 
 `core.compaction` decides which operations can be pruned. A room calls this once per `compact_interval`.
 """
 
-from collections.abc import Callable, Sequence, Set
+from collections.abc import Callable, Iterable, Sequence, Set
+from dataclasses import replace
 
 import trio
 
+from plugins.liveboard.core import operations as o
+from plugins.liveboard.core.codec import KINDS, decode_operation
 from plugins.liveboard.core.compaction import pruning
 from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.core.spent import spent_of
+from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage.committer import Committer
 
 
+def site_life_s(settings: Settings) -> float:
+    """How long a site may be absent. Other hosts mark their connected sites as seen only once per interval."""
+    return max(settings.site_ttl, 2 * settings.compact_interval)
+
+
 async def compact(
-    committer: Committer, connected: Set[bytes], on_pruned: Callable[[int, Sequence[Entry]], None]
+    committer: Committer,
+    connected: Set[bytes],
+    on_pruned: Callable[[int, Sequence[Entry]], None],
+    *,
+    keep_history: bool = True,
 ) -> int:
     """Compact the committer's board, and return the number of pruned operations.
 
     `connected` are the sites of this host's clients. `on_pruned` gets the new floor and the pruned operations as soon
     as the database and the log have them.
     """
-    room, store, settings = committer.room, committer.store, committer.settings
+    room, store, settings, log = committer.room, committer.store, committer.settings, committer.log
+    life_s = site_life_s(settings)
     await store.touch_sites(room, list(connected))
-    # Other hosts mark their connected sites as seen only once per interval.
-    retired = await store.retire_sites(room, max(settings.site_ttl, 2 * settings.compact_interval))
+    retired = await store.retire_sites(room, life_s)
     if not retired:
         return 0
     committer.retire(retired)
     # Another host may have saved a site's last operation, such as an undo of its clearing.
     await committer.catch_up()
-    datas = [committer.log.data(rev) for rev in range(1, committer.log.rev + 1)]
+    datas = log.board.datas()
     floor, entries = await trio.to_thread.run_sync(pruning, datas, committer.rules.floor, retired)
     await store.prune(room, floor, entries)
-    committer.log.replace(entries)
-    on_pruned(floor, entries)
+    log.replace(entries)
     if entries:
-        await store.trim_archive(room, settings.archive_bytes_max)
+        await count_spent(committer)
+    on_pruned(floor, entries)
+    # Somebody may have restored an image meanwhile.
+    await committer.catch_up()
+    if committer.log is not log:
+        # The room has closed, so this log may be behind.
+        return len(entries)
+    used = _images_in(log.board.datas())
+    await store.history.archive_images(room, used, _images_in(datas) - used, life_s)
+    bytes_max = settings.archive_bytes_max if keep_history else 0
+    await store.history.trim_images(room, bytes_max, life_s)
+    await store.trim_archive(room, bytes_max)
+    await store.usage.fit_shares(room)
     return len(entries)
+
+
+async def count_spent(committer: Committer) -> None:
+    """Tell the committer which operations no longer count."""
+    datas, pruned = committer.log.board.datas(), KINDS[o.Pruned]
+    if any(data[0] == pruned for data in datas):
+        spent = await trio.to_thread.run_sync(spent_of, datas)
+        committer.rules = replace(committer.rules, spent=spent)
+
+
+def _images_in(datas: Iterable[bytes]) -> set[bytes]:
+    image = KINDS[o.Image]
+    bodies = (decode_operation(data).body for data in datas if data[0] == image)
+    return {body.sha256 for body in bodies if isinstance(body, o.Image)}

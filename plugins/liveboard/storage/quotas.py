@@ -22,7 +22,7 @@ from plugins.liveboard.storage.store import RoomRow
 from plugins.liveboard.storage.usage import Usage
 
 DEMO_SHARE_BYTES: Final = 8 * 2**20
-"""What one visitor may store on demo boards: about 15,000 strokes, and a quarter of a board's images."""
+"""What one visitor may store on demo boards: about 15,000 strokes."""
 STEP_BYTES_MAX: Final = 2**20
 STEPS_MIN: Final = 100
 """A step is at most a hundredth of its limit."""
@@ -44,7 +44,7 @@ class Full(IntEnum):
 
 WHY_FULL: Final = {
     Full.STORE: "the host's storage for boards is full (storage_bytes_max); ask its administrator to make space",
-    Full.SHARE: "your address has used its share of the storage (visitor_bytes_max); delete a board that you own",
+    Full.SHARE: "your address has used its share of the storage (visitor_bytes_max); delete a board or its history",
     Full.DEMO_SHARE: "your address has used its share of the demo boards; make a board of your own",
 }
 

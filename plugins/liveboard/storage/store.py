@@ -6,6 +6,7 @@ from typing import Final
 
 from host.api import Postgres
 from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.storage.history import History
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES, Usage
 
 LOAD_ROWS: Final = 1000
@@ -42,6 +43,7 @@ class RoomRow:
     chosen_owner_key: str | None = None
     demo: bool = False
     crashes: int = 0
+    purges: int = 0
 
     def renewals(self, link: str) -> int:
         """How often one of `LINKS` was renewed."""
@@ -49,7 +51,8 @@ class RoomRow:
 
 
 _ROOM_COLUMNS: Final = """id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
-    edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes"""
+    edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes,
+    purges"""
 
 
 class Store:
@@ -58,6 +61,7 @@ class Store:
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
         self.usage = Usage(postgres)
+        self.history = History(postgres)
 
     async def room(self, room: str) -> RoomRow | None:
         """A room, marked as used now; None when there is none."""
@@ -305,12 +309,16 @@ class Store:
     async def trim_archive(self, room: str, bytes_max: int) -> None:
         """Drop the oldest operations of a room's archive until the rest fits `bytes_max`."""
         await self._postgres.execute(
-            """DELETE FROM liveboard.archive WHERE room = %(room)s AND rev <= (
-                   SELECT max(rev) FROM (
-                       SELECT rev, sum(octet_length(data)) OVER (ORDER BY rev DESC) AS bytes
-                       FROM liveboard.archive WHERE room = %(room)s
-                   ) AS newer WHERE bytes > %(bytes_max)s
-               )""",
+            """WITH gone AS (
+                   DELETE FROM liveboard.archive
+                   WHERE room = (SELECT id FROM liveboard.rooms WHERE id = %(room)s FOR NO KEY UPDATE) AND rev <= (
+                       SELECT max(rev) FROM (
+                           SELECT rev, sum(octet_length(data)) OVER (ORDER BY rev DESC) AS bytes
+                           FROM liveboard.archive WHERE room = %(room)s
+                       ) AS newer WHERE bytes > %(bytes_max)s
+                   ) RETURNING octet_length(data) AS size
+               ) UPDATE liveboard.rooms SET bytes = bytes - (SELECT sum(size) FROM gone)
+               WHERE id = %(room)s AND EXISTS (SELECT FROM gone)""",
             {"room": room, "bytes_max": bytes_max},
         )
 
@@ -356,13 +364,14 @@ class Store:
         return [row[0] for row in rows]
 
     async def put_image(self, room: str, sha256: bytes, type: str, data: bytes, bytes_max: int) -> bool:
-        """Keep an image; False when the room's images would be more than `bytes_max` together."""
+        """Keep an image; False when the room's images outside the archive would exceed `bytes_max`."""
         kept = await self._postgres.fetch_value(
             f"""WITH kept AS (
                    INSERT INTO liveboard.images (room, sha256, type, data)
                    SELECT id, %(sha256)s, %(type)s, %(data)s FROM liveboard.rooms WHERE id = %(room)s
                    AND %(size)s + (SELECT coalesce(sum(octet_length(data)), 0) FROM liveboard.images
-                                   WHERE room = %(room)s AND sha256 <> %(sha256)s) <= %(bytes_max)s FOR KEY SHARE
+                                   WHERE room = %(room)s AND sha256 <> %(sha256)s AND archived_at IS NULL
+                   ) <= %(bytes_max)s FOR KEY SHARE
                    ON CONFLICT DO NOTHING RETURNING 1
                ) UPDATE liveboard.rooms SET image_bytes = image_bytes + %(size)s + {IMAGE_ROW_BYTES}
                WHERE id = %(room)s AND EXISTS (SELECT FROM kept) RETURNING 1""",

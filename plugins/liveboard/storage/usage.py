@@ -42,6 +42,18 @@ class Usage:
             ([room for room, _ in amounts], [visitor for _, visitor in amounts], list(amounts.values())),
         )
 
+    async def fit_shares(self, room: str) -> None:
+        """A board has shrunk: give its visitors the space back, in proportion to what they have stored on it."""
+        # A row that another host is adding to gets its turn at the next compaction.
+        await self._postgres.execute(
+            f"""UPDATE liveboard.shares SET bytes = floor(bytes::numeric * taken / counted)
+                FROM (SELECT {_BYTES} AS taken FROM liveboard.rooms WHERE id = %(room)s) AS board,
+                     (SELECT sum(bytes) AS counted FROM liveboard.shares WHERE room = %(room)s) AS total
+                WHERE room = %(room)s AND counted > taken
+                AND visitor IN (SELECT visitor FROM liveboard.shares WHERE room = %(room)s FOR UPDATE SKIP LOCKED)""",
+            {"room": room},
+        )
+
     async def rooms_made_by(self, visitor: str) -> int:
         """How many of the existing boards a visitor has made."""
         query = "SELECT count(*) FROM liveboard.rooms WHERE made_by = liveboard.pseudonym(%s)"

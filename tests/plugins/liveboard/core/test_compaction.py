@@ -8,11 +8,12 @@ from hypothesis import strategies as st
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.admission import Draft, Rules, admit
 from plugins.liveboard.core.codec import encode_operation
-from plugins.liveboard.core.compaction import compact, prunable, stable_floor
+from plugins.liveboard.core.compaction import compact, prunable, pruning, stable_floor
 from plugins.liveboard.core.opset import Entry, OperationSet, entry_of
 from plugins.liveboard.core.picture import Picture
+from plugins.liveboard.core.spent import spent_of
 from plugins.liveboard.simulation.authors import random_board, site_of
-from plugins.liveboard.simulation.editors import Editor
+from plugins.liveboard.simulation.editors import Editor, Placer
 
 A, B = site_of(1), site_of(2)
 MARK = o.Stroke("pen", o.Style(1, 2, 3), (1, 2, 3, 4))
@@ -49,6 +50,31 @@ def test_compacted_board_shows_the_same_whatever_comes_later(seed: int, gone: se
     assert small.root == whole.root
     assert small.versions == whole.versions
     assert picture_of(small).digest() == picture_of(whole).digest()
+
+
+@settings(deadline=None)
+@given(st.integers(0, 2**32), st.sets(st.integers(0, 3), min_size=1))
+def test_live_operations_alone_show_the_same_whatever_comes_later(seed: int, gone: set[int]) -> None:
+    whole = OperationSet(random_board(seed, 60, author_of=Placer))
+    retired = {site_of(number) for number in gone}
+    pruned = {entry.leaf: entry for entry in pruning([entry.data for entry in whole], 0, retired)[1]}
+    datas = [pruned.get(entry.leaf, entry).data for entry in whole]
+    spent = spent_of(datas)
+    lean = OperationSet(entry_of(datas[rev - 1]) for rev in spent.live_revs)
+    named = {(site, seq) for site, first, last in spent.live_runs for seq in range(first, last + 1)}
+    assert named == {entry.operation.id for entry in lean}
+    lean.add(entry_of(spent.balance))
+    assert (lean.digest, lean.lamport_max) == (whole.digest, whole.lamport_max)
+    for site in sorted({*whole.versions, site_of(77)} - retired):
+        author = Placer(site, Random(seed))
+        for entry in whole:
+            author.saw(entry.operation)
+        author.seq = whole.versions.get(site, 0)
+        author.changes = list(range(1, author.seq + 1))
+        for later in [author.draw() for _ in range(10)]:
+            whole.add(later)
+            lean.add(later)
+        assert picture_of(lean).digest() == picture_of(whole).digest()
 
 
 def entries_of(*operations: o.Operation) -> list[Entry]:

@@ -2,7 +2,7 @@
 
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.core.move_frames import moves_bytes
-from plugins.liveboard.rooms.presence import INKS_MAX, PresenceBoard, RemotePresence
+from plugins.liveboard.rooms.presence import COLOURS, INKS_MAX, PresenceBoard, RemotePresence
 
 
 def person(number: int, name: str = "somebody") -> f.Person:
@@ -50,3 +50,17 @@ def test_another_host_that_says_nothing_is_forgotten_with_its_people() -> None:
     board.forget_silent(15.5, 5.0)
     assert board.people() == []
     assert board.people_changed
+
+
+def test_people_on_two_hosts_get_different_colours_while_some_are_left() -> None:
+    hosts = PresenceBoard(), PresenceBoard()
+    for number in range(len(COLOURS)):
+        hosts[number % 2].enter(f.Person(number, bytes(8), f.EDIT, COLOURS[2], "somebody"), 0)
+    for _ in COLOURS:
+        # Both choose at once, and only then hear of each other.
+        for host in hosts:
+            host.separate_colours()
+        for host, other in (hosts, hosts[::-1]):
+            host.elsewhere[b"other"] = RemotePresence(0, tuple(each.person for each in other.here.values()))
+    assert sorted(each.color for each in hosts[0].people()) == sorted(COLOURS)
+    assert hosts[0].here[0].person.color == COLOURS[2]

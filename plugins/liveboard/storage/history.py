@@ -1,0 +1,74 @@
+"""The queries that give back the space of a board's past. Any number of hosts may run them at once."""
+
+from collections.abc import Set
+
+from host.api import Postgres
+from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES
+
+
+class History:
+    """Compaction's queries about images and sites. `Store` has those about operations."""
+
+    def __init__(self, postgres: Postgres) -> None:
+        self._postgres = postgres
+
+    async def archive_images(self, room: str, used: Set[bytes], pruned: Set[bytes], wait_s: float) -> None:
+        """Move all images but the `used` ones to the archive, and take those out of it.
+
+        `pruned` are the images of marks that were just pruned. An upload waits `wait_s` for its first mark.
+        """
+        await self._postgres.execute(
+            """UPDATE liveboard.images SET uploaded_at = NULL,
+                   archived_at = CASE WHEN sha256 <> ALL(%(used)s::bytea[]) THEN now() END
+               WHERE room = (SELECT id FROM liveboard.rooms WHERE id = %(room)s FOR NO KEY UPDATE) AND CASE
+                   WHEN sha256 = ANY(%(used)s::bytea[]) THEN coalesce(uploaded_at, archived_at) IS NOT NULL
+                   ELSE sha256 = ANY(%(pruned)s::bytea[]) OR archived_at IS NULL
+                       AND (uploaded_at IS NULL OR uploaded_at < now() - make_interval(secs => %(wait_s)s)) END""",
+            {"room": room, "used": list(used), "pruned": list(pruned), "wait_s": wait_s},
+        )
+
+    async def upload_again(self, room: str, sha256: bytes) -> bool:
+        """Have an image wait for a new mark; False when the room does not have the image."""
+        query = "UPDATE liveboard.images SET uploaded_at = now() WHERE room = %s AND sha256 = %s RETURNING true"
+        return bool(await self._postgres.fetch_value(query, (room, sha256)))
+
+    async def trim_images(self, room: str, bytes_max: int, wait_s: float) -> None:
+        """Drop the images that came into the archive first, until the rest fits `bytes_max`."""
+        await self._postgres.execute(
+            f"""WITH gone AS (
+                    DELETE FROM liveboard.images
+                    WHERE room = (SELECT id FROM liveboard.rooms WHERE id = %(room)s FOR NO KEY UPDATE)
+                    AND archived_at IS NOT NULL
+                    AND (uploaded_at IS NULL OR uploaded_at < now() - make_interval(secs => %(wait_s)s))
+                    AND sha256 IN (SELECT sha256 FROM (
+                        SELECT sha256, sum(octet_length(data)) OVER (ORDER BY archived_at DESC, sha256) AS bytes
+                        FROM liveboard.images WHERE room = %(room)s AND archived_at IS NOT NULL
+                    ) AS newer WHERE bytes > %(bytes_max)s)
+                    RETURNING octet_length(data) + {IMAGE_ROW_BYTES} AS size
+                ) UPDATE liveboard.rooms SET image_bytes = greatest(0, image_bytes - (SELECT sum(size) FROM gone))
+                WHERE id = %(room)s AND EXISTS (SELECT FROM gone)""",
+            {"room": room, "bytes_max": bytes_max, "wait_s": wait_s},
+        )
+
+    async def aged_sites(self, room: str, sites: Set[bytes], age_s: float, idle_s: float) -> set[bytes]:
+        """Those of the sites that began to write more than `age_s` ago, and have written nothing for `idle_s`."""
+        rows = await self._postgres.fetch_all(
+            """SELECT site FROM liveboard.operations WHERE room = %s AND site = ANY(%s) GROUP BY site
+               HAVING min(committed_at) < now() - make_interval(secs => %s)
+                  AND max(committed_at) < now() - make_interval(secs => %s)""",
+            (room, list(sites), age_s, idle_s),
+        )
+        return {row[0] for row in rows}
+
+    async def add_retired_site(self, room: str, site: bytes) -> None:
+        """Make a site that no client can claim or write for."""
+        await self._postgres.execute(
+            """INSERT INTO liveboard.sites (room, site, token, retired)
+               SELECT id, %s, '', true FROM liveboard.rooms WHERE id = %s FOR KEY SHARE ON CONFLICT DO NOTHING""",
+            (site, room),
+        )
+
+    async def count_purge(self, room: str) -> None:
+        """Ask every host that has the room open to compact it."""
+        query = "UPDATE liveboard.rooms SET purges = purges + 1, version = version + 1 WHERE id = %s"
+        await self._postgres.execute(query, (room,))
