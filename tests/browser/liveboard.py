@@ -1,5 +1,6 @@
 """What the tests of the board's page share: coming in, drawing, and waiting for what shows."""
 
+import base64
 import json
 from pathlib import Path
 from typing import Any
@@ -92,3 +93,15 @@ def add_note(page: Page, text: str, x: int = 600, y: int = 300) -> None:
 
 def make_room(host_url: str, **wish: object) -> Any:
     return httpx.post(f"{host_url}/api/liveboard/rooms", json=wish).raise_for_status().json()
+
+
+def drop_images(page: Page, *files: bytes) -> None:
+    """Drop PNG files on the board together."""
+    script = """(files) => {
+      const dataTransfer = new DataTransfer();
+      for (const bytes of files.map((file) => Uint8Array.from(atob(file), (letter) => letter.charCodeAt(0))))
+        dataTransfer.items.add(new File([bytes], "picture.png", { type: "image/png" }));
+      const place = { clientX: innerWidth / 2, clientY: innerHeight / 2 };
+      document.getElementById("above").dispatchEvent(new DragEvent("drop", { dataTransfer, ...place, bubbles: true }));
+    }"""
+    page.evaluate(script, [base64.b64encode(file).decode() for file in files])

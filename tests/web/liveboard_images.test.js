@@ -19,37 +19,19 @@ beforeEach(() => {
     asked.push([url, options]);
     return answer();
   });
-  Object.assign(globalThis, { createImageBitmap: async (/** @type {Blob} */ blob) => ({ size: blob.size }) });
 });
 afterEach(() => mock.restoreAll());
 
-test("an image is fetched once, with the room's key, and is there for drawing after that", async () => {
-  const images = new Images("room", { "x-liveboard-key": "k" });
-  assert.equal(images.peek(HASH), undefined);
-  const [one, two] = await Promise.all([images.get(HASH), images.get(HASH)]);
-  assert.deepEqual([one, two, images.peek(HASH)], [{ size: 4 }, one, one]);
+test("an image is fetched with the room's key", async () => {
+  assert.deepEqual(await new Images("room", { "x-liveboard-key": "k" }).file(HASH), FILE);
   assert.deepEqual(asked.map(([url, { headers }]) => [url, headers]), [[`/api/liveboard/rooms/room/images/${HASH}`, { "x-liveboard-key": "k" }]]);
-  assert.deepEqual(await images.file(HASH), FILE);
 });
 
-test("an image that is not what its hash says, or is not there, is not shown and not asked for at once again", async () => {
+test("an image that is not what its hash says, or is not there, is not shown", async () => {
   const images = new Images("room", {});
-  assert.equal(await images.get("00".repeat(32)), null);
+  assert.equal(await images.file("00".repeat(32)), null);
   answer = () => new Response("{}", { status: 404 });
-  assert.equal(await images.get(HASH), null);
-  await images.get(HASH);
-  assert.equal(asked.length, 2);
-});
-
-test("only so many stay decoded", async () => {
-  const images = new Images("room", {});
-  for (let number = 0; number < 70; number += 1) {
-    const file = Uint8Array.of(number);
-    answer = () => new Response(file);
-    await images.get(toHex(sha256(file)));
-  }
-  assert.equal(images.peek(toHex(sha256(Uint8Array.of(0)))), undefined);
-  assert.ok(images.peek(toHex(sha256(Uint8Array.of(69)))));
+  assert.equal(await images.file(HASH), null);
 });
 
 test("an image is kept with its type, and a refusal is told as the host tells it", async () => {

@@ -94,3 +94,47 @@ test("a released page's copy, in which places are pruned, is loaded again, and u
     [8, 0],
   );
 });
+
+/** A page that has dropped a deleted note, and keeps another one. */
+function leanReplica() {
+  const { replica } = loading([NOTE, ERASE, NOTE]);
+  const { digest } = replica.saved;
+  replica.receive({ type: "synced", rev: 3, digest });
+  replica.receive({ type: "live", digest: "0".repeat(64), runs: [] });
+  assert.equal(replica.saved.size, 3, "a list for another board drops nothing");
+  replica.receive({ type: "live", digest, runs: [{ site, first: 3, last: 3 }] });
+  assert.deepEqual([replica.saved.digest, replica.picture.marks.length], [digest, 1]);
+  return replica;
+}
+
+test("a page goes on from the offline copy of a lean board", async () => {
+  const [replica, copy] = [leanReplica(), new BoardCopy("board", storeOf([]))];
+  await copy.write(replica, EDITOR);
+  replica.receive(committed(4, [NOTE]));
+  await copy.write(replica, EDITOR);
+  const [next, stored] = [loading([]).replica, await copy.read()];
+  for (const frame of stored?.frames ?? []) next.receive(frame);
+  assert.deepEqual([next.rev, next.saved.digest, stored?.isPartial], [4, replica.saved.digest, false]);
+});
+
+test("a lean page gives the server back what it lost, and ends with its digest", () => {
+  const replica = leanReplica();
+  const { digest } = replica.saved;
+  const { send } = replica.receive({ type: "welcome", floor: 0, resync: true, versions: [[site, 2]] });
+  assert.deepEqual(send, [
+    { type: "known", versions: [] },
+    { type: "restore", operations: committed(3, [NOTE]).operations },
+  ]);
+  replica.receive({ ...committed(1, [NOTE, ERASE]), rev: 0 });
+  assert.equal(replica.saved.digest, digest);
+});
+
+test("a note that a closed page left behind stays deleted on a lean page", () => {
+  const replica = leanReplica();
+  replica.resume(
+    { site, token: "" },
+    committed(1, [NOTE]).operations.map(({ bytes }) => bytes),
+  );
+  replica.receive({ type: "have", site, seq: 1 });
+  assert.equal(replica.picture.get(`${site}:1`), undefined);
+});

@@ -4,8 +4,22 @@ import { requestJson } from "/assets/fetch.js";
 import { fromHex, toHex } from "../core/bytes.js";
 import { entryOf } from "../core/opset.js";
 import { headersOf } from "../page/address.js";
+import { entriesOf } from "./certificate.js";
 
 /** @typedef {import("../core/types.d.ts").Entry} Entry */
+
+/** The certificate of a busy year has tens of megabytes. */
+const CERTIFICATE_TIMEOUT_MS = 120_000;
+
+/**
+ * The board's operations by revision, from the server if this page lacks some or their order. Throws `Problem`.
+ * @param {import("./board.js").Board} board @returns {Promise<Entry[]>}
+ */
+export async function revisionsOf({ room, person, replica }) {
+  if (replica.history) return [...replica.history];
+  const options = { headers: headersOf(person), timeout_ms: CERTIFICATE_TIMEOUT_MS };
+  return entriesOf((await requestJson(`/api/liveboard/rooms/${room}/certificate`, options)).data);
+}
 
 /**
  * The entries, with the whole operation in the place of each pruned one that the server's archive has. Throws `Problem`.

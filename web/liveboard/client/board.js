@@ -72,6 +72,12 @@ export class Board extends EventTarget {
     await this.#takeOver(outbox);
     this.outbox = outbox;
     void outbox.sync(this.replica);
+    for (const name of ["pagehide", "pageshow"]) {
+      addEventListener(name, () => {
+        outbox.isLeaving = name === "pagehide";
+        void outbox.sync(this.replica);
+      });
+    }
     setInterval(() => void this.#takeOver(outbox), TAKE_OVER_EVERY_MS);
   }
 

@@ -16,6 +16,7 @@ export const FORMAT = "liveboard-board-1";
 export const FILE_CHARACTERS_MAX = 500 * 2 ** 20;
 /** Of one text in a file, or on the clipboard. */
 export const TEXT_CHARACTERS_MAX = 400_000;
+const BASE64_STEP = 0x8000;
 
 /** It is no board. The message is a sentence for people. */
 export class ImportError extends Error {
@@ -155,9 +156,9 @@ function imagesOf(images, skip) {
 }
 
 /** @param {Uint8Array} bytes */
-function toBase64(bytes) {
+export function toBase64(bytes) {
   let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
+  for (let at = 0; at < bytes.length; at += BASE64_STEP) text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + BASE64_STEP));
   return btoa(text);
 }
 

@@ -90,6 +90,7 @@ const FRAMES = {
   138: ["reports", { reports: many(record({ person: int, rev: int, digest: hash })) }],
   139: ["bye", { reason: int, retryMs: int, text: text(256) }],
   140: ["pruned", { floor: int, operations: many(operation, FRAME_OPERATIONS_MAX) }],
+  141: ["live", { digest: hash, runs: many(record({ site, first: int, last: int }), INTEGER_MAX) }],
 };
 
 /**

@@ -8,10 +8,12 @@ import { keyOf } from "../core/operations.js";
 /** @typedef {import("./storage.js").Kept} Kept */
 /** @typedef {import("./replica.js").Replica} Replica */
 /** What the server said of the board and of this page's part in it. @typedef {{title: string, role: number, mayChangeOthers: boolean}} About */
-/** A part of the copy: a frame as the server sends it, under its first revision. @typedef {import("./storage.js").Row & {about: About, version?: number}} Part */
+/** A part of the copy: a frame as the server sends it, under its first revision. @typedef {import("./storage.js").Row & {about: About, version?: number | string, rev?: number}} Part */
 
 /** More parts are written as one. */
 const PARTS_MAX = 100;
+/** Pages of earlier releases do not know this version, and load such a board again. */
+const LEAN = "lean";
 
 /** The copy of a board; where the browser keeps nothing, all of it does nothing. @param {string} board */
 export const openCopy = async (board) => new BoardCopy(board, await openKept("liveboard-copies"));
@@ -25,10 +27,8 @@ function arrivalsOf(saved, receipts) {
 export class BoardCopy {
   #board;
   #kept;
-  /** What this page has written. @type {Part[]} */
-  #parts = [];
-  /** The revision up to which that goes. */
-  #rev = 0;
+  /** What this page has written: so many parts and operations, up to a revision. */
+  #written = { parts: 0, operations: 0, rev: 0 };
   /** The set that it is a copy of. @type {Replica["saved"] | null} */
   #source = null;
 
@@ -46,35 +46,41 @@ export class BoardCopy {
     const parts = /** @type {Part[]} */ ((await this.#kept?.read(this.#board).catch(() => [])) ?? []);
     const about = parts.at(-1)?.about;
     const frames = parts.map(({ bytes }) => decodeFrame(bytes));
-    const older = frames.filter((_, at) => parts[at]?.version !== PROTOCOL_VERSION).flatMap((frame) => frame.operations);
+    const older = frames.filter((_, at) => ![PROTOCOL_VERSION, LEAN].includes(parts[at]?.version ?? 0)).flatMap((frame) => frame.operations);
+    const rev = parts.at(-1)?.rev;
+    if (rev) frames.push({ type: "copied", rev });
     return about ? { frames, about, isPartial: older.some(({ bytes }) => decodeOperation(bytes).kind === "pruned") } : null;
   }
 
-  /** Writes what has been saved since the last time; the first time, all of it. @param {Replica} replica @param {About} about */
-  async write({ history: revisions, receipts, saved, isSynced }, about) {
-    // A viewer cannot go on from half a load; see viewing.js.
-    if (about.role === 0 && !isSynced) return;
-    // A viewer's board may have no revisions. It is kept in the order of arrival, and loaded again when the host is back.
-    const history = revisions ?? (about.role === 0 ? arrivalsOf(saved, receipts) : null);
-    if (this.#source !== saved) [this.#source, this.#parts, this.#rev] = [saved, [], 0];
-    // A board that was merged after a loss has no revisions; what was written before is a beginning of it, or is merged too.
-    if (!this.#kept || !history || history.length === this.#rev) return;
-    const isWhole = this.#parts.length === 0 || this.#parts.length >= PARTS_MAX;
+  /**
+   * Writes what has been saved since the last time; all of it the first time, and after the page has dropped operations.
+   * @param {Replica} replica @param {About} about
+   * @returns {Promise<boolean>} false once, when the browser's storage is full; the copy then stays as it was
+   */
+  async write({ history, receipts, saved, isSynced, isLean, rev }, about) {
+    // Without revisions, a page cannot go on from half a load. Nor can a viewer; see viewing.js.
+    const hasRevisions = history?.length === saved.size;
+    if (!this.#kept || (!isSynced && (about.role === 0 || !hasRevisions))) return true;
+    const isWhole = this.#source !== saved || this.#written.parts >= PARTS_MAX;
+    const before = isWhole ? { parts: 0, operations: 0, rev: 0 } : this.#written;
+    if (saved.size === before.operations) return true;
+    const fresh = (hasRevisions ? history : arrivalsOf(saved, receipts)).slice(before.operations);
+    const common = { room: this.#board, site: "", token: "", about, version: isLean ? LEAN : PROTOCOL_VERSION, rev: hasRevisions || about.role === 0 ? 0 : rev };
     /** @type {Part[]} */
     const parts = [];
-    for (let first = isWhole ? 0 : this.#rev; first < history.length; first += FRAME_OPERATIONS_MAX) {
-      const operations = history.slice(first, first + FRAME_OPERATIONS_MAX).map(({ operation, bytes }) => ({ receipt: receipts.get(keyOf(operation)) ?? "", bytes }));
-      const bytes = encodeFrame({ type: "committed", rev: revisions ? first + 1 : 0, operations });
-      parts.push({ room: this.#board, site: "", seq: first + 1, token: "", bytes, about, version: PROTOCOL_VERSION });
+    for (let first = 0; first < fresh.length; first += FRAME_OPERATIONS_MAX) {
+      const operations = fresh.slice(first, first + FRAME_OPERATIONS_MAX).map(({ operation, bytes }) => ({ receipt: receipts.get(keyOf(operation)) ?? "", bytes }));
+      const seq = before.rev + first + 1;
+      parts.push({ ...common, seq, bytes: encodeFrame({ type: "committed", rev: hasRevisions ? seq : 0, operations }) });
     }
-    this.#rev = history.length;
+    [this.#source, this.#written] = [saved, { parts: before.parts + parts.length, operations: saved.size, rev: Math.max(rev, saved.size) }];
     try {
       const old = isWhole ? await this.#kept.read(this.#board) : [];
       await this.#kept.write(parts, old.filter(({ seq }) => parts.every((part) => part.seq !== seq)));
-      this.#parts = isWhole ? parts : [...this.#parts, ...parts];
+      return true;
     } catch {
-      // The disk is full: the copy stays as it was.
       this.#kept = null;
+      return false;
     }
   }
 

@@ -1,6 +1,6 @@
 // Stores unsaved operations in the browser, so that they survive a reload.
 
-import { CodecError } from "../core/bytes.js";
+import { CodecError, fromHex, toHex } from "../core/bytes.js";
 import { openKept } from "./storage.js";
 
 /** @typedef {import("./replica.js").Replica} Replica */
@@ -11,6 +11,7 @@ import { openKept } from "./storage.js";
 
 /** An older page in another tab deletes all rows of a site if it cannot read one. It does not look under this suffix. */
 const NEWER = " 3";
+const LEFT = "liveboard-left ";
 
 /**
  * The outbox of a room. Where the browser keeps nothing (a private window), `isKept` is false, and all the rest goes on.
@@ -39,6 +40,8 @@ export class Outbox {
   /** @type {Replica | null} what is to be written after the write under way */
   #waiting = null;
   #closed = new AbortController();
+  /** The page is closing, and the browser may abort its writes. */
+  isLeaving = false;
 
   /** @param {string} room @param {Kept | null} kept @param {Locks} [locks] */
   constructor(room, kept, locks) {
@@ -70,6 +73,7 @@ export class Outbox {
    */
   sync(replica) {
     if (!this.#kept) return Promise.resolve();
+    if (this.isLeaving) this.#leave(replica);
     this.#waiting = replica;
     this.#writing ??= this.#write().finally(() => (this.#writing = null));
     return this.#writing;
@@ -100,18 +104,40 @@ export class Outbox {
     return changed;
   }
 
+  /** Notes the outstanding write in localStorage, which needs no waiting. The next page carries it out. @param {Replica} replica */
+  #leave(replica) {
+    const changes = this.#changes(replica);
+    const text = JSON.stringify(changes, (name, value) => (name === "bytes" ? toHex(value) : value));
+    try {
+      if (changes.flat().length) localStorage.setItem(LEFT + replica.identity.site, text);
+    } catch {
+      // It is full. The write itself may still succeed.
+    }
+  }
+
+  /** @param {Replica} replica @returns {[puts: Row[], deletes: Row[]]} */
+  #changes(replica) {
+    const wanted = rowsOf(this.#room, replica);
+    const puts = [...wanted].filter(([key]) => !this.#stored.has(key)).map(([, row]) => row);
+    return [puts, [...this.#stored].filter(([key]) => !wanted.has(key)).map(([, row]) => row)];
+  }
+
   async #read() {
+    for (const item of this.#kept ? Object.keys(globalThis.localStorage ?? {}) : []) {
+      const text = item.startsWith(LEFT) && localStorage.getItem(item);
+      if (!text || !this.#kept) continue;
+      const [puts, deletes] = JSON.parse(text, (name, value) => (name === "bytes" ? fromHex(value) : value));
+      await this.#kept.write(puts, deletes);
+      localStorage.removeItem(item);
+    }
     const shelves = await Promise.all([this.#room, this.#room + NEWER].map((name) => this.#kept?.read(name) ?? []));
     return shelves.flat().sort((one, other) => one.seq - other.seq);
   }
 
   async #write() {
     while (this.#kept && this.#waiting) {
-      const replica = this.#waiting;
+      const [puts, deletes] = this.#changes(this.#waiting);
       this.#waiting = null;
-      const wanted = rowsOf(this.#room, replica);
-      const puts = [...wanted].filter(([key]) => !this.#stored.has(key)).map(([, row]) => row);
-      const deletes = [...this.#stored].filter(([key]) => !wanted.has(key)).map(([, row]) => row);
       if (puts.length + deletes.length === 0) continue;
       const newSites = [...new Set(puts.map(({ site }) => site))].filter((site) => !this.#held.has(site));
       try {

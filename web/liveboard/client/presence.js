@@ -2,13 +2,11 @@
 
 import { Reader, Writer } from "../core/bytes.js";
 import { integer, oneOf, points } from "../core/fields.js";
-import { COLOR_MAX, SIZE_MAX, TOOLS } from "../core/operations.js";
+import { COLOR_MAX, SIZE_MAX, TOOLS as PENS } from "../core/operations.js";
+import { TOOLS } from "../editor/tools/table.js";
 import { decodePreview } from "./previews.js";
 
-const BODY = [oneOf("tool", TOOLS), integer("color", 0, COLOR_MAX), integer("size", 1, SIZE_MAX), integer("opacity", 1, 100), points];
-const TOOL_NUMBERS = /** @type {Record<string, number>} */ ({
-  hand: 0, select: 0, pen: 1, highlighter: 2, eraser: 3, line: 4, arrow: 4, rectangle: 4, ellipse: 4, diamond: 4, text: 5, note: 5, laser: 6,
-});
+const BODY = [oneOf("tool", PENS), integer("color", 0, COLOR_MAX), integer("size", 1, SIZE_MAX), integer("opacity", 1, 100), points];
 const PEN_DOWN = 1;
 const LASER_ON = 2;
 const INK_LEFT_MS = 5000;
@@ -24,7 +22,7 @@ export function stateBytes({ x, y, tool, isDown, isLaser, view, caret }) {
   const writer = new Writer();
   writer.signed(x);
   writer.signed(y);
-  writer.varint(TOOL_NUMBERS[tool] ?? 0);
+  writer.varint(TOOLS[tool]?.number ?? 0);
   writer.varint((isDown ? PEN_DOWN : 0) + (isLaser ? LASER_ON : 0));
   writer.signed(view.x);
   writer.signed(view.y);

@@ -2,7 +2,8 @@
 
 import { INTEGER_MAX } from "../core/bytes.js";
 import { encodeOperation } from "../core/codec.js";
-import { keyOf } from "../core/operations.js";
+import { Digest } from "../core/digests.js";
+import { keyOf, MOVER_SITE } from "../core/operations.js";
 import { entryOf, OperationSet } from "../core/opset.js";
 import { Picture } from "../core/picture.js";
 import { PROTOCOL_VERSION } from "./frames.js";
@@ -23,6 +24,8 @@ export const REFUSALS = [
 /** After these, all that is not saved is stamped anew under another site. */
 const RESTAMPED = ["equivocation", "clock", "floor", "retired"];
 const NOTHING = "0".repeat(64);
+/** The operation that holds the hashes of all that this page does without; see "Lean clients" in the protocol. */
+const BALANCE = { site: MOVER_SITE, seq: INTEGER_MAX };
 
 /**
  * What became of a frame: what to send, which marks look different, which operations were saved or lost for good.
@@ -46,7 +49,7 @@ export class Replica {
   picture = new Picture();
   /** The last revision without a gap before it. */
   rev = 0;
-  /** What is saved by revision, from 1 on, for time travel; null after a resync, which brings no revisions. @type {Entry[] | null} */
+  /** What is saved by revision, from 1 on, for time travel; null after a resync and on a lean replica. @type {Entry[] | null} */
   history = [];
   floor = 0;
   isSynced = false;
@@ -73,6 +76,11 @@ export class Replica {
   /** The last number that was given to an operation of one's own. */
   get seq() {
     return this.#seq;
+  }
+
+  /** Whether it lacks operations that can no longer affect the picture. */
+  get isLean() {
+    return Boolean(this.saved.get(BALANCE));
   }
 
   /**
@@ -126,6 +134,7 @@ export class Replica {
    */
   hello({ key = "", password = "", name, color }) {
     this.isSynced = false;
+    if (!this.rev) this.#dropBalance();
     const digest = this.rev ? this.saved.digest : NOTHING;
     return { type: "hello", version: PROTOCOL_VERSION, ...this.identity, key, password, name, color, rev: this.rev, digest };
   }
@@ -165,7 +174,9 @@ export class Replica {
     if (frame.type === "welcome") this.#welcome(frame, effects);
     else if (frame.type === "committed") this.#committed(frame, effects);
     else if (frame.type === "synced") this.#synced(frame, effects);
-    else if (frame.type === "have") this.#drop(({ operation }) => operation.site === frame.site && operation.seq <= frame.seq, effects);
+    else if (frame.type === "have") this.#have(frame, effects);
+    else if (frame.type === "live") this.#live(frame);
+    else if (frame.type === "copied") this.#standAt(frame.rev);
     else if (frame.type === "refused") this.#refused(frame, effects);
     else if (frame.type === "pruned") this.#pruned(frame);
     return effects;
@@ -175,6 +186,7 @@ export class Replica {
   #welcome(frame, effects) {
     this.floor = frame.floor;
     if (!frame.resync) return;
+    this.#dropBalance();
     // What this replica has is no beginning of the server's board: both send what the other lacks.
     effects.send.push({ type: "known", versions: this.saved.sortedVersions() });
     const missing = this.saved.missingIn(new Map(frame.versions));
@@ -210,7 +222,7 @@ export class Replica {
 
   /** @param {Frame} frame @param {Effects} effects */
   #synced(frame, effects) {
-    this.rev = frame.rev;
+    this.#standAt(frame.rev);
     if (frame.digest !== this.saved.digest && !this.#isResyncing) effects.problem = `the digest at revision ${frame.rev} differs`;
     this.isSynced = true;
     this.#isResyncing = false;
@@ -282,6 +294,49 @@ export class Replica {
     for (const { operation } of [...this.saved.entries, ...this.unsaved]) this.picture.add(operation);
     for (const key of [...before, ...this.picture.marks.map(keyOf)]) changed.add(key);
     return changed;
+  }
+
+  /** @param {number} rev */
+  #standAt(rev) {
+    this.rev = rev;
+    if (this.history?.length !== rev) this.history = null;
+  }
+
+  /** A mark that a closed page left behind may have been saved and deleted long ago. @param {Frame} frame @param {Effects} effects */
+  #have({ site, seq }, effects) {
+    this.#drop(({ operation }) => operation.site === site && operation.seq <= seq, effects);
+    if (this.isLean && effects.saved.some((key) => !this.receipts.has(key) && this.picture.get(key))) this.#redraw(effects.changed);
+  }
+
+  /** Keeps only the operations that the server names. The digest and the picture stay the same. @param {Frame} frame */
+  #live({ digest, runs }) {
+    const { saved } = this;
+    if (digest !== saved.digest) return;
+    const spent = new Set(/** @type {(Entry | undefined)[]} */ (saved.entries));
+    for (const { site, first, last } of runs) for (let seq = first; seq <= last; seq += 1) spent.delete(saved.get({ site, seq }));
+    if (spent.size <= Number(this.isLean)) return;
+    const sum = new Digest();
+    for (const { leaf, operation } of /** @type {Set<Entry>} */ (spent)) {
+      sum.add(leaf);
+      this.receipts.delete(keyOf(operation));
+    }
+    this.#keep((entry) => !spent.has(entry));
+    this.saved.add(entryOf(encodeOperation({ kind: "pruned", ...BALANCE, lamport: saved.lamportMax, hash: sum.hex() })));
+    this.receipts.set(keyOf(BALANCE), NOTHING.slice(32));
+    this.#redraw(new Set());
+  }
+
+  /** The server is about to send what the balance stands for. */
+  #dropBalance() {
+    const balance = this.saved.get(BALANCE);
+    if (balance) this.#keep((entry) => entry !== balance);
+  }
+
+  /** @param {(entry: Entry) => boolean} isKept */
+  #keep(isKept) {
+    const entries = this.saved.entries.filter(isKept);
+    [this.saved, this.history] = [new OperationSet(), null];
+    for (const entry of entries) this.saved.add(entry);
   }
 
   /** @param {Frame} frame */

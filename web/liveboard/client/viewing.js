@@ -13,8 +13,8 @@ const mayBeBlank = ({ kind }) => kind === "pruned" || kind === "write";
 
 export class Viewing {
   #replica;
-  /** Up to these numbers, operations may have come without their content. @type {Map<string, number>} */
-  #redacted = new Map();
+  /** These may have come without their content. @type {WeakSet<import("../core/types.d.ts").Entry>} */
+  #redacted = new WeakSet();
   /** Keys of the marks that stay on the screen while the board loads again. @type {string[]} */
   #stale = [];
   /** The board is a stored copy that lacks operations. This holds for editors too. */
@@ -29,18 +29,18 @@ export class Viewing {
 
   /** Call this before each hello. @param {boolean} isViewer */
   connecting(isViewer) {
-    const { rev } = this.#replica;
+    const { rev, isLean } = this.#replica;
     // Half a load may lack content without having the operation that deleted it, whose undo would then go unnoticed.
     const isHalfLoaded = rev === 0 || rev !== (this.#helloRev ?? rev);
-    if (this.hasPartialCopy || (isViewer && isHalfLoaded)) this.startOver();
+    if (this.hasPartialCopy || (isViewer && (isHalfLoaded || isLean))) this.startOver();
     this.#helloRev = this.#replica.rev;
-    this.#redacted = new Map(this.#replica.saved.versions);
+    this.#redacted = new WeakSet(this.#replica.saved.entries);
   }
 
   /** @returns {string[]} the keys of marks to draw again */
   synced() {
     this.#helloRev = null;
-    this.#redacted = new Map(this.#replica.saved.versions);
+    this.#redacted = new WeakSet(this.#replica.saved.entries);
     return this.#stale.splice(0);
   }
 
@@ -49,8 +49,8 @@ export class Viewing {
     if (operation.kind !== "visibility") return false;
     const { site, seqs, visible } = operation;
     return seqs.some((seq) => {
-      const named = seq <= (this.#redacted.get(site) ?? 0) && this.#replica.saved.get({ site, seq })?.operation;
-      return named && (visible ? mayBeBlank(named) : isDeleting(named));
+      const named = this.#replica.saved.get({ site, seq });
+      return named && this.#redacted.has(named) && (visible ? mayBeBlank : isDeleting)(named.operation);
     });
   }
 

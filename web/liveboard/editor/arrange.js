@@ -1,6 +1,6 @@
 // Reorders, groups, locks, rotates, aligns and distributes the selection.
 
-import { keyOf } from "../core/operations.js";
+import { keyOf, TARGETS_MAX } from "../core/operations.js";
 import { middleOf } from "../geometry/boxes.js";
 import { boundsOf } from "../geometry/extents.js";
 import { groupOf, withContents } from "../geometry/groups.js";
@@ -32,8 +32,10 @@ export function arrange(editor, what) {
   const set = (/** @type {import("../core/types.d.ts").Values} */ values) => editor.change(selected, (targets) => ({ kind: "arrange", targets, ...values }));
   if (what === "front") set({ rank: Math.min(board.replica.nextLamport, RANK_MAX) });
   else if (what === "back") set({ rank: Math.max(lowest(stage.scene.marks()) - 1, -RANK_MAX) });
-  else if (what === "group") set({ group: 1 });
-  else if (what === "ungroup") set({ group: 0 });
+  else if (what === "group") {
+    set({ group: 1 });
+    if (marks.length > TARGETS_MAX) editor.say(`A group holds ${TARGETS_MAX} objects, so these became several groups. A frame holds any number.`);
+  } else if (what === "ungroup") set({ group: 0 });
   else if (what === "frame") {
     const boxes = marks.flatMap((shown) => (shown.operation.kind === "shape" && shown.operation.form === "rectangle" ? keyOf(shown.operation) : []));
     const isFrame = marks.every(({ features }) => features?.values.frame);

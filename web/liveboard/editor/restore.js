@@ -5,7 +5,7 @@ import { checked, marksOf } from "../client/board_file.js";
 import { OWN, operationsOf } from "../client/settings.js";
 import { LETTERS_MAX, writing } from "../client/writing.js";
 import { compareRanks } from "../core/features.js";
-import { byName, COORDINATE_MAX, keyOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
+import { byName, COORDINATE_MAX, isServers, keyOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
 import { groupOf } from "../geometry/groups.js";
 import { resized } from "../geometry/scaling.js";
@@ -22,6 +22,7 @@ const STYLE = /** @type {const} */ (["color", "size", "opacity", "fill"]);
 const VALUES = /** @type {const} */ (["locked", "turn", "letters", "dash", "heads", "frame"]);
 /** Attachments that are properties of a mark: the latest counts, and `{}` is none. */
 const ATTACHED = ["link", "route"];
+const NO_EFFECT = "This step changes nothing, because its objects have been changed or deleted since.";
 
 /**
  * Marks that still exist keep their identity, and with it their author and comments. Deleted marks are drawn again.
@@ -164,7 +165,10 @@ export async function undoByRestoring(editor, { sites, visible }) {
   const { board } = editor;
   let archived = [...board.replica.saved.entries];
   try {
-    if (archived.some(({ operation }) => operation.kind === "pruned")) archived = await (await import("../client/archive.js")).withArchived(board, archived);
+    if (archived.some(({ operation }) => operation.kind === "pruned")) {
+      const { revisionsOf, withArchived } = await import("../client/archive.js");
+      archived = await withArchived(board, await revisionsOf(board));
+    }
   } catch {
     // The step returns to where it was taken from.
     if (visible) board.undoHistory.undo();
@@ -181,9 +185,32 @@ export async function undoByRestoring(editor, { sites, visible }) {
   const wanted = new Picture();
   for (const { operation } of [...archived, ...saved.entries, ...unsaved]) if (!isLeftOut(operation)) wanted.add(operation);
   const bodies = restoringAllowed(board, wanted.shown());
-  if (!bodies.length) return;
+  if (!bodies.length) return editor.say(NO_EFFECT);
+  const before = [...board.replica.picture.shown()];
   board.doAll(bodies);
   if (!visible) board.undoHistory.tookBack();
+  explainTurn(editor, { sites }, before, [...board.replica.picture.shown()], !visible);
+}
+
+/**
+ * Says so when an undo or redo has removed what colleagues did after the step, or has changed nothing.
+ * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
+ * @param {Shown[]} before @param {Shown[]} after @param {boolean} isUndo
+ */
+export function explainTurn(editor, { sites }, before, after, isUndo) {
+  const { board } = editor;
+  const { saved, picture } = board.replica;
+  if (before.length === after.length && before.every((shown, at) => shown === after[at])) return editor.say(NO_EFFECT);
+  const gone = new Set(before.map(({ operation }) => keyOf(operation)));
+  for (const { operation } of after) gone.delete(keyOf(operation));
+  const since = Math.min(...Object.entries(sites).map(([site, [seq = 0]]) => saved.get({ site, seq })?.operation.lamport ?? Infinity));
+  const names = new Set();
+  for (const { operation } of gone.size ? saved.entries : []) {
+    const { site, lamport } = operation;
+    if (lamport < since || !("targets" in operation) || isServers(site) || board.isMine(site) || picture.isHidden(keyOf(operation))) continue;
+    if (operation.targets.some((target) => gone.has(keyOf(target)))) names.add(board.others.names.get(site) ?? "a colleague");
+  }
+  if (names.size) editor.say(`This also removed changes by ${new Intl.ListFormat("en").format(names)}. ${isUndo ? "Redo" : "Undo"} brings them back.`);
 }
 
 /** The operations, without targets, that change a mark back. @param {Shown} there @param {Shown} mark @param {Map<string, OpId>} names @returns {object[]} */

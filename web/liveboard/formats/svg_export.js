@@ -1,8 +1,9 @@
 // The board as an SVG: the same shapes that the canvas is drawn from. No browser needed.
 
 import { extraStyle } from "../client/attachments.js";
+import { toBase64 } from "../client/board_file.js";
 import { linkOf } from "../client/links.js";
-import { hexOf } from "../render/colours.js";
+import { alphaOf, hexOf } from "../render/colours.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
 import { boxOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
@@ -13,7 +14,6 @@ import { escaped, escapedJson } from "./svg/xml.js";
 /** @typedef {import("../geometry/boxes.js").Box} Box */
 
 const FONT = "Geist, system-ui, sans-serif";
-const BASE64_STEP = 0x8000;
 
 /** Writes a path as text. @implements {Sink} */
 class PathText {
@@ -68,13 +68,13 @@ function turnedElement(shown, measure, files) {
 /** @param {Shown} shown @param {import("../geometry/text_layout.js").Measure} measure @param {Map<string, Uint8Array>} files */
 function elementOf(shown, measure, files) {
   const { operation, dx, dy, color, size, opacity, fill } = shown;
-  const { align, noOutline, evenOdd } = extraStyle(shown);
+  const { align, noOutline, evenOdd, fillOpacity } = extraStyle(shown);
   const faint = opacity < 100 ? ` opacity="${opacity / 100}"` : "";
   if (operation.kind === "image") {
     const file = files.get(operation.sha256);
     const { x, y, width, height, type } = operation;
     if (!file) return "";
-    return `<image x="${x + dx}" y="${y + dy}" width="${width}" height="${height}" href="data:${type};base64,${base64(file)}"/>`;
+    return `<image x="${x + dx}" y="${y + dy}" width="${width}" height="${height}" href="data:${type};base64,${toBase64(file)}" preserveAspectRatio="none"${faint}/>`;
   }
   if (operation.kind === "text") {
     const { lines, places, margin, width, height } = layoutOf({ align, ...operation }, size, measure);
@@ -96,7 +96,8 @@ function elementOf(shown, measure, files) {
   const [path, heads] = [new PathText(), new PathText()];
   const { origin, isArea } = trace(path, shown, heads);
   const place = ` transform="translate(${origin[0] + dx} ${origin[1] + dy})"`;
-  const look = isArea ? `fill="${hexOf(color)}"` : `fill="${fill ? hexOf(fill - 1) : "none"}" stroke="${noOutline && color === operation.color ? "none" : hexOf(color)}" stroke-width="${size}"${evenOdd ? ' fill-rule="evenodd"' : ""}`;
+  const alpha = alphaOf(shown, fillOpacity);
+  const look = isArea ? `fill="${hexOf(color)}"` : `fill="${fill ? hexOf(fill - 1) : "none"}" stroke="${noOutline && color === operation.color ? "none" : hexOf(color)}" stroke-width="${size}"${evenOdd ? ' fill-rule="evenodd"' : ""}${alpha && ` fill-opacity="${short(parseInt(alpha, 16) / 255)}"`}`;
   const dash = dashOf(shown).map(short).join(" ");
   const line = `<path d="${path.text}" ${look}${dash && ` stroke-dasharray="${dash}"`}${faint}${place}/>`;
   return line + (heads.text && `<path d="${heads.text}" ${look}${faint}${place}/>`);
@@ -104,10 +105,3 @@ function elementOf(shown, measure, files) {
 
 /** @param {number} value to a hundredth */
 const short = (value) => String(Math.round(value * 100) / 100);
-
-/** @param {Uint8Array} bytes */
-function base64(bytes) {
-  let text = "";
-  for (let at = 0; at < bytes.length; at += BASE64_STEP) text += String.fromCharCode(...bytes.subarray(at, at + BASE64_STEP));
-  return btoa(text);
-}

@@ -29,7 +29,7 @@ export function labelOf(shown, measure, text = shown.features?.words ?? "") {
   const { x0, y0, x1, y1 } = boxOfPoints((isLine ? points.slice((points.length - 1) >> 1, (points.length >> 1) + 1) : points).flat());
   const size = features?.values.letters || LABEL_SIZE;
   const isFrame = Boolean(features?.values.frame);
-  const { align = isFrame ? "left" : "center", valign, labelColor = shown.color } = extraStyle(shown);
+  const { align = isFrame ? "left" : "center", valign, labelColor = shown.color, labelPaper } = extraStyle(shown);
   const color = natural(labelColor) & 0xffffff;
   const share = operation.form === "rectangle" ? 1 : ELLIPSE_SHARE;
   const width = isLine || isFrame ? 0 : Math.max(share * (x1 - x0) - 2 * MARGIN, 2 * size);
@@ -41,7 +41,7 @@ export function labelOf(shown, measure, text = shown.features?.words ?? "") {
   const angle = (turn * Math.PI) / 18_000;
   const x = isFrame ? x0 : (x0 + x1 - room) / 2 - offset * Math.sin(angle);
   const y = isFrame ? y0 - size * LINE_HEIGHT : (y0 + y1 - height) / 2 + offset * Math.cos(angle);
-  return { ...shown, operation: { ...words, x, y }, color, size, opacity: 100, fill: isLine ? PAPER : null, removed: [], features: features && turn ? { ...features, words: "", values: { turn } } : null };
+  return { ...shown, operation: { ...words, x, y }, color, size, opacity: 100, fill: isLine ? Math.min(natural(labelPaper) || PAPER, PAPER) : null, removed: [], features: features && turn ? { ...features, words: "", values: { turn } } : null };
 }
 
 /** The name in the lower margin of a note. @param {Shown} shown */

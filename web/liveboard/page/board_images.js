@@ -2,6 +2,7 @@
 
 import { explain } from "/assets/fetch.js";
 import { Images } from "../client/images.js";
+import { ImageDetail } from "../render/image_detail.js";
 import { headersOf } from "./address.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -9,107 +10,84 @@ import { headersOf } from "./address.js";
 
 /** An image comes onto the board no larger than this share of the view. */
 const SHARE_MAX = 0.6;
-/** Larger ones are made smaller before they are sent, in pixels of the longer side. */
-const SIDE_MAX = 2048;
-/** Of all images together; what comes after has no more than so many on its longer side. */
-const PIXELS_MAX = 64 * 2 ** 20;
-const SIDE_OF_MANY = 256;
+/** Between images that come together. */
+const GAP_PX = 24;
+/** Larger images are reduced before they are sent. WebP allows no longer side. */
+const [PIXELS_MAX, SIDE_MAX] = [2 ** 24, 16_383];
 const BYTES_MAX = 2 * 2 ** 20;
 const TYPES = ["image/png", "image/jpeg", "image/webp", "image/gif"];
 
 export class BoardImages {
   #editor;
   #room;
-  #images;
-  #credentials = "";
-  /** Downloads in progress, by hash. @type {Map<string, Promise<void>>} */
-  #awaited = new Map();
-  /** Decoded so far. */
-  #pixels = 0;
 
   /** @param {EditorState} editor @param {string} room */
   constructor(editor, room) {
     this.#editor = editor;
     this.#room = room;
-    this.#images = new Images(room, headersOf(editor.board.person));
+    this.detail = new ImageDetail(editor, (hash) => this.images.file(hash));
   }
 
   /** Of the key and password as they are now. */
   get images() {
-    const { person } = this.#editor.board;
-    const credentials = `${person.key} ${person.password}`;
-    if (credentials !== this.#credentials) this.#images = new Images(this.#room, headersOf(person));
-    this.#credentials = credentials;
-    return this.#images;
-  }
-
-  /** Downloads images and hands them to the stage. @param {string[]} hashes */
-  async fetch(hashes) {
-    for (const hash of hashes) if (!this.#awaited.has(hash) && !this.#editor.stage.hasImage(hash)) this.#awaited.set(hash, this.#take(hash));
-    await Promise.all(this.#awaited.values());
+    return new Images(this.#room, headersOf(this.#editor.board.person));
   }
 
   /**
-   * Puts files onto the board, around a point of it.
-   * @param {Iterable<Blob>} files @param {number} x @param {number} y in units
+   * Puts files onto the board in rows, the first around a point.
+   * @param {Blob[]} files @param {number} x @param {number} y in units
    */
   async add(files, x, y) {
+    const editor = this.#editor;
+    // The person may scroll and zoom during the uploads.
+    const { scale, width: viewWidth, height: viewHeight } = editor.view;
+    const columns = Math.ceil(Math.sqrt(files.length));
     /** @type {string[]} */
     const keys = [];
+    const notes = new Set();
+    let [start, left, top, bottom] = [0, 0, 0, -Infinity];
     for (const file of files) {
       try {
-        const { blob, width, height } = await bounded(file);
+        const { blob, width, height, isReduced } = await bounded(file);
         const { sha256, bytes, type } = await this.images.put(blob);
-        const { view } = this.#editor;
-        const factor = Math.min(1, (SHARE_MAX * view.width) / width, (SHARE_MAX * view.height) / height) / view.scale;
+        const factor = Math.min(1, (SHARE_MAX * viewWidth) / width, (SHARE_MAX * viewHeight) / height) / scale;
         const [w, h] = [Math.max(1, Math.round(width * factor)), Math.max(1, Math.round(height * factor))];
-        const shift = 160 * keys.length;
-        const box = { x: Math.round(x - w / 2 + shift), y: Math.round(y - h / 2 + shift), width: w, height: h };
-        keys.push(this.#editor.board.do({ kind: "image", type: /** @type {ImageType} */ (type), sha256, fileBytes: bytes, ...box }));
+        if (!keys.length) [start, left, top] = [x - w / 2, x - w / 2, y - h / 2];
+        else if (keys.length % columns === 0) [left, top] = [start, bottom + GAP_PX / scale];
+        const box = { x: Math.round(left), y: Math.round(top), width: w, height: h };
+        [left, bottom] = [left + w + GAP_PX / scale, Math.max(bottom, top + h)];
+        keys.push(editor.board.do({ kind: "image", type: /** @type {ImageType} */ (type), sha256, fileBytes: bytes, ...box }));
+        if (isReduced) notes.add("An image was reduced to fit 16 megapixels and 2 MiB. To keep all its detail, add it in parts.");
       } catch (error) {
         const { headline, detail } = explain(error);
-        this.#editor.say(error instanceof DOMException ? "The browser cannot read this image." : `${headline}. ${detail}`);
+        notes.add(error instanceof DOMException ? "The browser cannot read this image." : `${headline}. ${detail}`);
       }
     }
+    const words = files.length > 1 ? [`Added ${keys.length} of ${files.length} images.`, ...notes] : [...notes];
+    if (words.length) editor.say(words.join(" "));
     if (!keys.length) return;
-    this.#editor.choose("select");
-    this.#editor.select(keys);
+    editor.choose("select");
+    editor.select(keys);
   }
-
-  /** @param {string} sha256 */
-  async #take(sha256) {
-    const bitmap = await this.images.get(sha256).catch(() => null);
-    if (bitmap) await this.#editor.stage.image(sha256, await this.#shrunk(bitmap));
-    this.#awaited.delete(sha256);
-  }
-
-  /** A small file may unpack to any size: no larger than it can be shown, and small once there are many. @param {ImageBitmap} bitmap */
-  async #shrunk(bitmap) {
-    const [width, height] = within(bitmap, this.#pixels > PIXELS_MAX ? SIDE_OF_MANY : SIDE_MAX);
-    this.#pixels += width * height;
-    if (width === bitmap.width && height === bitmap.height) return bitmap;
-    return createImageBitmap(bitmap, { resizeWidth: width, resizeHeight: height, resizeQuality: "high" });
-  }
-}
-
-/** @param {ImageBitmap} bitmap @param {number} side the longest it may be @returns {[width: number, height: number]} */
-function within({ width, height }, side) {
-  const shrink = Math.min(1, side / Math.max(width, height));
-  return [Math.max(1, Math.round(width * shrink)), Math.max(1, Math.round(height * shrink))];
 }
 
 /** The file, or a smaller picture of it when it is too large. Throws when it is no image. @param {Blob} file */
 export async function bounded(file) {
   const bitmap = await createImageBitmap(file);
-  const { width, height } = bitmap;
-  const [wide, high] = within(bitmap, SIDE_MAX);
-  if (wide === width && file.size <= BYTES_MAX && TYPES.includes(file.type)) return { blob: file, width, height };
-  const canvas = new OffscreenCanvas(wide, high);
-  const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
-  context.imageSmoothingQuality = "high";
-  context.drawImage(bitmap, 0, 0, canvas.width, canvas.height);
+  let [{ width, height }, blob] = [bitmap, file];
+  let shrink = Math.min(1, Math.sqrt(PIXELS_MAX / (width * height)), SIDE_MAX / Math.max(width, height));
+  const isTooLarge = shrink < 1 || file.size > BYTES_MAX;
+  for (let isDue = isTooLarge || !TYPES.includes(file.type); isDue; isDue = blob.size > BYTES_MAX) {
+    [width, height] = [Math.max(1, Math.floor(bitmap.width * shrink)), Math.max(1, Math.floor(bitmap.height * shrink))];
+    const canvas = new OffscreenCanvas(width, height);
+    const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
+    context.imageSmoothingQuality = "high";
+    context.drawImage(bitmap, 0, 0, width, height);
+    // JPEG has no transparency. Safari writes PNG when it is asked for WebP.
+    blob = await canvas.convertToBlob({ type: file.type === "image/jpeg" ? file.type : "image/webp", quality: 0.9 });
+    shrink *= 0.9 * Math.sqrt(BYTES_MAX / blob.size);
+  }
+  const isReduced = isTooLarge || width < bitmap.width;
   bitmap.close();
-  let blob = await canvas.convertToBlob({ type: "image/webp", quality: 0.9 });
-  if (blob.size > BYTES_MAX) blob = await canvas.convertToBlob({ type: "image/jpeg", quality: 0.75 });
-  return { blob, width: canvas.width, height: canvas.height };
+  return { blob, width, height, isReduced };
 }

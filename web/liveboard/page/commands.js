@@ -1,13 +1,14 @@
 // The commands of menus, buttons and keys. Rare ones load on first use.
 
+import { TOOLS } from "../editor/tools/table.js";
 import { byId, panel, popup, typeAhead } from "./elements.js";
 import { lazy } from "./screen.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 
-/** Tools whose marks Enter puts into the middle, and half how wide, in pixels. */
-const PLACED = ["text", "note", "line", "arrow", "rectangle", "diamond", "ellipse"];
+/** Half the width of a shape that Enter puts into the middle. */
 const PLACED_PX = 80;
+const FORMATS = /** @type {const} */ (["json", "excalidraw", "svg", "png", "pdf"]);
 const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", "align-left", "align-centre", "align-right", "align-top", "align-middle", "align-bottom", "spread-across", "spread-down"];
 
 /**
@@ -18,7 +19,6 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
  * @property {import("../panels/toolbar.js").Toolbar} toolbar
  * @property {() => Promise<ReturnType<typeof import("./editing_tools.js").editingOf>>} editing
  * @property {() => Promise<import("./board_images.js").BoardImages>} images
- * @property {(marks: Iterable<import("../core/types.d.ts").Shown | undefined>) => void} showImages
  * @property {() => Promise<import("../meeting/meeting.js").Meeting>} meeting
  * @property {import("../editor/pointers.js").Pointers} pointers
  * @property {(name: string) => import("../editor/editor_state.js").Tool} toolOf
@@ -27,25 +27,21 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
  * @property {() => void} follow stops following
  */
 
-/** @param {App} app @returns {Record<string, () => void>} */
+/** `isSelection`: the person chose to save only the selection. @param {App} app @returns {Record<string, (isSelection?: boolean) => void>} */
 export function commandsOf(app) {
   const { editor, toolbar } = app;
   const search = lazy(async () => new (await popup(import("../panels/search.js"))).Search(app));
   return {
     ...viewing(app),
     ...editing(app),
-    undo: () => turn(editor, editor.board.undo()),
-    redo: () => turn(editor, editor.board.redo()),
+    undo: () => turn(editor, true),
+    redo: () => turn(editor, false),
     menu: () => app.toolOf("select").menu?.(null),
     thinner: () => toolbar.widthBy(-1),
     broader: () => toolbar.widthBy(1),
     image: () => void import("./file_picker.js").then(({ pickFiles }) => pickFiles(app, true)),
     "open-file": () => void import("./file_picker.js").then(({ pickFiles }) => pickFiles(app, false)),
-    "save-json": () => void import("./files.js").then(({ saveJson }) => saveJson(app)),
-    "save-excalidraw": () => void import("./files.js").then(({ saveExcalidraw }) => saveExcalidraw(app)),
-    "save-svg": () => void import("./files.js").then(({ saveSvg }) => saveSvg(app)),
-    "save-png": () => void import("./files.js").then(({ savePng }) => savePng(app)),
-    "save-pdf": () => void import("./files.js").then(({ savePdf }) => savePdf(app)),
+    ...Object.fromEntries(FORMATS.map((format) => [`save-${format}`, (isSelection = false) => void import("./files.js").then(({ saveAs }) => saveAs(app, format, isSelection))])),
     rooms: () => void panel(import("../panels/boards.js")).then(({ showRooms }) => showRooms(app.place.room)),
     "new-board": () => void panel(import("../panels/boards.js")).then(({ makeRoom }) => makeRoom(editor, {})),
     share: () => void panel(import("../panels/boards.js")).then(({ showSharing }) => showSharing(editor, app.place.room)),
@@ -64,9 +60,17 @@ export function commandsOf(app) {
   };
 }
 
-/** Where the server took a site from this page, what was done under it is turned by doing the opposite. @param {EditorState} editor @param {import("../client/undo_history.js").Turn | null} step */
-function turn(editor, step) {
-  if (step) void import("../editor/restore.js").then(({ undoByRestoring }) => undoByRestoring(editor, step));
+/** Where the server took a site from this page, what was done under it is turned by doing the opposite. @param {EditorState} editor @param {boolean} isUndo */
+function turn(editor, isUndo) {
+  const { board, stage: { scene } } = editor;
+  const step = isUndo ? board.undoHistory.nextUndo : board.undoHistory.nextRedo;
+  if (!step || !editor.canEdit) return;
+  const before = [...scene.marks()];
+  const rest = isUndo ? board.undo() : board.redo();
+  const after = [...scene.marks()];
+  const loading = import("../editor/restore.js");
+  if (rest) void loading.then(({ undoByRestoring }) => undoByRestoring(editor, rest));
+  else loading.then(({ explainTurn }) => explainTurn(editor, step, before, after, isUndo), () => {});
 }
 
 /** @param {App} app @returns {Record<string, () => void>} */
@@ -134,7 +138,7 @@ async function editWords(app) {
   const shown = editor.stage.scene.get(key);
   if (!editor.canEdit) return;
   if (editor.selected.size === 1 && shown) (await app.editing()).textEditor.edit(shown);
-  else if (PLACED.includes(editor.tool)) place(app);
+  else if (["shape", "text"].includes(TOOLS[editor.tool]?.kind ?? "")) place(app);
 }
 
 /** Without a pointer: the tool in use, in the middle of what one sees. @param {App} app */

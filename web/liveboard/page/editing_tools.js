@@ -4,6 +4,7 @@ import { copying } from "./copy_and_cut.js";
 import { EraserTool } from "../editor/tools/eraser.js";
 import { SelectTool } from "../editor/tools/select.js";
 import { ShapeTool } from "../editor/tools/shape.js";
+import { TOOLS } from "../editor/tools/table.js";
 import { TextEditor, TextTool } from "../editor/tools/text.js";
 import { undoCreation } from "../editor/undo_creation.js";
 import { unappliedOf } from "./unapplied.js";
@@ -14,16 +15,13 @@ export function editingOf(app, field) {
   const textEditor = new TextEditor(editor, field, unappliedOf(app));
   editor.board.undoHistory.undoInstead = (step) => undoCreation(editor.board, step);
   copying(app);
-  const tools = {
-    select: new SelectTool(editor, (shown) => textEditor.edit(shown), (spot) => textEditor.openAt(spot)),
-    eraser: new EraserTool(editor),
-    line: new ShapeTool(editor, "line"),
-    arrow: new ShapeTool(editor, "arrow"),
-    rectangle: new ShapeTool(editor, "rectangle"),
-    ellipse: new ShapeTool(editor, "ellipse"),
-    diamond: new ShapeTool(editor, "diamond"),
-    text: new TextTool(editor, "text", textEditor),
-    note: new TextTool(editor, "note", textEditor),
+  /** By the kind in the table of tools. @type {Record<string, (name: any) => import("../editor/editor_state.js").Tool>} */
+  const makers = {
+    select: () => new SelectTool(editor, (shown) => textEditor.edit(shown), (spot) => textEditor.openAt(spot)),
+    eraser: () => new EraserTool(editor),
+    shape: (name) => new ShapeTool(editor, name),
+    text: (name) => new TextTool(editor, name, textEditor),
   };
+  const tools = Object.fromEntries(Object.entries(TOOLS).map(([name, { kind }]) => [name, makers[kind]?.(name)]));
   return { textEditor, tools };
 }

@@ -1,5 +1,6 @@
 // Connects the parts of the board's page and shows its status.
 
+import "./upgrade.js";
 import { write } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
 import { attachmentsOf } from "../client/attachment_index.js";
@@ -15,6 +16,7 @@ import { statusOf } from "./status.js";
 import { Toolbar } from "../panels/toolbar.js";
 import { LazyTool } from "../editor/tools/lazy.js";
 import { HandTool, LaserTool } from "../editor/tools/pointing.js";
+import { TOOLS } from "../editor/tools/table.js";
 import { acceptPasteAndDrop } from "./paste_and_drop.js";
 
 const SAID_MS = 2800;
@@ -26,6 +28,7 @@ const KEEP_AFTER_MS = 3000;
 const STALLED_MS = 3000;
 /** Reasons of refusals. */
 const [WRONG_SITE, NO_SPACE] = [2, 11];
+/** The server gives another colour to whoever asks for one that is taken. */
 const COLOURS = [0x2468cf, 0x0c8577, 0x7247d6, 0xb97300, 0xc2417c];
 
 const frame = /** @type {HTMLElement} */ (document.querySelector(".board"));
@@ -53,8 +56,8 @@ const minimap = lazy(async () => new (await import("../panels/minimap.js")).Mini
 const unapplied = lazy(async () => (await import("./unapplied.js")).unappliedOf(app));
 const linkBadges = lazy(async () => (await popup(import("../panels/link_badges.js"))).showLinkBadges(editor));
 Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor) });
-for (const tool of /** @type {const} */ (["select", "eraser", "line", "arrow", "rectangle", "diamond", "ellipse", "text", "note"])) {
-  tools[tool] = new LazyTool(async () => (await editing()).tools[tool], tool === "text" || tool === "note" ? captureTyping : undefined);
+for (const [tool, { kind }] of Object.entries(TOOLS)) {
+  tools[tool] ??= new LazyTool(async () => /** @type {import("../editor/editor_state.js").Tool} */ ((await editing()).tools[tool]), kind === "text" ? captureTyping : undefined);
 }
 const people = new People(editor, byId("people"), byId("follow"), () => look(false));
 const toolbar = new Toolbar(frame, editor);
@@ -119,7 +122,7 @@ function showCounts() {
 function showState({ state, words }) {
   const isViewer = state === "live" && board.role === 0;
   frame.dataset.role = board.role === 0 ? "view" : "edit";
-  if (isViewer && editor.tool !== "laser") editor.choose("hand");
+  if (isViewer && !TOOLS[editor.tool]?.isForViewers) editor.choose("hand");
   frame.dataset.state = state;
   // A team's board is offline until an attempt succeeds.
   if (isDemo || state !== "connecting" || status.state !== "offline") showStatus({ state, isViewer });
@@ -135,7 +138,7 @@ function showState({ state, words }) {
 }
 
 function cacheSoon() {
-  setTimeout(() => void import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place), () => {}), KEEP_AFTER_MS);
+  setTimeout(() => board.link.state === "live" && import("./offline.js").then(({ cacheForOffline }) => cacheForOffline(board, place), () => {}), KEEP_AFTER_MS);
 }
 
 /** @param {import("../core/types.d.ts").Shown | undefined} shown */
@@ -157,6 +160,12 @@ function showMessage(words) {
   sayTimer = setTimeout(() => (byId("say").textContent = ""), SAID_MS + SAID_MS_A_LETTER * words.length);
 }
 
+/** The menu's entries say what they save. @param {boolean} isSelection */
+function chooseExport(isSelection) {
+  fieldById("save-selection").checked = isSelection;
+  for (const label of frame.querySelectorAll("[data-command^=save] span")) write(label, String(label.textContent).replace(/board|selection/, isSelection ? "selection" : "board"));
+}
+
 /** @param {KeyboardEvent} event */
 function shortcut(event) {
   // Escape closes an open menu first.
@@ -166,7 +175,7 @@ function shortcut(event) {
   if (!meaning || (meaning.command === "edit-words" && event.target !== above)) return;
   // These keys scroll a drawer.
   if (event.key.startsWith("Page") && /** @type {Element} */ (event.target).closest(".panel")) return;
-  if (meaning.tool && !(board.role === 0 && !["hand", "laser"].includes(meaning.tool))) editor.choose(meaning.tool);
+  if (meaning.tool && (board.role !== 0 || TOOLS[meaning.tool]?.isForViewers)) editor.choose(meaning.tool);
   else if (meaning.colour !== undefined) toolbar.colourAt(meaning.colour);
   else if (!commands[meaning.command ?? ""]) return;
   else commands[meaning.command ?? ""]?.();
@@ -175,8 +184,9 @@ function shortcut(event) {
 
 for (const button of frame.querySelectorAll("[data-command]")) {
   button.addEventListener("click", () => {
+    const isSelection = fieldById("save-selection").checked;
     byId("menu").hidePopover();
-    commands[/** @type {HTMLElement} */ (button).dataset.command ?? ""]?.();
+    commands[/** @type {HTMLElement} */ (button).dataset.command ?? ""]?.(isSelection);
   });
 }
 // After a click on a control, Enter, Space and the arrow keys still act on the board. A click by keyboard keeps its focus.
@@ -199,7 +209,10 @@ byId("trouble").querySelector("button")?.addEventListener("click", () => {
   if (board.link.faults.cut) byId("heal").click();
   else if (board.link.state !== "connecting") board.link.connect();
 });
+byId("save-selection").addEventListener("change", () => chooseExport(fieldById("save-selection").checked));
 byId("menu").addEventListener("beforetoggle", () => {
+  byId("save-choice").hidden = !editor.selected.size;
+  chooseExport(false);
   fieldById("board-title").value = board.title;
   const top = byId("open-menu").getBoundingClientRect().bottom + 8;
   Object.assign(byId("menu").style, { top: `${top}px`, maxHeight: `calc(100dvh - ${top + 8}px)` });
@@ -259,8 +272,8 @@ board.link.addEventListener("frame", async (event) => {
 board.addEventListener("lost", (event) => {
   status.isRefused = true;
   const reasons = new Set(/** @type {CustomEvent} */ (event).detail.map((/** @type {{reason: string}} */ each) => each.reason));
-  const isFull = reasons.has("board-full");
-  trouble(isFull ? "This board is full: your last change was not saved. You can still undo and delete. To keep drawing, save it as JSON and open that on a new board." : `The server refused some of what you drew: ${[...reasons].join(", ")}.`);
+  const isFull = reasons.has("board-full") || reasons.has("limit");
+  trouble(isFull ? "This board is full: your last change was not saved. You can still undo and delete. Then the owner can make space with Delete history under Share." : `The server refused some of what you drew: ${[...reasons].join(", ")}.`);
 });
 editor.addEventListener("looked", (event) => {
   if (/** @type {CustomEvent} */ (event).detail) people.stop();
@@ -273,7 +286,7 @@ editor.addEventListener("menu", async (event) => {
 });
 editor.addEventListener("writing", async () => showStatus({ isWriting: (await editing()).textEditor.hasUnsavedText }));
 editor.addEventListener("theme", () => (toolbar.retheme(), people.list()));
-editor.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
+for (const each of [editor, board]) each.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
 above.addEventListener("pointerdown", () => Promise.all([editing(), toolbar.panel()]).catch(() => {}), { once: true });

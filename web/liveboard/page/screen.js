@@ -38,8 +38,14 @@ export function createScreen(frame, board, room, isDemo = true) {
   });
   const pointers = new Pointers(above, editor, toolOf, look);
   const presence = new PresenceSender(editor, pointers, () => ({ strokes: pen.strokes + highlighter.strokes, body: highlighter.body() ?? pen.body() }));
-  const images = lazy(async () => new (await import("./board_images.js")).BoardImages(editor, room));
-  let [request, imagesPending, isDirty, isComplete] = [0, 0, true, false];
+  /** @type {import("./board_images.js").BoardImages | undefined} */
+  let pictures;
+  const images = lazy(async () => {
+    pictures = new (await import("./board_images.js")).BoardImages(editor, room);
+    draw();
+    return pictures;
+  });
+  let [request, isDirty, isComplete] = [0, true, false];
 
   /** @param {boolean} [all] the marks too, not only the overlay */
   function draw(all = true) {
@@ -54,8 +60,10 @@ export function createScreen(frame, board, room, isDemo = true) {
     if (isWaiting) loadPreviewer().catch(() => {});
     if (previewer?.update(!frame.dataset.travel) || isDirty) isComplete = stage.drawMarks();
     isDirty = false;
+    if (stage.imageKeys.size) images().catch(() => {});
+    const hasImages = pictures?.detail.update() ?? !stage.imageKeys.size;
     const isMoving = overlay.draw(editor.draft, toolOf(editor.tool), editor.layers);
-    frame.dataset.painted = isComplete && !isWaiting && !imagesPending && !stage.fontsPending && !frame.dataset.travel ? board.replica.saved.digest : "";
+    frame.dataset.painted = isComplete && !isWaiting && hasImages && !stage.fontsPending && !frame.dataset.travel ? board.replica.saved.digest : "";
     if (isMoving) draw(false);
   }
 
@@ -67,20 +75,11 @@ export function createScreen(frame, board, room, isDemo = true) {
     draw();
   }
 
-  /** @param {Iterable<import("../core/types.d.ts").Shown | undefined>} shown */
-  function showImages(shown) {
-    const hashes = [...shown].flatMap((mark) => (mark?.operation.kind === "image" ? mark.operation.sha256 : []));
-    if (!hashes.length) return;
-    imagesPending += 1;
-    void images().then((all) => all.fetch(hashes)).finally(() => ((imagesPending -= 1), draw()));
-  }
-
   board.addEventListener("picture", (event) => {
     const changed = stage.bindings.looks(/** @type {CustomEvent} */ (event).detail, board.replica.picture);
     if (!frame.dataset.travel) stage.put(changed);
     const left = [...editor.selected].filter((key) => stage.scene.get(key));
     if (left.length < editor.selected.size) editor.select(left);
-    showImages(changed.values());
     pointers.repeat();
     draw();
   });
@@ -99,5 +98,5 @@ export function createScreen(frame, board, room, isDemo = true) {
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme);
   // Other pages drop a preview that is not repeated.
   setInterval(() => (editor.preview.length && presence.tell(), draw(false)), 1000);
-  return { frame, editor, tools, toolOf, pointers, images, showImages, look };
+  return { frame, editor, tools, toolOf, pointers, images, look };
 }

@@ -1,8 +1,7 @@
 // Keyboard shortcuts, on every layout. panels/help.js lists them.
 
-const TOOLS = /** @type {Record<string, string>} */ ({
-  v: "select", h: "hand", p: "pen", m: "highlighter", e: "eraser", l: "line", a: "arrow", r: "rectangle", d: "diamond", o: "ellipse", t: "text", n: "note", k: "laser",
-});
+import { TOOLS } from "../editor/tools/table.js";
+
 const PLAIN = /** @type {Record<string, string>} */ ({
   "+": "zoom-in", "=": "zoom-in", "-": "zoom-out", 0: "zoom-reset", "?": "help", i: "image", c: "comments", f: "fit", delete: "delete", backspace: "delete",
   enter: "edit-words", "[": "thinner", "]": "broader", pageup: "front", pagedown: "back",
@@ -46,7 +45,7 @@ export function shortcutOf(event) {
   if (/^[1-9]$/.test(name)) return { colour: Number(name) - 1 };
   const command = (shiftKey && /^[a-z]$/.test(name) ? WITH_SHIFT : PLAIN)[name];
   if (command) return { command };
-  const tool = shiftKey ? undefined : TOOLS[name];
+  const tool = shiftKey ? undefined : Object.keys(TOOLS).find((each) => TOOLS[each]?.key.toLowerCase() === name);
   return tool ? { tool } : null;
 }
 

@@ -22,13 +22,12 @@ export function askToClear(editor) {
 /** What was seen here goes; what others draw at the same time stays. @param {EditorState} editor @param {string[]} keys of marks that may go */
 function clear(editor, keys) {
   const { board } = editor;
-  // Somebody may have locked some of it, and a `clear` names only so many sites.
-  const hasManySites = board.replica.saved.versions.size + board.replica.earlier.length >= CLEAR_SITES_MAX;
-  if (!board.mayChangeOthers || keys.length < editor.stage.scene.size || hasManySites) editor.erase(keys);
-  else {
-    const seen = new Map(board.replica.saved.versions);
-    for (const { operation } of board.replica.unsaved) seen.set(operation.site, Math.max(seen.get(operation.site) ?? 0, operation.seq));
-    board.do({ kind: "clear", seen: [...seen].sort(([one], [other]) => (one < other ? -1 : 1)) });
-  }
-  editor.say("Cleared, for everybody. Undo brings it back.");
+  /** @type {Map<string, number>} */
+  const seen = new Map();
+  for (const { site, seq } of board.replica.picture.marks) seen.set(site, Math.max(seen.get(site) ?? 0, seq));
+  // Somebody may have locked some of it or drawn more while the dialog was open, and a `clear` names only so many sites.
+  const isAll = editor.stillChangeable(editor.marksOf(keys)).length === editor.stage.scene.size;
+  if (!board.mayChangeOthers || !isAll || seen.size > CLEAR_SITES_MAX) editor.erase(keys);
+  else board.do({ kind: "clear", seen: [...seen].sort(([one], [other]) => (one < other ? -1 : 1)) });
+  editor.say(`Cleared, for everybody.${board.mayChangeOthers && !isAll ? " Locked and new objects stay." : ""} Undo brings it back.`);
 }

@@ -1,26 +1,15 @@
 // The dialog that lists the keyboard shortcuts.
 
 import { html } from "/assets/dom.js";
+import { TOOLS } from "../editor/tools/table.js";
 import { byId, showSheet } from "../page/elements.js";
 import { keyName } from "./key_names.js";
 
 const COLUMNS = [
   [
-    ["Select", "V"],
-    ["Move the board", "H", "Space"],
-    ["Pen", "P"],
-    ["Highlighter", "M"],
-    ["Eraser", "E"],
-    ["Line, arrow", "L", "A"],
-    ["Rectangle, ellipse", "R", "O"],
-    ["Diamond", "D"],
-    ["Text", "T"],
-    ["Sticky note", "N"],
+    ...Object.values(TOOLS).map(({ label, key, kind }) => (kind === "hand" ? [label, key, "Space"] : [label, key])),
     ["Image", "I"],
-    ["Laser pointer", "K"],
     ["Comments", "C"],
-    ["Colours", "1 … 9"],
-    ["Thinner, thicker", "[", "]"],
   ],
   [
     ["Undo, redo", "Ctrl+Z", "Ctrl+Shift+Z"],
@@ -40,6 +29,8 @@ const COLUMNS = [
     ["Edit text, or insert in the centre", "Enter"],
   ],
   [
+    ["Colours", "1 … 9"],
+    ["Thinner, thicker", "[", "]"],
     ["Search", "Ctrl+F"],
     ["Next, previous match", "Enter", "Shift+Enter"],
     ["Context menu", "Menu", "Shift+F10"],
@@ -48,7 +39,7 @@ const COLUMNS = [
     ["Zoom to fit", "F", "Shift+1"],
     ["Zoom to selection", "Shift+F", "Shift+2"],
     ["Open a file", "Ctrl+O"],
-    ["Save as JSON", "Ctrl+S"],
+    ["Save board as JSON", "Ctrl+S"],
     ["Check the board", "Shift+P"],
     ["Deselect", "Esc"],
     ["This help", "?"],

@@ -3,8 +3,7 @@
 import "/assets/components/verdict-mark.js";
 import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
-import { withArchived } from "../client/archive.js";
-import { entriesOf } from "../client/certificate.js";
+import { revisionsOf, withArchived } from "../client/archive.js";
 import { History } from "../client/history.js";
 import { describe } from "../page/describe.js";
 import { byId, fieldById } from "../page/elements.js";
@@ -17,20 +16,20 @@ const FILM_MS_LEAST = 4000;
 const FILM_MS_MOST = 30_000;
 const FILM_MS_A_REVISION = 180;
 const ASK_AFTER_MS = 250;
-const GONE = "Part of this revision is gone: the server no longer has some objects that were deleted long ago.";
+const GONE = "Part of this revision is gone: the server no longer has some objects that were deleted long ago, or before the owner deleted the history.";
 const NOT_LOADED = "Part of this revision is missing, because the server does not answer. Open History again later.";
 
 /** Opens the bar of time. @param {App} app */
 export async function showHistory(app) {
-  const { editor, frame, place } = app;
+  const { editor, frame } = app;
   if ("travel" in frame.dataset) return;
-  const { replica, person, role } = editor.board;
+  const { replica, role } = editor.board;
   if (role === 0 || editor.board.hasEnded) return editor.say("History needs an edit link that works.");
   try {
-    // A board that was merged after a loss has no revisions of its own: the server's certificate has them.
-    const entries = replica.history ?? entriesOf((await requestJson(`/api/liveboard/rooms/${place.room}/certificate`, { headers: headersOf(person) })).data);
+    if (!replica.history) editor.say("Loading the history …");
+    const entries = await revisionsOf(editor.board);
     if (entries.length === 0) return editor.say("Nothing has happened here yet.");
-    const whole = await withArchived(editor.board, [...entries]).catch(() => null);
+    const whole = await withArchived(editor.board, entries).catch(() => null);
     if (!("travel" in frame.dataset)) new HistoryBar(app, new History(whole ?? entries), whole ? GONE : NOT_LOADED).start();
   } catch {
     editor.say("The server does not answer just now, and this page does not have the history.");
@@ -92,7 +91,6 @@ class HistoryBar {
     const { rev: at, digest, picture, operation, isPartial } = this.#history.at(rev);
     const { stage, board } = editor;
     stage.become(picture);
-    this.#app.showImages(picture.shown());
     this.#rev = at;
     fieldById("travel-rev").value = String(at);
     fieldById("travel-rev").setAttribute("aria-valuetext", `revision ${at} of ${this.#history.length}`);

@@ -23,7 +23,7 @@ export class Minimap {
     this.#canvas = canvas;
     this.#viewChanged = viewChanged;
     editor.addEventListener("looked", () => this.draw());
-    editor.addEventListener("theme", () => this.changed());
+    for (const name of ["theme", "image"]) editor.addEventListener(name, () => this.changed());
     for (const name of ["picture", "state"]) editor.board.addEventListener(name, () => this.changed());
     for (const name of ["moves", "people"]) editor.board.addEventListener(name, () => this.draw());
     canvas.hidden = false;

@@ -61,7 +61,7 @@ class Proof {
     }
     const verdicts = rows.map((row) => match(mine, row));
     byId("digests").replaceChildren(rowOf(mine, "", ""), ...rows.map((row, at) => rowOf(row, verdicts[at] ?? "", words(mine, row))));
-    byId("operations").textContent = String(replica.saved.size);
+    byId("operations").textContent = String(replica.saved.size - Number(replica.isLean));
     byId("unsaved").textContent = String(replica.unsaved.length);
     const isKept = this.#board.outbox?.isKept;
     byId("kept").textContent = isKept ? "This browser stores them until they are saved." : "This browser cannot store them, so keep the page open.";

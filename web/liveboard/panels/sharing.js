@@ -38,6 +38,15 @@ async function refresh(board) {
   const kept = fieldById("keep-board");
   kept.checked = about.kept;
   kept.onchange = () => act(board, () => ask(board, kept.checked ? "PUT" : "DELETE", "/kept"));
+  byId("delete-history").onclick = async () => {
+    const words =
+      "This makes space. The board stays as it is, but Undo and History can no longer bring back deleted objects and images.";
+    if (!(await confirmed("Delete this board’s history?", words, "Delete history"))) return;
+    await act(board, async () => {
+      await ask(board, "DELETE", "/history");
+      byId("sharing-note").textContent = "The history is deleted.";
+    });
+  };
   byId("delete-board").onclick = async () => {
     const words = `This deletes “${about.title}” with its history and images, for everybody. You cannot undo it.`;
     // The server's goodbye then tells this page, as it tells the others.

@@ -8,6 +8,7 @@ import { fontSizeOf, isFillable, NOTE_FILL, restyled, sizeOf } from "../editor/r
 import { reroute, routeOf } from "../editor/routes.js";
 import { LABEL_SIZE } from "../geometry/labels.js";
 import { isOpenLine } from "../geometry/shapes.js";
+import { TOOLS } from "../editor/tools/table.js";
 import { byId } from "../page/elements.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -18,16 +19,12 @@ import { byId } from "../page/elements.js";
  * One field of `editor.style`, and the buttons with that `data-` attribute.
  * @typedef {object} Control
  * @property {string} id of its group
- * @property {string[]} tools that use it for the next mark
  * @property {(shown: Shown) => boolean} appliesTo
  * @property {(shown: Shown, value: any) => boolean} has
  * @property {string} [label] of a group that the page does not have yet
  * @property {[value: string | number, name: string, path: string][]} [choices]
  */
 
-const LINES = ["line", "arrow"];
-const AREAS = ["rectangle", "diamond", "ellipse"];
-const INKS = ["pen", "highlighter"];
 /** On a phone, room below the selection for its link badges, and above it for the name of the board. */
 const GAP_PX = 40;
 const TOP_PX = 72;
@@ -36,17 +33,15 @@ const TOP_PX = 72;
 const CONTROLS = {
   color: {
     id: "colours",
-    tools: [...INKS, ...LINES, ...AREAS, "text", "note"],
     appliesTo: ({ operation }) => operation.kind !== "image",
     has: ({ color }, value) => color === value,
   },
   width: {
     id: "widths",
-    tools: [...INKS, ...LINES, ...AREAS],
     appliesTo: ({ operation }) => operation.kind === "stroke" || operation.kind === "shape",
     has: (shown, value) => shown.size === sizeOf(shown, value),
   },
-  fill: { id: "fills", tools: [...AREAS, "note"], appliesTo: isFillable, has: ({ fill }, value) => fill === value },
+  fill: { id: "fills", appliesTo: isFillable, has: ({ fill }, value) => fill === value },
   dash: {
     id: "dashes",
     label: "Stroke style",
@@ -55,7 +50,6 @@ const CONTROLS = {
       [1, "Dashed", "M3 12h4M10 12h4M17 12h4"],
       [2, "Dotted", "M4 12h.5M9 12h.5M14 12h.5M19 12h.5"],
     ],
-    tools: [...LINES, ...AREAS],
     appliesTo: ({ operation }) => operation.kind === "shape",
     has: ({ features }, value) => (features?.values.dash ?? 0) === value,
   },
@@ -66,7 +60,6 @@ const CONTROLS = {
       ["straight", "Straight", "M4 18L20 6"],
       ["elbow", "Elbow", "M3 18h9V6h9"],
     ],
-    tools: LINES,
     appliesTo: isOpenLine,
     has: (shown, value) => routeOf(shown) === value,
   },
@@ -79,7 +72,6 @@ const CONTROLS = {
       [2, "Head at the end", "M4 12h16M15 7l5 5-5 5"],
       [3, "Heads at both ends", "M3 12h18M7.5 7.5L3 12l4.5 4.5M16.5 7.5L21 12l-4.5 4.5"],
     ],
-    tools: ["arrow"],
     appliesTo: isOpenLine,
     has: ({ operation, features }, value) =>
       (features?.values.heads ?? ("form" in operation && operation.form === "arrow" ? 2 : 0)) === value,
@@ -93,7 +85,6 @@ const CONTROLS = {
       [208, "Large", "M6 19l6-14 6 14M8 15h8"],
       [352, "Huge", "M4 21l8-19 8 19M6.5 15.5h11"],
     ],
-    tools: ["text", "note"],
     appliesTo: ({ operation, features }) => operation.kind === "text" || Boolean(features?.words),
     has: (shown, value) => lettersOf(shown) === value,
   },
@@ -135,11 +126,9 @@ export class StylePanel {
     this.#request = 0;
     const { tool, selected } = this.#editor;
     const marks = this.#editor.marksOf(selected);
-    for (const [name, { id, tools, appliesTo, has }] of /** @type {[StyleName, Control][]} */ (
-      Object.entries(CONTROLS)
-    )) {
+    for (const [name, { id, appliesTo, has }] of /** @type {[StyleName, Control][]} */ (Object.entries(CONTROLS))) {
       const some = marks.filter(appliesTo);
-      byId(id).hidden = marks.length ? !some.length : !tools.includes(tool);
+      byId(id).hidden = marks.length ? !some.length : !TOOLS[tool]?.styles?.includes(name);
       for (const button of byId(id).querySelectorAll("button")) {
         const value = this.#toolbar.choiceOf(button);
         const isOn = some.length ? some.every((shown) => has(shown, value)) : value === this.#next(name);

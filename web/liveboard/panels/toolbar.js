@@ -1,5 +1,7 @@
 // The toolbar, and the choices of the style panel. The rest of that panel loads on first use.
 
+import { html, svg } from "../../assets/dom.js";
+import { TOOLS } from "../editor/tools/table.js";
 import { lazy } from "../page/screen.js";
 import { fillOf, inkOf } from "../render/colours.js";
 
@@ -7,8 +9,6 @@ import { fillOf, inkOf } from "../render/colours.js";
 /** A field of `editor.style`. @typedef {(typeof STYLES)[number]} StyleName */
 
 const STYLES = /** @type {const} */ (["color", "width", "fill", "dash", "route", "heads", "letters"]);
-/** With one of these tools and no selection, a colour takes up the pen. */
-const COLOURLESS = ["select", "hand", "eraser", "laser"];
 
 export class Toolbar {
   #editor;
@@ -19,6 +19,15 @@ export class Toolbar {
   constructor(frame, editor) {
     this.#frame = frame;
     this.#editor = editor;
+    for (const [name, { label, key, kind, icon, styles, isRare, isForViewers }] of Object.entries(TOOLS)) {
+      const about = { type: "button", class: "tool", "data-tool": name, "aria-pressed": String(name === editor.tool), "aria-keyshortcuts": key, title: `${label} (${key})` };
+      const button = html("button", about, svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: icon })), html("span", { class: "visually-hidden" }, label));
+      if (isRare) button.classList.add("tool-more");
+      if (isForViewers) button.classList.add("tool-view");
+      if (kind === "select" || styles?.includes("fill")) button.classList.add("tool-filled");
+      this.#one(kind === "laser" ? "#more-tools" : "#add-image").before(button);
+    }
+    this.#tools.hidden = false;
     this.#onClick("[data-tool]", ({ dataset }) => {
       editor.choose(dataset.tool ?? "pen");
       this.#open("tools", false);
@@ -63,7 +72,7 @@ export class Toolbar {
     const { style, selected, tool, canEdit } = this.#editor;
     if (!canEdit) return;
     Object.assign(style, { [name]: value });
-    if (name === "color" && !selected.size && COLOURLESS.includes(tool)) this.#editor.choose("pen");
+    if (name === "color" && !selected.size && !TOOLS[tool]?.styles) this.#editor.choose("pen");
     this.retheme();
     void this.panel().then((panel) => panel.apply(selected, name, value));
   }

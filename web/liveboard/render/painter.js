@@ -2,7 +2,7 @@
 
 import { extraStyle, natural } from "../client/attachments.js";
 import { keyOf } from "../core/operations.js";
-import { fillOf, inkOf } from "./colours.js";
+import { alphaOf, fillOf, inkOf } from "./colours.js";
 import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
@@ -65,11 +65,11 @@ export class Painter {
     if (operation.kind === "image") return this.#image(context, operation);
     const ink = inkOf(color, this.#theme.isDark);
     if (operation.kind === "stroke" && !shown.features && !fill) return drawStroke(context, operation, shown, ink, scale);
-    const { align, noOutline, evenOdd } = extraStyle(shown);
+    const { align, noOutline, evenOdd, fillOpacity } = extraStyle(shown);
     if (operation.kind === "text") return this.#text(context, { align, ...operation }, shown, ink);
     const { path, heads, isArea } = this.#traced(shown);
     if (fill) {
-      context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
+      context.fillStyle = fillOf(fill - 1, this.#theme.isDark) + alphaOf(shown, fillOpacity);
       context.fill(path, evenOdd ? "evenodd" : "nonzero");
     }
     if (isArea) {

@@ -7,8 +7,8 @@ import { isPlainStroke, pack } from "./parcel.js";
 /** @typedef {import("./tile_worker.js").Ask} Ask */
 /**
  * What of the board a picture shows: pixels at a scale, right and below of (x, y), counted from the board's origin; with
- * `only`, these marks alone; on `paper`, on a copy of `beneath`, or on nothing.
- * @typedef {{scale: number, x: number, y: number, width: number, height: number, only?: string[] | null, paper?: string, beneath?: ImageBitmap}} Part
+ * `only`, these marks alone; on a copy of `beneath` or on nothing.
+ * @typedef {{scale: number, x: number, y: number, width: number, height: number, only?: string[] | null, beneath?: ImageBitmap}} Part
  */
 
 export class Renderer {
@@ -37,10 +37,9 @@ export class Renderer {
     return new Promise((resolve) => this.#ask({ type: "letters", id: this.#job(resolve), text }));
   }
 
-  /** @param {string} sha256 @param {ImageBitmap} bitmap stays the caller's */
-  async image(sha256, bitmap) {
-    const copy = await createImageBitmap(bitmap);
-    this.#worker.postMessage({ type: "image", sha256, bitmap: copy }, [copy]);
+  /** @param {string} sha256 @param {ImageBitmap} [bitmap] stays the caller's; none: the worker forgets the image */
+  image(sha256, bitmap) {
+    this.#ask({ type: "image", sha256, bitmap });
   }
 
   /** How marks look now: what is asked for later shows it. @param {Map<string, Shown | undefined>} marks */
@@ -51,6 +50,7 @@ export class Renderer {
     for (const [key, shown] of marks) {
       const isTold = this.#told.get(key) === shown?.operation;
       if (shown) this.#told.set(key, shown.operation);
+      else this.#told.delete(key);
       if (!shown) told.push({ key, look: null });
       else if (!isTold && isPlainStroke(shown) && key === keyOf(shown.operation)) strokes.push(shown);
       else {
@@ -66,9 +66,9 @@ export class Renderer {
    * @param {Part} part @param {(bitmap: ImageBitmap) => void} done
    * @returns {number} of this job
    */
-  draw({ only = null, paper = "", ...part }, done) {
+  draw({ only = null, ...part }, done) {
     const id = this.#job(done);
-    this.#ask({ type: "tile", id, ...part, only, paper });
+    this.#ask({ type: "tile", id, ...part, only });
     return id;
   }
 

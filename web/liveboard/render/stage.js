@@ -29,6 +29,8 @@ export class Stage extends EventTarget {
   #letters = new Set();
   /** @type {Map<string, ImageBitmap>} */
   #images = new Map();
+  /** The marks of the scene that are images. @type {Set<string>} */
+  imageKeys = new Set();
   #looks;
   renderer = new Renderer();
   #tiles;
@@ -91,6 +93,10 @@ export class Stage extends EventTarget {
   /** Takes over how marks look. @param {Map<string, Shown | undefined>} marks */
   put(marks) {
     const changes = [...marks].flatMap(([key, shown]) => this.scene.put(key, shown));
+    for (const [key, shown] of marks) {
+      if (shown?.operation.kind === "image") this.imageKeys.add(key);
+      else this.imageKeys.delete(key);
+    }
     this.renderer.put(marks);
     this.#tiles.change(changes);
     this.#looks.follow(marks.keys());
@@ -160,18 +166,14 @@ export class Stage extends EventTarget {
     return this.#looks.plainPicture(part);
   }
 
-  /** An image is here: it shows wherever it is. @param {string} sha256 @param {ImageBitmap} bitmap */
-  async image(sha256, bitmap) {
-    this.#images.set(sha256, bitmap);
-    await this.renderer.image(sha256, bitmap);
-    const marks = [...this.scene.marks()].filter(({ operation }) => operation.kind === "image" && operation.sha256 === sha256);
-    this.#tiles.invalidate(marks.flatMap(({ operation }) => this.scene.boxOf(keyOf(operation)) ?? []));
+  /** Replaces or frees the pixels of an image. @param {string} sha256 @param {ImageBitmap} [bitmap] @param {Box[]} [boxes] where it shows */
+  image(sha256, bitmap, boxes = []) {
+    this.#images.get(sha256)?.close();
+    if (bitmap) this.#images.set(sha256, bitmap);
+    else this.#images.delete(sha256);
+    this.renderer.image(sha256, bitmap);
+    this.#tiles.invalidate(boxes);
     this.dispatchEvent(new Event("tiles"));
-  }
-
-  /** @param {string} sha256 */
-  hasImage(sha256) {
-    return this.#images.has(sha256);
   }
 
   /** The box around marks; null when none of them shows. @param {Iterable<string>} keys */

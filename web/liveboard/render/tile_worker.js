@@ -17,8 +17,8 @@ import { Scene } from "../geometry/scene.js";
  * @typedef {{type: "marks", marks: {key: string, operation?: Shown["operation"], look: Look | null}[], strokes: import("./parcel.js").Parcel}
  *   | {type: "theme", theme: import("./painter.js").Theme}
  *   | {type: "letters", id: number, text: string}
- *   | {type: "image", sha256: string, bitmap: ImageBitmap}
- *   | {type: "tile", id: number, scale: number, x: number, y: number, width: number, height: number, only: string[] | null, paper: string, beneath?: ImageBitmap}} Ask
+ *   | {type: "image", sha256: string, bitmap?: ImageBitmap | undefined}
+ *   | {type: "tile", id: number, scale: number, x: number, y: number, width: number, height: number, only: string[] | null, beneath?: ImageBitmap}} Ask
  */
 
 let theme = { isDark: false, font: "sans-serif" };
@@ -38,6 +38,7 @@ function take({ marks, strokes }) {
   }
   for (const { key, operation, look } of marks) {
     if (operation) operations.set(key, operation);
+    if (!look) operations.delete(key);
     const known = operations.get(key);
     scene.put(key, look && known ? { ...look, operation: known } : undefined);
   }
@@ -55,13 +56,9 @@ function setTheme(ask) {
 }
 
 /** @param {Ask & {type: "tile"}} ask */
-function draw({ id, scale, x, y, width, height, only, paper, beneath }) {
+function draw({ id, scale, x, y, width, height, only, beneath }) {
   const canvas = new OffscreenCanvas(width, height);
   const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
-  if (paper) {
-    context.fillStyle = paper;
-    context.fillRect(0, 0, width, height);
-  }
   if (beneath) context.drawImage(beneath, 0, 0);
   beneath?.close();
   const box = boxBetween(x / scale, y / scale, (x + width) / scale, (y + height) / scale);
@@ -75,6 +72,9 @@ addEventListener("message", ({ data }) => {
   if (ask.type === "marks") take(ask);
   else if (ask.type === "theme") setTheme(ask);
   else if (ask.type === "letters") void loadFonts(ask.text).then((result) => postMessage({ id: ask.id, result }));
-  else if (ask.type === "image") images.set(ask.sha256, ask.bitmap);
-  else draw(ask);
+  else if (ask.type === "image") {
+    images.get(ask.sha256)?.close();
+    if (ask.bitmap) images.set(ask.sha256, ask.bitmap);
+    else images.delete(ask.sha256);
+  } else draw(ask);
 });

@@ -1,0 +1,149 @@
+"""No hidden state changes a result, and the page says what it drops. `SCREENSHOTS=200` runs a whole design review."""
+
+import io
+import json
+import os
+from pathlib import Path
+
+import pytest
+from PIL import Image
+from playwright.sync_api import Page, expect
+from pypdf import PdfReader
+
+from tests.browser.conftest import Open
+from tests.browser.liveboard import add_note, draw, drop_images, enter, expect_revision, picture, settle
+from tests.browser.liveboard_files import drop
+
+pytestmark = pytest.mark.browser
+
+SCREENSHOTS = int(os.environ.get("SCREENSHOTS", "30"))
+COUNT_BITMAPS = """() => {
+  const [create, all] = [createImageBitmap, []];
+  window.createImageBitmap = (...parts) => create(...parts).then((bitmap) => (all.push(bitmap), bitmap));
+  window.decodedPixels = () => all.reduce((sum, { width, height }) => sum + width * height, 0);
+}"""
+BLOCK_OUTBOX = """() => new Promise((resolve) => {
+  indexedDB.open("liveboard").onsuccess = ({ target }) => {
+    const rows = target.result.transaction("unsaved", "readwrite").objectStore("unsaved");
+    const again = () => (rows.count().onsuccess = () => (resolve(), again()));
+    again();
+  };
+})"""
+
+
+def screenshot(number: int, size: tuple[int, int] = (2048, 1280)) -> bytes:
+    """Stripes of 4 px, like the strokes of small letters."""
+    image, file = Image.frombytes("1", size, b"\x0f" * (size[0] * size[1] // 8)), io.BytesIO()
+    image.paste(0, (0, 0, 8 * number + 8, 1))
+    image.save(file, "PNG")
+    return file.getvalue()
+
+
+def contrast(image: Image.Image) -> int:
+    x, y = image.width // 2, image.height // 2
+    darkest, lightest = image.crop((x, y, x + 60, y + 1)).convert("L").getextrema()
+    return lightest - darkest
+
+
+def saved(page: Page, entry: str) -> Path:
+    page.get_by_role("button", name="Menu").click()
+    if "selection" in entry:
+        page.get_by_label("Save only the selection").check()
+    with page.expect_download(timeout=60_000) as download:
+        page.get_by_role("button", name=entry).click()
+    return Path(download.value.path())
+
+
+def test_export_holds_the_whole_board_unless_one_chooses_the_selection(open_page: Open) -> None:
+    page = enter(open_page, "whole-export", color_scheme="dark")
+    words = ["first", "second", "third"]
+    for at, word in enumerate(words):
+        add_note(page, word, 450 + 230 * at, 400)
+    for kind in ("as JSON", "for Excalidraw", "as SVG"):
+        part, whole = (saved(page, f"Save {what} {kind}").read_text() for what in ("selection", "board"))
+        assert [word for word in words if word in part] == ["third"]
+        assert all(word in whole for word in words)
+    expect(page.locator("#say")).to_have_text("Saved the whole board: 3 objects.")
+    with Image.open(saved(page, "Save board as PNG")) as image:
+        assert image.width > 2 * image.height
+        assert image.convert("L").getpixel((0, 0)) == 255, "the theme changes no file"
+
+
+def test_last_screenshot_is_sharp_and_deleted_ones_free_their_memory(open_page: Open) -> None:
+    page = enter(open_page, "design-review")
+    page.evaluate(COUNT_BITMAPS)
+    drop_images(page, *map(screenshot, range(1, SCREENSHOTS)))
+    page.wait_for_selector(".board[data-selected]", timeout=3000 * SCREENSHOTS)
+    drop_images(page, screenshot(0))
+    expect_revision(page, SCREENSHOTS)
+    for _ in range(3):
+        page.keyboard.press("+")
+    picture(page)
+    assert contrast(Image.open(io.BytesIO(page.screenshot()))) > 200
+    assert page.evaluate("decodedPixels()") < 8 * 2048 * 1280
+    with Image.open(saved(page, "Save selection as PNG")) as image:
+        assert image.width > 2048
+        assert contrast(image) > 200
+    page.keyboard.press("Control+a")
+    page.keyboard.press("Delete")
+    page.wait_for_function("() => decodedPixels() === 0")
+
+
+def test_wide_board_is_sharp_as_pdf_and_its_png_says_that_it_is_not(open_page: Open) -> None:
+    page = enter(open_page, "wide-export")
+    drop_images(page, screenshot(0, (2048, 128)))
+    expect_revision(page, 1)
+    file = json.loads(saved(page, "Save board as JSON").read_text())
+    file["marks"][0]["x"] += 8 * 100_000
+    drop(page, "far.json", json.dumps(file))
+    (sheet,) = PdfReader(saved(page, "Save board as PDF")).pages
+    assert [contrast(each.image) > 200 for each in sheet.images].count(True) == 2
+    saved(page, "Save board as PNG")
+    expect(page.locator("#say")).to_contain_text("of its detail. For all detail, save it as PDF")
+
+
+def test_page_says_when_an_image_is_reduced_or_missing(open_page: Open) -> None:
+    page = enter(open_page, "lost-image", allowed=("ERR_FAILED",))
+    drop_images(page, screenshot(0, (64, 9000)))
+    expect_revision(page, 1)
+    assert json.loads(saved(page, "Save board as JSON").read_text())["marks"][0]["type"] == "image/png"
+    drop_images(page, screenshot(0, (64, 20_000)))
+    expect(page.locator("#say")).to_contain_text("An image was reduced")
+    expect_revision(page, 2)
+    page.route("**/images/*", lambda route: route.abort())
+    page.reload()
+    expect(page.locator("#say")).to_contain_text("An image shows as an empty frame")
+    frames = picture(page)
+    saved(page, "Save board as SVG")
+    expect(page.locator("#say")).to_contain_text("are missing (2)")
+    page.unroute("**/images/*")
+    page.wait_for_function("(old) => document.getElementById('marks').toDataURL() !== old", arg=frames, polling=500)
+
+
+def test_undo_that_removes_a_colleagues_work_says_so(open_page: Open) -> None:
+    ann, ben = enter(open_page, "shared-undo"), enter(open_page, "shared-undo")
+    ann.keyboard.press("r")
+    draw(ann, (500, 300), (700, 400))
+    expect_revision(ben, 1)
+    ben.locator("#above").press("Control+a")
+    ben.keyboard.press("Enter")
+    ben.locator("#words").fill("Ben's label")
+    ben.keyboard.press("Escape")
+    settle(ben, ann)
+    ann.keyboard.press("Control+z")
+    name = ben.locator("#name").input_value()
+    expect(ann.locator("#say")).to_have_text(f"This also removed changes by {name}. Redo brings them back.")
+    settle(ann, ben)
+    ben.keyboard.press("Control+z")
+    expect(ben.locator("#say")).to_contain_text("This step changes nothing")
+
+
+def test_changes_behind_a_running_write_survive_the_page(open_page: Open) -> None:
+    page = enter(open_page, "slow-disk")
+    page.evaluate("() => { WebSocket.prototype.send = () => {}; }")
+    page.evaluate(BLOCK_OUTBOX)
+    draw(page, (400, 300), (500, 350))
+    page.mouse.down()
+    page.mouse.move(600, 400, steps=4)
+    page.reload()
+    expect_revision(page, 2)
