@@ -30,6 +30,8 @@ FRUGAL = {"reduced_motion": "reduce", "service_workers": "block"}
 MOVING = {"reduced_motion": "no-preference"}
 KEEPING = {"service_workers": "allow"}
 """For a test in which a page must work without its host."""
+NOTHING_AHEAD = "if (navigator.serviceWorker) navigator.serviceWorker.register = () => new Promise(() => {})"
+"""A board loads all its tools after it has tried to register its worker. This script saves frugal pages that work."""
 _WORKER_IS_BLOCKED = "Service Worker registration blocked by Playwright"
 
 
@@ -104,6 +106,8 @@ def open_page(browser: Browser, host_url: str) -> Iterator[Open]:
         viewport = {"width": width, "height": height}
         context = browser.new_context(base_url=host_url, viewport=viewport, **FRUGAL | options)
         context.set_default_timeout(TIMEOUT_MS)
+        if "service_workers" not in options:
+            context.add_init_script(NOTHING_AHEAD)
         visit = Visit(context.new_page())
         visits.append((visit, allowed))
         watch(visit)

@@ -109,3 +109,14 @@ def test_a_board_that_loses_its_host_before_it_has_a_copy_takes_strokes(open_pag
         page.goto("/liveboard/uncached")
     draw(page, (300, 300), (400, 350))
     expect(page.locator("[data-light=local]").first).to_have_text("1")
+
+
+def test_a_tool_that_fails_to_load_says_so_and_works_after_the_offered_reload(open_page: Open, tmp_path: Path) -> None:
+    page = enter(open_page, "failed-tool", allowed=(*CUT_OFF, "dynamically imported module"))
+    draw(page, (300, 300), (400, 350))
+    page.route("**/page/files.js", lambda route: route.fulfill(status=502), times=1)
+    choose(page, "save-json")
+    with page.expect_event("load"):
+        page.locator("#reload").get_by_role("button", name="Reload").click()
+    expect_revision(page, 1)
+    assert marks_saved(page, tmp_path / "board.json") == 1

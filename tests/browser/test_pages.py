@@ -16,7 +16,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 
 from host.site.writing import ARTICLES
 from tests.browser.axe import Axe
-from tests.browser.conftest import FRUGAL, TIMEOUT_MS, Visit, watch
+from tests.browser.conftest import FRUGAL, NOTHING_AHEAD, TIMEOUT_MS, Visit, watch
 from tests.browser.network import Traffic
 from tests.browser.tour import STOPS, Stop, is_in_the_shop, ready
 
@@ -62,6 +62,7 @@ def arrival(request: pytest.FixtureRequest, browser: Browser, host_url: str) -> 
     context = browser.new_context(base_url=host_url, viewport=WIDE, color_scheme="light", reduced_motion="reduce")
     context.set_default_timeout(TIMEOUT_MS)
     context.add_init_script(WATCH_SHIFTS)
+    context.add_init_script(NOTHING_AHEAD)
     page = context.new_page()
     traffic = Traffic(page)
     visit = Visit(page)

@@ -16,7 +16,6 @@ from host.site.writing import ARTICLES
 from host.testing import host_process
 from host.testing_servers import fresh_database
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
-from tests.browser.liveboard import wait_until
 from tests.browser.tour import ADMIN_TOKEN, STOPS, Stop, ready
 from tests.host.http.server.proxies_kit import nginx_conf
 from tests.needs import needed
@@ -34,7 +33,6 @@ class Site:
 
     direct: str
     below: str
-    nginx: "subprocess.Popen[bytes]"
 
 
 @pytest.fixture(scope="module")
@@ -56,7 +54,7 @@ def site(postgres_server_url: str, redis_server_url: str, tmp_path_factory: pyte
         with subprocess.Popen(below(nginx_conf(folder, port, urlsplit(host.url).netloc), folder, port)) as nginx:
             try:
                 wait_for(f"http://localhost:{port}{PREFIX}/livez")
-                yield Site(host.url, f"http://localhost:{port}{PREFIX}", nginx)
+                yield Site(host.url, f"http://localhost:{port}{PREFIX}")
             finally:
                 nginx.terminate()
 
@@ -141,15 +139,3 @@ def test_what_a_page_shows_to_copy_has_the_whole_address(context: BrowserContext
     expect(page.locator("#curl pre")).to_contain_text(f"curl -X POST {site.below}/api/frontrow/stampede")
     page.goto(f"{site.below}/gateway")
     expect(page.locator("[data-base]")).to_have_text(f"{site.below}/v1")
-
-
-def test_a_board_opens_below_a_path_while_nobody_answers(context: BrowserContext, site: Site) -> None:
-    page = visit_to(context, f"{site.below}/liveboard/kept").page
-    expect(page.locator(".board")).to_have_attribute("data-state", "live")
-    kept = "async (least) => (await (await caches.open('liveboard-page')).keys()).length > least"
-    wait_until(page, kept, 20)
-    # Last in this file: nobody comes after it.
-    site.nginx.terminate()
-    site.nginx.wait()
-    page.reload()
-    expect(page.locator(".board")).to_be_visible()

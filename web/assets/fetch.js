@@ -107,13 +107,17 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
 export function problemFrom(response, text) {
   /** @type {any} */
   let body = {};
+  /** @type {Problem["kind"]} */
+  let kind = "http";
   try {
     body = JSON.parse(text) ?? {};
   } catch {
-    // Whoever answered does not speak problem+json; the status has to do.
+    // The host answers in JSON, so this is a proxy.
+    if ([502, 503, 504].includes(response.status) && !response.headers.has("retry-after")) kind = response.status === 504 ? "timeout" : "offline";
+    if (kind !== "http") body = { detail: "The proxy got no answer from the host." };
   }
   return new Problem({
-    kind: "http",
+    kind,
     status: response.status,
     title: asText(body.title) || response.statusText,
     detail: asText(body.detail),

@@ -1,4 +1,4 @@
-"""Leaves the JSDoc comments out of the site's own scripts when they are served.
+"""Serves the site's own scripts: only to pages that they fit, and without their JSDoc comments.
 
 These comments hold the types, and make up a quarter of the compressed bytes. Line numbers stay, for stack traces. The
 pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
@@ -6,10 +6,12 @@ pattern would also match inside a string, so it applies only to scripts that our
 
 import os
 import re
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
+_BOARD: Final = f"{_WEB}liveboard{os.sep}"
 _JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
 
 
@@ -18,3 +20,15 @@ def as_served(real_path: str, content: bytes) -> bytes:
     if not (real_path.startswith(_WEB) and real_path.endswith(".js")):
         return content
     return _JSDOC.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)
+
+
+def is_for_outdated_board(real_path: str, headers: Mapping[str, str]) -> bool:
+    """Whether a board that has been open since 0.1.2 imports this module, which would not fit those that it has.
+
+    Only the service worker of such a page passes an import on with the importing module as its referrer. The worker
+    has the page's own modules, and uses them after a network error.
+    """
+    if not (real_path.startswith(_BOARD) and real_path.endswith(".js")) or headers.get("sec-fetch-dest") != "empty":
+        return False
+    referrer = headers.get("referer", "")
+    return referrer.endswith(".js") and not referrer.endswith("/service-worker.js")

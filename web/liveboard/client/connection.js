@@ -56,7 +56,7 @@ export class Connection extends EventTarget {
     this.#drop();
     if (this.faults.cut) return;
     this.#tell("connecting", this.#attempt ? `Connecting again (${this.#attempt}) …` : "Connecting …");
-    const socket = new WebSocket(this.#url, "liveboard.v1");
+    const socket = new WebSocket(this.#url, ["liveboard.v1", "lean"]);
     socket.binaryType = "arraybuffer";
     this.#socket = socket;
     this.#heardAt = performance.now();

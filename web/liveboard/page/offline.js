@@ -3,6 +3,7 @@
 import { openCopy } from "../client/offline_copy.js";
 import { keyIn, recall, remember } from "./address.js";
 import { popup } from "./elements.js";
+import { offerReload } from "./upgrade.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {{room: string, key: string}} Place */
@@ -11,14 +12,15 @@ const WRITE_EVERY_MS = 2000;
 /** Boards that are kept; of more, those not opened for longest go. */
 const BOARDS_MAX = 20;
 const BOARDS = "liveboard-copies";
+const FULL = "This browser's storage is full, so its offline copy of the board is out of date. Forget boards under My boards, then reload.";
 
-let isKept = false;
+let [isKept, isPageKept, isCopyMissed] = [false, false, false];
 
 /** From now on this browser has the page and a copy of its board. @param {Board} board @param {Place} place */
 export async function cacheForOffline(board, place) {
+  if (!isPageKept) void keepPage(board);
   if (isKept) return;
   isKept = true;
-  void keepPage();
   // A board with a password is shown to nobody who has not said it.
   if (board.person.password || board.hasEnded) return;
   // The next visit comes by the address as it is now, which no longer shows an owner key.
@@ -28,7 +30,7 @@ export async function cacheForOffline(board, place) {
   let timer = 0;
   const write = async () => {
     const { title, role, mayChangeOthers } = board;
-    if (!board.hasEnded) await copy.write(board.replica, { title, role, mayChangeOthers });
+    if (!board.hasEnded && (await copy.write(board.replica, { title, role, mayChangeOthers })) === false) say(board, FULL);
     timer = 0;
   };
   board.addEventListener("change", () => (timer ||= setTimeout(write, WRITE_EVERY_MS)));
@@ -39,26 +41,44 @@ export async function cacheForOffline(board, place) {
 export async function showCopy(board, place) {
   const copy = await (await openCopy(nameOf(place))).read();
   if (copy) board.show(copy.frames, copy.about, copy.isPartial);
+  else if (!isKept && !isCopyMissed) say(board, "This browser has no copy of this board. Its contents show when the host is back.");
+  isCopyMissed = !copy;
+  if (navigator.serviceWorker?.controller) await loadTools();
 }
 
-/** Where there are no service workers (over plain HTTP) the page works on without its host, but cannot be loaded. */
-async function keepPage() {
-  try {
-    await navigator.serviceWorker.register("/liveboard/page/service-worker.js", { scope: "/liveboard" });
-    const fonts = performance.getEntriesByType("resource").flatMap(({ name }) => (name.endsWith(".woff2") ? new URL(name).pathname : []));
-    (await navigator.serviceWorker.ready).active?.postMessage(fonts);
-  } catch {
-    // Load the lazy modules now, while the host answers.
-    await Promise.allSettled([
-      import("./editing_tools.js"), import("./files.js"), import("../editor/arrange.js"), import("../panels/boards.js"),
-      import("../panels/certificates.js"), import("../panels/faults.js"), import("../panels/history.js"), import("../panels/object_list.js"),
-      import("../panels/password.js"), import("../panels/presentation.js"), import("../panels/proof.js"), import("../panels/clear.js"),
-      import("../panels/ended.js"), import("../editor/previewer.js"), import("../panels/context_menu.js"), import("../panels/help.js"),
-      import("../panels/link_badges.js"), import("../panels/link_dialog.js"), import("../panels/search.js"), popup(import("../panels/style.js")),
-      import("./no_space.js"), import("./file_picker.js"), import("../panels/minimap.js"), import("../meeting/meeting.js"), import("../meeting/templates.js"),
-    ]);
-  }
+/** Where there are no service workers (over plain HTTP) the page works on without its host, but cannot be loaded. @param {Board} board */
+async function keepPage(board) {
+  isPageKept = true;
+  const workers = navigator.serviceWorker;
+  // With the same scope, Chromium would take the worker of 0.1.2 from the pages that still need it.
+  const scope = (await globalThis.caches?.has("liveboard-page").catch(() => false)) ? "/liveboard/" : "/liveboard";
+  const registration = await workers?.register("/liveboard/page/service-worker.js?2", { scope }).catch(() => void (isPageKept = false));
+  if (board.link.state === "live") void loadTools();
+  else isPageKept = false;
+  if (!registration) return;
+  // The worker reports only a failure. The next connection tries again.
+  workers.onmessage = ({ data }) => {
+    isPageKept = false;
+    if (data === "QuotaExceededError") say(board, FULL);
+  };
+  const fonts = performance.getEntriesByType("resource").flatMap(({ name }) => (name.endsWith(".woff2") ? new URL(name).pathname : []));
+  (registration.installing ?? registration.waiting ?? registration.active)?.postMessage(fonts);
 }
+
+/** Loads all lazy modules now. Later the host may be away, or have those of another version. */
+async function loadTools() {
+  await Promise.all([
+    import("./editing_tools.js"), import("./files.js"), import("../editor/arrange.js"), import("../panels/boards.js"),
+    import("../panels/certificates.js"), import("../panels/faults.js"), import("../panels/history.js"), import("../panels/object_list.js"),
+    import("../panels/password.js"), import("../panels/presentation.js"), import("../panels/proof.js"), import("../panels/clear.js"),
+    import("../panels/ended.js"), import("../editor/previewer.js"), import("../panels/context_menu.js"), import("../panels/help.js"),
+    import("../panels/link_badges.js"), import("../panels/link_dialog.js"), import("../panels/search.js"), popup(import("../panels/style.js")),
+    import("./no_space.js"), import("./file_picker.js"), import("../panels/minimap.js"), import("../meeting/meeting.js"), import("../meeting/templates.js"),
+  ]).catch(offerReload);
+}
+
+/** @param {Board} board @param {string} detail */
+const say = (board, detail) => board.dispatchEvent(new CustomEvent("say", { detail }));
 
 /** @param {string} board */
 async function makeRoom(board) {

@@ -1,9 +1,17 @@
 // Keeps the board's page in this browser, so that it opens and works while its host is away. Answers only then.
 
-const KEPT = "liveboard-page";
+const KEPT = "liveboard-page-2";
+/** Open pages of 0.1.2 get their tools from this cache, through their own worker; see upgrade.js. */
+const FORMER = "liveboard-page";
 const PAGE = "/liveboard";
 /** The page of every other board, which has no second screen. */
 const BOARD = "/liveboard/lobby";
+/** Only this page may show inside other sites. */
+const EMBEDDED = "/liveboard/-/embed/lobby";
+/** A proxy may wait an hour for a frozen host. */
+const ANSWER_MS = 5000;
+/** A page that came from the host waits longer for its files, because the kept ones may be of another version. */
+const FILE_MS = 30_000;
 /** Where files name the files that they need: in pages, in modules, and in style sheets. */
 const NAMES = {
   html: [/(?:href|src)="([^"]+\.\w+)"/g],
@@ -12,30 +20,56 @@ const NAMES = {
 };
 
 const worker = /** @type {any} */ (globalThis);
+/** Pages that came from the cache, and their workers. Their files come from there too. @type {Set<string>} */
+const offlineClients = new Set();
 
-worker.addEventListener("install", () => worker.skipWaiting());
-worker.addEventListener("activate", (/** @type {any} */ event) => event.waitUntil(worker.clients.claim()));
+// Only 0.1.2 registers this file without a query.
+worker.addEventListener("install", () => location.search && worker.skipWaiting());
+worker.addEventListener("activate", (/** @type {any} */ event) => event.waitUntil(caches.has(FORMER).then((has) => has || worker.clients.claim())));
 // A page asks for this each time it was loaded: what is kept is of one version of the site.
-worker.addEventListener("message", (/** @type {any} */ event) => event.waitUntil(keep(event.data).catch(() => {})));
+worker.addEventListener("message", (/** @type {any} */ event) => event.waitUntil(keep(event.data, event.source.url).catch((error) => event.source.postMessage(error.name))));
 worker.addEventListener("fetch", (/** @type {any} */ event) => {
   const { request } = event;
   const { origin, pathname } = new URL(request.url);
   if (request.method !== "GET" || origin !== location.origin || ![PAGE, "/assets"].some((path) => `${pathname}/`.startsWith(`${path}/`))) return;
-  event.respondWith(fromHost(request).catch((error) => kept(request, error)));
+  event.respondWith(answer(event));
 });
+
+/** @param {{request: Request, clientId: string, resultingClientId: string}} event */
+async function answer({ request, clientId, resultingClientId }) {
+  const isPage = request.mode === "navigate";
+  const kept = await caches.match(isPage ? pageFor(request.url) : request, { cacheName: location.search ? KEPT : FORMER, ignoreVary: true });
+  if (!kept) return fromHost(request);
+  if (isPage || !offlineClients.has(clientId)) {
+    const fresh = await Promise.race([fromHost(request).catch(() => null), new Promise((done) => setTimeout(done, isPage ? ANSWER_MS : FILE_MS))]);
+    // A proxy answers 502, 503 or 504 for a host that is away.
+    if (fresh && fresh.status < 500) return fresh;
+  }
+  if (resultingClientId) offlineClients.add(resultingClientId);
+  return kept;
+}
+
+/** All boards have the same page. @param {string} url */
+const pageFor = (url) => (new URL("lobby", url).pathname === EMBEDDED ? EMBEDDED : BOARD);
 
 /** Fonts are kept as they come: nobody needs all of them. @param {Request} request */
 async function fromHost(request) {
-  const response = await fetch(request);
-  if (response.ok && request.url.endsWith(".woff2")) await (await caches.open(KEPT)).put(request, response.clone());
+  // A new request has this file as its referrer. That tells it from the requests of pages of 0.1.2.
+  const response = await fetch(request.mode === "navigate" ? request : request.url);
+  if (response.ok && request.url.endsWith(".woff2")) await (await caches.open(KEPT)).put(request, response.clone()).catch(() => {});
   return response;
 }
 
-/** Fetches the page and all that it may ever need, then keeps it together; throws when something is missing. @param {string[]} fonts paths of those in use */
-async function keep(fonts) {
+/**
+ * Fetches the page and all that it may ever need, then keeps it together; throws when something is missing.
+ * @param {string[]} fonts paths of those in use @param {string} url of the page that asks
+ */
+async function keep(fonts, url) {
+  const cache = await caches.open(KEPT);
   /** @type {Map<string, Response>} */
   const found = new Map();
-  const wanted = [PAGE, BOARD, ...fonts];
+  const wanted = [PAGE, BOARD, pageFor(url), ...fonts];
+  if ((await cache.match(EMBEDDED)) && (await fetch(EMBEDDED)).ok) wanted.push(EMBEDDED);
   for (let path = wanted.pop(); path !== undefined; path = wanted.pop()) {
     if (found.has(path)) continue;
     const response = await fetch(path);
@@ -48,13 +82,7 @@ async function keep(fonts) {
       for (const name of patterns.flatMap((pattern) => [...text.matchAll(pattern)])) wanted.push(new URL(String(name[1]), response.url).pathname);
     }
   }
-  const cache = await caches.open(KEPT);
-  for (const [path, response] of found) await cache.put(path, response);
-}
-
-/** What was kept, whatever the board: its page is the same for all. @param {Request} request @param {Error} error when there is nothing */
-async function kept(request, error) {
-  const found = await caches.match(request.mode === "navigate" ? BOARD : request, { ignoreSearch: true, ignoreVary: true });
-  if (!found) throw error;
-  return found;
+  await Promise.all([...found].map(([path, response]) => cache.put(path, response)));
+  for (const old of await cache.keys()) if (!found.has(new URL(old.url).pathname) && !old.url.endsWith(".woff2")) await cache.delete(old);
+  if ((await worker.clients.matchAll({ includeUncontrolled: true })).length <= 1) await caches.delete(FORMER);
 }

@@ -30,19 +30,21 @@ def replaced(text: str, *pairs: tuple[str, str]) -> str:
     return text
 
 
-def caddyfile(folder: Path, port: int, upstream: str) -> list[str]:
+def caddyfile(folder: Path, port: int, upstream: str, prefix: str = "") -> list[str]:
     """The command that runs Caddy as documented, but for addresses and certificate."""
     site = replaced(
         documented("Caddy"),
         ("quartet.example {", f"https://localhost:{port} {{\n tls {CERTIFICATE.certfile} {CERTIFICATE.keyfile}"),
         ("127.0.0.1:8000", upstream.replace("unix:", "unix/")),
     )
+    if prefix:
+        site = replaced(site, ("reverse_proxy", f"redir {prefix} {prefix}/\nhandle {prefix}/* {{\nreverse_proxy")) + "}"
     path = folder / "Caddyfile"
     path.write_text("{\n admin off\n auto_https disable_redirects\n}\n" + site)
     return ["caddy", "run", "--config", str(path), "--adapter", "caddyfile"]
 
 
-def nginx_conf(folder: Path, port: int, upstream: str) -> list[str]:
+def nginx_conf(folder: Path, port: int, upstream: str, prefix: str = "") -> list[str]:
     """The same for nginx."""
     site = replaced(
         documented("nginx"),
@@ -51,6 +53,7 @@ def nginx_conf(folder: Path, port: int, upstream: str) -> list[str]:
         ("/etc/ssl/quartet.example/fullchain.pem", str(CERTIFICATE.certfile)),
         ("/etc/ssl/quartet.example/key.pem", str(CERTIFICATE.keyfile)),
         ("127.0.0.1:8000", upstream),
+        ("location / {", f"location {prefix}/ {{"),
     )
     kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     folders = "".join(f"{kind}_temp_path {folder}/{kind};\n" for kind in kinds)

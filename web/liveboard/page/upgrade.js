@@ -1,0 +1,22 @@
+// Keeps the scripts of two versions apart.
+
+import { html } from "/assets/dom.js";
+import { byId } from "./elements.js";
+
+const workers = navigator.serviceWorker;
+// The worker of 0.1.2 stays with its own pages.
+if (workers?.controller?.scriptURL.endsWith("/liveboard/page/service-worker.js")) {
+  await (await workers.getRegistration())?.unregister();
+  await new Promise(() => location.reload());
+}
+
+/** A browser does not ask twice for a module that failed to load. */
+export function offerReload() {
+  const button = html("button", { class: "button button-small" }, "Reload");
+  button.onclick = () => location.reload();
+  const words = html("p", {}, "Some tools could not be loaded.");
+  document.getElementById("reload")?.remove();
+  byId("trouble").after(html("div", { id: "reload", class: "board-trouble", role: "alert" }, words, button));
+}
+
+addEventListener("unhandledrejection", ({ reason }) => /module|import/i.test(reason?.message) && offerReload());
