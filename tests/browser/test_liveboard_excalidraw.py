@@ -10,7 +10,9 @@ from playwright.sync_api import Browser, Page, expect
 
 from tests.browser.conftest import Open
 from tests.browser.excalidraw.judge import Excalidraw, Traces, distances, excalidraw_in, relations
-from tests.browser.liveboard import choose, enter
+from tests.browser.excalidraw.looks import BLUE, BOX, CELL_PX, IMAGE, LOOKS, drawing_of_looks
+from tests.browser.excalidraw.pictures import MARGIN_PX, both_pictures, differing
+from tests.browser.liveboard import add_note, choose, enter, settle, wait_until
 from tests.browser.liveboard_files import drop, exported
 
 pytestmark = pytest.mark.browser
@@ -20,6 +22,7 @@ SEEDS = range(1, 3)
 DISTANCE_MAX_PX = 5
 # Excalidraw rounds the corners of elbow arrows, and keeps them farther from shapes.
 ELBOW_DISTANCE_MAX_PX = 12
+DIFFERING_SHARE_MAX = 0.04
 STYLE = {"size": 8, "opacity": 100, "fill": 0}
 
 
@@ -145,5 +148,53 @@ def test_selected_frame_is_exported_with_its_contents(open_page: Open) -> None:
     page.locator("#listing-items button", has_text="Slide").click()
     expect(page.locator("#selected-count")).to_have_text("One selected")
     for command in ("save-svg", "save-excalidraw"):
+        page.get_by_role("button", name="Menu").click()
+        page.get_by_label("Save only the selection").check()
         file = exported(page, command)
         assert ("Slide" in file, "#200001" in file, "#200002" in file) == (True, True, False)
+
+
+@pytest.mark.parametrize("background", ["white", "navy"])
+def test_each_look_shows_as_in_the_picture_that_excalidraw_exports(
+    open_page: Open, excalidraw: Excalidraw, background: str
+) -> None:
+    page = enter(open_page, f"looks-{background}")
+    theirs, ours, said = both_pictures(excalidraw, page, drawing_of_looks(background))
+    apart = differing(theirs, ours)
+    tops = {name: MARGIN_PX + at * CELL_PX for at, name in enumerate(LOOKS)}
+    counts = {name: apart.crop((0, top, apart.width, top + CELL_PX)).histogram()[255] for name, top in tops.items()}
+    assert [name for name, count in counts.items() if count > DIFFERING_SHARE_MAX * apart.width * CELL_PX] == []
+    assert "Not kept" not in said
+
+
+def test_import_report_shows_the_losses_of_each_file_and_folds_style_away(open_page: Open) -> None:
+    page = enter(open_page, "import-report")
+    elements = [BOX | {"roughness": 1, "link": "file:///plan"}, IMAGE]
+    drop(page, "first.excalidraw", json.dumps({"type": "excalidraw", "elements": elements}))
+    drop(page, "second.excalidraw", json.dumps({"type": "excalidraw", "elements": [BOX]}))
+    page.mouse.click(400, 300)
+    report = page.get_by_role("region", name="Import")
+    shown = "Imported one object. Not kept: images that are not in the file (1), links (1). Differences of style Close"
+    expect(report).to_have_text(shown, use_inner_text=True)
+    report.get_by_text("Differences of style").click()
+    expect(report).to_contain_text("the hand-drawn look (1)", use_inner_text=True)
+    report.get_by_role("button", name="Close").click()
+    expect(report).to_have_count(0)
+
+
+def test_copied_selection_pastes_into_excalidraw_as_shapes(open_page: Open, excalidraw: Excalidraw) -> None:
+    page = enter(open_page, "copy-to-excalidraw", permissions=["clipboard-read", "clipboard-write"])
+    arrow = BOX | {"type": "arrow", "points": [[300, 60], [125, 60]], "endBinding": {"elementId": "box"}}
+    elements = [BLUE | {"id": "box", "backgroundColor": "#ff000040"}, arrow, IMAGE | {"y": 200}]
+    drop(page, "drawing.excalidraw", json.dumps(drawing_of_looks("white") | {"elements": elements}))
+    add_note(page, "the plan", 1000, 200)
+    settle(page)
+    page.keyboard.press("Control+a")
+    expect(page.locator("#selected-count")).to_contain_text("4")
+    page.keyboard.press("Control+c")
+    wait_until(page, "async () => (await navigator.clipboard.readText()).includes('base64')")
+    pasted = excalidraw.call("paste", page.evaluate("navigator.clipboard.readText()"))
+    box, arrow, image, paper, words = pasted["elements"]
+    assert (box["backgroundColor"], arrow["endBinding"]["elementId"]) == ("#ff000040", box["id"])
+    assert (words["text"], words["containerId"]) == ("the plan", paper["id"])
+    assert pasted["files"][image["fileId"]]["mimeType"] == "image/png"

@@ -48,7 +48,7 @@ test("shapes, lines and arrows become marks at their place, with their colours",
 });
 
 test("words come in what holds them, free ones in the middle of where they stood", () => {
-  const text = { ...BASE, type: "text", text: "Yes", fontSize: 20, textAlign: "center" };
+  const text = { ...BASE, type: "text", text: "Yes", fontSize: 20, textAlign: "center", opacity: 100 };
   const [arrow, ...others] = taken([{ ...BASE, type: "arrow", id: "arrow", points: [[0, 0], [9, 0]] }, { ...text, containerId: "arrow" }]).bodies;
   assert.deepEqual([arrow.set, others], [{ words: "Yes", letters: 160 }, []]);
   const [words] = taken([text]).bodies;
@@ -133,7 +133,7 @@ for (const [type, distance] of [["diamond", 51.5], ["ellipse", 72.8]]) {
   test(`${type}: fill, label and arrow survive both ways, and the arrow ends at the outline`, () => {
     const { bodies } = taken([
       { ...BASE, type, id: "a", x: -100, y: -100, width: 200, height: 200, backgroundColor: "#ffec99" },
-      { ...BASE, type: "text", text: "Yes?", fontSize: 20, containerId: "a", strokeColor: "#ff0000" },
+      { ...BASE, type: "text", text: "Yes?", fontSize: 20, containerId: "a", strokeColor: "#ff0000", opacity: 100 },
       { ...BASE, type: "arrow", x: 300, y: 300, points: [[0, 0], [-9, -9]], endBinding: { elementId: "a" } },
     ]);
     const replica = new Replica(() => ({ site: "a".repeat(16), token: "" }));
@@ -145,3 +145,19 @@ for (const [type, distance] of [["diamond", 51.5], ["ellipse", 72.8]]) {
     assert.deepEqual(shape.boundElements.map(({ id }) => id), [label.id, arrow.id]);
   });
 }
+
+test("texts keep their room and their place, also in files that programs wrote", () => {
+  const text = { ...BASE, type: "text", text: "eighteen letters..", fontSize: 20, fontFamily: 5, lineHeight: 1.25 };
+  const [fitted] = taken([text]).bodies;
+  assert.ok(measure(fitted.text, fitted.size) <= 8 * 170 && fitted.y < 8 * 22);
+  assert.equal(taken([{ ...text, width: undefined, height: undefined }]).bodies.length, 1);
+  const zone = { ...BASE, type: "rectangle", id: "zone", height: 600 };
+  assert.deepEqual(taken([zone, { ...text, containerId: "zone" }]).lost, { fonts: 1, "labels as free texts": 1 });
+  assert.deepEqual(taken([zone, { ...text, y: 308, containerId: "zone" }]).lost, { fonts: 1 });
+});
+
+test("an import names embedded pages, lost columns and groups that are too large", () => {
+  const table = { ...BASE, type: "text", text: "id    int\nname  text", fontSize: 20, fontFamily: 3 };
+  const { lost } = taken([{ ...BASE, type: "embeddable" }, table, ...Array(2049).fill({ ...BASE, type: "ellipse", groupIds: ["all"] })]);
+  assert.deepEqual(Object.keys(lost), ["embedded pages", "columns of monospaced text", "grouping of more than 2048 objects"]);
+});

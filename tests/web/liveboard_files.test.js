@@ -104,7 +104,7 @@ test("the past is shown at every revision, forwards and back, with the digest it
 
 test("a picture becomes a PDF whose objects are where its table says", async () => {
   const jpeg = new Uint8Array([255, 216, 0, 200, 255, 217]);
-  const bytes = Buffer.from(await pdfOf(Array(2).fill({ jpeg, pixels: { width: 4, height: 2 }, page: { width: 28_800, height: 14_400 } })).arrayBuffer());
+  const bytes = Buffer.from(await pdfOf(Array(2).fill({ width: 28_800, height: 14_400, patches: [{ jpeg, pixels: { width: 4, height: 2 }, x: 0, y: 0, width: 28_800, height: 14_400 }] })).arrayBuffer());
   const text = bytes.toString("latin1");
   assert.match(text, /MediaBox \[0 0 14400.00 7200.00\]/);
   assert.ok(bytes.includes(jpeg));

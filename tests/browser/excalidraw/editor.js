@@ -1,6 +1,13 @@
 // Excalidraw's own editor and functions, for the tests to call. esbuild bundles this file.
 
-import { Excalidraw, exportToSvg, loadFromBlob, serializeAsJSON } from "@excalidraw/excalidraw";
+import {
+  Excalidraw,
+  exportToCanvas,
+  exportToSvg,
+  getCommonBounds,
+  loadFromBlob,
+  serializeAsJSON,
+} from "@excalidraw/excalidraw";
 import { createElement } from "react";
 import { flushSync } from "react-dom";
 import { createRoot } from "react-dom/client";
@@ -36,6 +43,27 @@ window.judge = {
   drawing: async (seed) => serializeAsJSON(await nudged(randomElements(seed)), {}, {}, "local"),
   /** A file after its shapes were moved and moved back. */
   nudged: async (text) => serializeAsJSON(await nudged((await restored(text)).elements), {}, {}, "local"),
+  bounds: async (text) => getCommonBounds((await restored(text)).elements.filter(({ isDeleted }) => !isDeleted)),
+  /** Excalidraw's PNG export of a file, as a data URL. */
+  async picture(text) {
+    const { elements, files, appState } = await restored(text);
+    return (
+      await exportToCanvas({ elements: elements.filter(({ isDeleted }) => !isDeleted), files, appState })
+    ).toDataURL();
+  },
+  /** Pastes a text into the empty editor. Returns its elements and files. */
+  async paste(text) {
+    const api = await editor;
+    while (api.getAppState().isLoading) await new Promise(requestAnimationFrame);
+    flushSync(() => api.resetScene());
+    holder.querySelector(".excalidraw").focus();
+    document.dispatchEvent(new PointerEvent("pointermove", { clientX: 500, clientY: 400 }));
+    const clipboardData = new DataTransfer();
+    clipboardData.setData("text/plain", text);
+    document.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
+    while (!api.getSceneElements().length) await new Promise(requestAnimationFrame);
+    return { elements: api.getSceneElements(), files: api.getFiles() };
+  },
   /** The elements that Excalidraw makes of a file, and its picture of them. */
   async open(text) {
     const { elements, files } = await restored(text);

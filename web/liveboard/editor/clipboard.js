@@ -3,6 +3,7 @@
 import { compareRanks } from "../core/features.js";
 import { exportBoard, importBoard } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";
+import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { withContents } from "../geometry/groups.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
@@ -18,13 +19,16 @@ export function chosen(editor) {
   return editor.marksOf(withContents(editor.stage.scene, editor.selected)).sort(compareRanks);
 }
 
-/** Marks as the text of a board file. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] of their images */
-export function textOf({ board: { title, replica } }, marks, files) {
-  return JSON.stringify(exportBoard({ shown: () => marks }, { title, rev: replica.rev, digest: replica.saved.digest }, files));
+/** Marks as a text that is both a board file and a clipboard of Excalidraw. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] of their images */
+export function textOf(editor, marks, files = new Map()) {
+  return JSON.stringify({ ...toExcalidraw(marks, editor.stage.measure, files), type: "excalidraw/clipboard", ...fileOf(editor, marks, files) });
 }
 
+/** @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] */
+const fileOf = ({ board: { title, replica } }, marks, files) => exportBoard({ shown: () => marks }, { title, rev: replica.rev, digest: replica.saved.digest }, files);
+
 /** New marks that look like these. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks */
-export const copiesOf = (editor, marks) => importBoard(textOf(editor, marks.toSorted(compareRanks))).bodies;
+export const copiesOf = (editor, marks) => importBoard(JSON.stringify(fileOf(editor, marks.toSorted(compareRanks)))).bodies;
 
 /**
  * Makes what is selected once more, elsewhere. A frame's copy goes beside it, where it cannot take the original's contents.

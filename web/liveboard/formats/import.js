@@ -1,10 +1,10 @@
 // Reads any supported drawing as marks: an exported board, Excalidraw, tldraw or SVG.
 
-import { bodiesOf, ImportError, importParsed, parsed } from "../client/board_file.js";
+import { bodiesOf, FORMAT, ImportError, importParsed, parsed } from "../client/board_file.js";
 import { marksOfScene } from "./excalidraw/elements.js";
 import { sceneOf, textInPicture } from "./excalidraw/scene.js";
-import { fitToFile } from "./placement.js";
-import { sceneOfSvg } from "./svg/scene.js";
+import { backdropOf, fitToFile } from "./placement.js";
+import { sceneOfSvg, withSvgImages } from "./svg/scene.js";
 import { sceneOfTldraw } from "./tldraw/scene.js";
 
 export { textInPicture };
@@ -24,11 +24,16 @@ export function importAny(text, measure) {
   const lose = (/** @type {string} */ what) => void lost.set(what, (lost.get(what) ?? 0) + 1);
   const file = SVG_START.test(text) ? null : parsed(text);
   try {
-    const scene = file ? (sceneOf(file) ?? sceneOfTldraw(file, lose)) : sceneOfSvg(text, lose);
+    // A copied selection is in both formats.
+    const scene = file?.format === FORMAT ? null : file ? (sceneOf(file) ?? sceneOfTldraw(file, lose)) : sceneOfSvg(text, lose);
     if (!scene) return { ...importParsed(file ?? {}), isLoose: false };
-    const { marks, images, hints } = marksOfScene(scene, measure, lose);
+    const { marks, images, hints } = marksOfScene(withSvgImages(scene, lose), measure, lose);
     const bodies = bodiesOf(marks, lose);
     fitToFile(bodies, hints, measure, lose);
+    if (scene.paper !== undefined && bodies.length) {
+      bodies.unshift(...bodiesOf([backdropOf(bodies, scene.paper, measure)], lose));
+      lose("the background as a locked rectangle");
+    }
     return { bodies, images, skipped: [...lost].map(([what, count]) => ({ what, count })), isLoose: !file || file.type === "excalidrawlib" };
   } catch (error) {
     if (error instanceof TypeError || error instanceof RangeError) throw new ImportError("This file is damaged.", { cause: error });

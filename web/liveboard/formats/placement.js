@@ -1,9 +1,9 @@
 // Makes imported marks show where their file has them: fits the anchors of bound lines, and checks what lies in frames.
 
 import { fieldsOf } from "../client/attachments.js";
-import { keyOf } from "../core/operations.js";
+import { keyOf, TARGETS_MAX } from "../core/operations.js";
 import { Bindings, uprightOf } from "../geometry/bindings.js";
-import { middleOf, rotationOf, turned } from "../geometry/boxes.js";
+import { boxOf, grown, middleOf, rotationOf, turned, united } from "../geometry/boxes.js";
 import { withContents } from "../geometry/groups.js";
 import { Scene } from "../geometry/scene.js";
 import { pairsOf, pointsOf } from "../geometry/shapes.js";
@@ -27,6 +27,7 @@ const DRIFT_MAX = 48;
 const ROUNDING = 8;
 /** An "unknown" end that is farther from its mark aims at the mark's middle. */
 const GAP_MAX = 256;
+const BACKDROP_MARGIN = 320;
 const ELBOW = { key: "route", value: JSON.stringify({ route: "elbow" }) };
 
 /**
@@ -46,6 +47,9 @@ export function fitToFile(bodies, hints, measure, lose) {
     if (set && mark.operation.kind === "shape") fitLine(mark, set, hints.get(set) ?? {}, context);
     if (hasFrames) scene.put(keyOf(mark.operation), mark);
   });
+  const sizes = new Map();
+  for (const { set } of bodies) if (set?.groupName) sizes.set(set.groupName, (sizes.get(set.groupName) ?? 0) + 1);
+  for (const size of sizes.values()) if (size > TARGETS_MAX) lose(`grouping of more than ${TARGETS_MAX} objects`);
   const contents = new Map(
     bodies.flatMap(({ id, set }, at) =>
       set?.frame ? [[id, withContents(scene, [keyOf({ site: "", seq: at + 1 })])]] : [],
@@ -57,6 +61,17 @@ export function fitToFile(bodies, hints, measure, lose) {
       lose("membership of objects that stick out of their frames");
     }
   });
+}
+
+/**
+ * A board has no background colour, and light text needs its dark one. This rectangle lies beneath all other marks.
+ * @param {Mark[]} bodies at least one @param {number} color @param {Measure} measure
+ */
+export function backdropOf(bodies, color, measure) {
+  const box = /** @type {Box} */ (united(bodies.map((body) => boxOf(shownOf(body, 1, new Map()), measure))));
+  const sides = Object.entries(grown(box, BACKDROP_MARGIN)).map(([side, at]) => [side, Math.round(at)]);
+  const style = { color, size: 1, opacity: 100, fill: color + 1, set: { locked: 1, rank: -1 } };
+  return { kind: "shape", form: "rectangle", ...style, ...Object.fromEntries(sides) };
 }
 
 /** A mark as it will show. @param {Mark} body @param {number} seq @param {Map<unknown, object>} ids @returns {Shown} */

@@ -5,7 +5,7 @@ import { LINE_HEIGHT } from "../geometry/text_layout.js";
 
 /** @typedef {import("../core/types.d.ts").Mark} Mark */
 
-const CELLS_MAX = 2000;
+export const CELLS_MAX = 2000;
 const MARGIN = 128;
 const LINE = 8;
 

@@ -7,11 +7,12 @@ import { middleOf, put, shifted } from "../editor/clipboard.js";
 import { texts } from "../geometry/long_text.js";
 import { bounded } from "./board_images.js";
 import { fontSizeOf } from "../editor/restyle.js";
-import { rowsOf, tableOf } from "../formats/tables.js";
+import { CELLS_MAX, rowsOf, tableOf } from "../formats/tables.js";
+import { reportImport } from "./import_report.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
-/** @typedef {import("../client/board_file.js").ImageFile} ImageFile */
+/** @typedef {import("../formats/excalidraw/elements.js").ImageFile} ImageFile */
 /** @typedef {import("../core/types.d.ts").Mark} Mark */
 
 /** Longer lines than this share of the view are wrapped. */
@@ -26,11 +27,10 @@ export async function marksIn(app, text) {
   const { bodies, skipped, images, isLoose } = importAny(text, app.editor.stage.measure);
   /** @type {Set<string>} */
   const reasons = new Set();
-  const here = await settled(bodies, images, await app.images(), reasons);
-  const lost = skipped.map(({ what, count }) => `${what} (${count})`);
-  if (here.length < bodies.length) lost.push(`images (${bodies.length - here.length})`);
-  const words = `Imported ${here.length === 1 ? "one object" : `${here.length} objects`}.${lost.length ? ` Not kept: ${lost.join(", ")}.` : ""}`;
-  return { bodies: here, words: [words, ...reasons].join(" "), isLoose };
+  const { here, reduced } = await settled(bodies, images, await app.images(), reasons);
+  if (here.length < bodies.length) skipped.push({ what: "images", count: bodies.length - here.length });
+  if (reduced) skipped.push({ what: "the full resolution of large images", count: reduced });
+  return { bodies: here, words: await reportImport(app.editor, here.length, skipped, reasons), isLoose };
 }
 
 /**
@@ -59,9 +59,10 @@ export function moved(bodies, at) {
 function pasteWords(editor, text, at) {
   const { stage, view, style } = editor;
   if (text.length > TEXT_CHARACTERS_MAX) return editor.say(`This text is too long for a board: it has ${text.length.toLocaleString("en")} letters.`);
-  const size = fontSizeOf(style.width);
+  const size = style.letters || fontSizeOf(style.width);
   const rows = rowsOf(text);
   if (rows) return put(editor, moved(tableOf(rows, { color: style.color, size }, stage.measure), at));
+  if (text.includes("\t") && text.split(/[\t\n]/).length > CELLS_MAX) editor.say(`Pasted as text. A table can have at most ${CELLS_MAX.toLocaleString("en")} cells.`);
   const room = Math.round((LINE_SHARE_MAX * view.width) / view.scale);
   const width = text.split("\n").some((line) => stage.measure(line, size) > room) ? room : 0;
   put(editor, texts({ kind: "text", form: "text", color: style.color, size, opacity: 100, fill: 0, ...at, width, text }, stage.measure));
@@ -73,7 +74,7 @@ function pasteWords(editor, text, at) {
  * @param {Set<string>} reasons gets why the server did not take an image
  */
 async function settled(bodies, files, pictures, reasons) {
-  /** @type {Map<string, {type: any, sha256: string, fileBytes: number} | null>} */
+  /** @type {Map<string, {type: any, sha256: string, fileBytes: number, isReduced?: boolean} | null>} */
   const known = new Map();
   const byHash = new Map(files.map((file) => [file.sha256, file]));
   for (const body of bodies) {
@@ -82,21 +83,35 @@ async function settled(bodies, files, pictures, reasons) {
     const isHere = !file && (await pictures.images.file(body.sha256));
     known.set(body.sha256, isHere ? body : file ? await kept(file, pictures, reasons) : null);
   }
-  return bodies.flatMap((body) => {
+  const here = bodies.flatMap((body) => {
     if (body.kind !== "image") return body;
     const image = known.get(body.sha256);
     return image ? { ...body, type: image.type, sha256: image.sha256, fileBytes: image.fileBytes } : [];
   });
+  return { here, reduced: [...known.values()].filter((image) => image?.isReduced).length };
 }
 
 /** @param {ImageFile} file @param {import("./board_images.js").BoardImages} pictures @param {Set<string>} reasons */
-async function kept({ bytes, type }, pictures, reasons) {
+async function kept({ bytes, type, edit }, pictures, reasons) {
   try {
-    const { blob } = await bounded(new Blob([new Uint8Array(bytes)], { type }));
+    const file = new Blob([new Uint8Array(bytes)], { type });
+    const { blob, isReduced } = await bounded(edit ? await redrawn(file, edit) : file);
     const image = await pictures.images.put(blob);
-    return { type: image.type, sha256: image.sha256, fileBytes: image.bytes };
+    return { type: image.type, sha256: image.sha256, fileBytes: image.bytes, isReduced };
   } catch (error) {
     if (error instanceof Problem) reasons.add(explain(error).detail);
     return null;
   }
+}
+
+/** An image on the board has no crop, mirror or opacity, so they go into its pixels. @param {Blob} file @param {NonNullable<ImageFile["edit"]>} edit */
+async function redrawn(file, { part: [x = 0, y = 0, wide = 1, high = 1], scale: [across = 1, down = 1], alpha }) {
+  const bitmap = await createImageBitmap(file);
+  const canvas = new OffscreenCanvas(Math.round(wide * bitmap.width) || 1, Math.round(high * bitmap.height) || 1);
+  const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
+  context.globalAlpha = alpha;
+  context.setTransform(across, 0, 0, down, across < 0 ? canvas.width : 0, down < 0 ? canvas.height : 0);
+  context.drawImage(bitmap, -Math.round(x * bitmap.width), -Math.round(y * bitmap.height));
+  bitmap.close();
+  return canvas.convertToBlob();
 }

@@ -17,6 +17,12 @@ export const fillOf = (value, isDark) => shade(value, isDark, "fill", 0.4, (ligh
 export const hexOf = (value) => `#${value.toString(16).padStart(6, "0")}`;
 
 /**
+ * The digits that make an imported fill translucent, until somebody chooses another fill.
+ * @param {import("../core/types.d.ts").Shown} shown @param {unknown} percent
+ */
+export const alphaOf = ({ fill, operation }, percent) => (typeof percent === "number" && "fill" in operation && fill === operation.fill ? hexOf(Math.round(2.55 * percent) & 255).slice(5) : "");
+
+/**
  * @param {number} value @param {boolean} isDark @param {string} use @param {number} vivid the most saturation that does not glare
  * @param {(light: number) => number} turned how light it is on a dark board
  */

@@ -6,25 +6,30 @@ import { toHex } from "../../core/bytes.js";
 import { IMAGES, UNITS_PER_PIXEL } from "../../core/operations.js";
 import { sha256 } from "../../core/sha256.js";
 import { layoutOf } from "../../geometry/text_layout.js";
+import { hexOf } from "../../render/colours.js";
 import { thousandths } from "../placement.js";
+import { colorOf, INK, opacityOf, tint, WHITE } from "./colours.js";
 import { curve, diamond, placed, turned, units } from "./points.js";
+import { fittedSize, heightOf, isAstray, roomIn } from "./texts.js";
 
 /** @typedef {import("./points.js").Point} Point */
-/** @typedef {import("../../client/board_file.js").ImageFile} ImageFile */
-/** @typedef {{measure: import("../../geometry/text_layout.js").Measure, files: Record<string, any>, images: ImageFile[], lose: (what: string) => void}} Context */
+/** How an image shows: the part of it in shares of its size, -1 for a mirrored axis, and its opacity. @typedef {{part: number[], scale: number[], alpha: number}} Edit */
+/** @typedef {import("../../client/board_file.js").ImageFile & {edit?: Edit}} ImageFile */
+/** @typedef {{measure: import("../../geometry/text_layout.js").Measure, files: Record<string, any>, images: ImageFile[], paper: number, lose: (what: string) => void}} Context */
 
 /** Points of one stroke, well within the bytes of an operation; a longer line becomes several, each from the last's end. */
 const POINTS = 4000;
 /** Excalidraw draws freehand this many times as wide as an element's `strokeWidth`. */
 const FREEHAND_WIDTH = 4.25;
-const INK = 0x1e1e1e;
 const LINES = ["line", "arrow"];
 /** Elements that can have a label. */
 const HOLDERS = ["rectangle", "ellipse", "diamond", ...LINES];
 /** Excalidraw fills a line whose ends are at most this many pixels apart. */
 const LOOP_GAP = 8;
-/** Hatching becomes a solid fill with this share of its colour. */
-const HATCHING = new Map([["hachure", 0.35], ["zigzag", 0.5], ["cross-hatch", 0.55]]);
+/** Hatching becomes an even fill with this opacity. */
+const HATCHING = new Map([["hachure", 0.2], ["zigzag", 0.35], ["cross-hatch", 0.35]]);
+/** Excalidraw's numbers of fonts. The first looks like the board's. */
+const [SANS_SERIF, MONOSPACED] = [2, [3, 8]];
 /** Corners of this `roundness.type` have a radius of at most `RADIUS_MAX`. Older types grow with the shape. */
 const ADAPTIVE_RADIUS = 3;
 const RADIUS_MAX = 32;
@@ -36,26 +41,32 @@ const FRAME = { strokeColor: "#7a756b", strokeWidth: 1, opacity: 100, background
  * @param {import("../../geometry/text_layout.js").Measure} measure
  * @param {(what: string) => void} lose is told of each thing that is not kept
  */
-export function marksOfScene({ elements, files }, measure, lose) {
+export function marksOfScene({ elements, files, paper = WHITE }, measure, lose) {
   /** @type {ImageFile[]} */
   const images = [];
-  const context = { measure, files, images, lose };
+  const context = { measure, files, images, paper, lose };
   const there = elements.filter((element) => !element?.isDeleted);
   const boxes = new Map(there.flatMap((element) => (element?.id && HOLDERS.includes(element.type) ? [[element.id, element]] : [])));
+  const areas = there.filter((element) => element?.type === "rectangle" && !element.angle && opacityOf(element.backgroundColor));
   const tied = new Set(there.flatMap((element) => [element?.startBinding?.elementId, element?.endBinding?.elementId, element?.frameId]));
   /** @type {Map<unknown, import("../placement.js").Hints>} */
   const hints = new Map();
   /** Words by what holds them. @type {Map<string, any>} */
   const words = new Map(there.flatMap((element) => (element?.type === "text" && boxes.has(element.containerId) ? [[element.containerId, element]] : [])));
+  for (const [id, label] of words) if (isAstray(label, boxes.get(id)) && words.delete(id)) lose("labels as free texts");
   const marks = there.flatMap((element) => {
+    if (element?.type === "text" && (element.fontFamily ?? SANS_SERIF) !== SANS_SERIF) {
+      lose(MONOSPACED.includes(element.fontFamily) && /\S {3}.*\n/.test(element.text) ? "columns of monospaced text" : "fonts");
+    }
     if (words.get(element?.containerId) === element && element) return [];
     try {
       const note = noteOf(element, words.get(element.id));
-      const label = note ? undefined : words.get(element.id);
+      const held = note ? undefined : words.get(element.id);
+      const label = held && !element.points ? { ...held, fontSize: fittedSize(held, roomIn(element), element.height, measure) } : held;
       const [first, ...others] = marksOf(note ?? element, context);
       if (!first) return [];
       const isOne = others.length === 0 && first.kind !== "stroke";
-      const attachments = [...extraStyleOf(note ?? element, first, label), ...linksOf(element.link || label?.link, lose)];
+      const attachments = [...extraStyleOf(note ?? element, first, label, label && element.points ? paperAt(label, areas, paper) : paper), ...linksOf(element.link || label?.link, lose)];
       const { author } = note ?? (element.note ? element : {});
       if (author) attachments.push({ key: "author", value: String(author) });
       const set = { ...settingsOf(element, isOne, label), ...(attachments.length && { attachments }), ...first.set };
@@ -71,6 +82,16 @@ export function marksOfScene({ elements, files }, measure, lose) {
   });
   return { marks, images, hints };
 }
+
+/** The colour behind a line's label, which covers the line with it. @param {any} label @param {any[]} areas the lowest first @param {number} paper */
+function paperAt(label, areas, paper) {
+  const [x, y] = [label.x + label.width / 2, label.y + label.height / 2];
+  const beneath = areas.filter((area) => area.x < x && x < area.x + area.width && area.y < y && y < area.y + area.height);
+  return beneath.reduce((below, area) => tint(Number(colorOf(area.backgroundColor)), (coverOf(area) * (area.opacity ?? 100)) / 100, below), paper);
+}
+
+/** How much a fill covers, from 0 to 1. @param {any} element */
+const coverOf = ({ fillStyle, backgroundColor }) => (HATCHING.get(fillStyle) ?? 1) * opacityOf(backgroundColor);
 
 /** A box that Liveboard exported for a note becomes a note again. @param {any} box @param {any} label */
 function noteOf(box, label) {
@@ -106,10 +127,15 @@ function settingsOf({ type, angle, strokeStyle, locked, groupIds, startBinding, 
   };
 }
 
-/** The style that a mark has no field for, as an attachment. @param {any} element @param {any} mark @param {any} label */
-function extraStyleOf({ type, roundness, strokeSharpness, width, height, strokeColor, textAlign, evenOdd }, mark, label) {
-  const labelColor = label && colorOf(label.strokeColor);
+/** The style that a mark has no field for, as an attachment. @param {any} element @param {any} mark @param {any} label @param {number} paper */
+function extraStyleOf({ type, roundness, strokeSharpness, width, height, strokeColor, backgroundColor, fillStyle, textAlign, evenOdd }, mark, label, paper) {
+  const fillOpacity = mark.kind === "shape" && mark.fill ? Math.round(100 * coverOf({ fillStyle, backgroundColor })) : 100;
+  // A label has no opacity of its own.
+  const beneath = mark.fill ? tint(mark.fill - 1, (fillOpacity * mark.opacity) / 10_000, paper) : paper;
+  const labelColor = label && tint(styleOf(label).color, styleOf(label).opacity / 100, beneath);
   const style = {
+    ...(fillOpacity < 100 && { fillOpacity }),
+    ...(label && LINES.includes(type) && paper !== WHITE && { labelPaper: paper + 1 }),
     ...(type === "rectangle" && (roundness || strokeSharpness === "round") && { radius: unit(Math.min(roundness?.value ?? (roundness?.type < ADAPTIVE_RADIUS || !roundness ? Infinity : RADIUS_MAX), width / 4, height / 4)) }),
     ...(mark.kind === "shape" && strokeColor && colorOf(strokeColor) === null && { noOutline: true }),
     ...(evenOdd && { evenOdd: true }),
@@ -148,6 +174,7 @@ function marksOf(element, context) {
   }
   const box = shapeOf({ ...FRAME, type: "rectangle", x, y, width, height }, context);
   if (type === "frame" || type === "magicframe") return box;
+  context.lose("embedded pages");
   const label = { ...FRAME, x, y: y - 24, width, height: 20, text: element.link ?? "" };
   return [...box, ...(label.text ? textOf(label, context) : [])];
 }
@@ -162,15 +189,13 @@ function shapeOf(element, context) {
 
 /** @param {any} element @param {Context} context */
 function filledStyleOf(element, { lose }) {
-  const paper = colorOf(element.backgroundColor);
-  if (paper === null) return { ...styleOf(element), fill: 0 };
+  const { backgroundColor, strokeColor = hexOf(INK) } = element;
+  const [fill, ink] = [colorOf(backgroundColor), colorOf(strokeColor)];
+  const opaque = styleOf({ ...element, strokeColor: undefined });
+  if (fill === null) return { ...(ink === null ? opaque : styleOf(element)), fill: 0 };
   if (HATCHING.has(element.fillStyle)) lose("hatching");
-  const fill = tint(paper, (HATCHING.get(element.fillStyle) ?? 1) * alphaOf(element.backgroundColor));
-  return { ...styleOf(element), color: colorOf(element.strokeColor) ?? fill, fill: fill + 1 };
+  return { ...opaque, color: tint(ink ?? fill, opacityOf(strokeColor), fill), fill: fill + 1 };
 }
-
-/** Mixes a colour with white. @param {number} color @param {number} share of the colour */
-export const tint = (color, share) => [16, 8, 0].reduce((sum, shift) => sum + (Math.round(255 - share * (255 - ((color >> shift) & 255))) << shift), 0);
 
 /** @param {any} element */
 const isLoop = ({ type, points }) => type !== "arrow" && points.length > 3 && Math.hypot(points[0][0] - points.at(-1)[0], points[0][1] - points.at(-1)[1]) <= LOOP_GAP;
@@ -185,7 +210,8 @@ function lineOf(element, context) {
   const points = units(placed(isCurved ? { ...element, points: curve(element.points) } : element));
   if (style.fill) points.splice(-2, 2, ...points.slice(0, 2));
   if (style.fill && points.length > 2 * POINTS) context.lose("fills of very long outlines");
-  if ([startArrowhead, endArrowhead].some((head) => head && head !== "arrow")) context.lose("special arrowheads");
+  const special = [startArrowhead, endArrowhead].filter((head) => head && head !== "arrow");
+  if (special.length) context.lose(special.every((head) => head === "triangle") ? "filled arrowheads" : "special arrowheads");
   if (points.length > 2 * POINTS) return strokes(points, style);
   const heads = (startArrowhead ? 1 : 0) + (endArrowhead ? 2 : 0);
   const [x0, y0] = points;
@@ -214,12 +240,15 @@ function strokes(points, style, pressures = null) {
 
 /** In the middle of where it stood: its letters are of another width here. @param {any} element @param {Context} context */
 function textOf(element, { measure }) {
-  const { x, y, width, height, fontSize, textAlign = "left" } = element;
+  const { x, y, width, textAlign = "left" } = element;
+  const height = heightOf(element);
   const text = element.text ?? "";
-  const size = sizeOf(fontSize ?? Number.parseFloat(element.font));
+  const size = sizeOf(fittedSize(element, width + (element.autoResize === false ? 0 : element.fontSize / 2), height, measure));
   if (element.note) return [{ kind: "text", form: "note", ...styleOf(element), size, fill: element.note + 1, x: unit(x), y: unit(y), width: unit(width), text: text || " " }];
   const body = { kind: /** @type {const} */ ("text"), form: /** @type {const} */ ("text"), ...styleOf(element), size, fill: 0, width: 0 };
   if (text === "") return [];
+  // Programs that write such files often leave out the size of a text.
+  if (width === undefined || height === undefined) return [{ ...body, x: unit(x), y: unit(y), text: String(text) }];
   if (element.wraps || element.autoResize === false) return [{ ...body, x: unit(x), y: unit(y), width: unit(width), text: String(element.originalText ?? text) }];
   const own = layoutOf({ ...body, x: 0, y: 0, text: String(text) }, size, measure);
   const free = width - own.width / UNITS_PER_PIXEL;
@@ -229,16 +258,19 @@ function textOf(element, { measure }) {
 }
 
 /** @param {any} element @param {Context} context */
-function imageOf({ x, y, width, height, fileId, scale, crop }, { files, images, lose }) {
+function imageOf({ x, y, width, height, fileId, scale, crop, opacity }, { files, images, lose }) {
   const [, type = "", base64 = ""] = /^data:([\w/+.-]+);base64,(.*)$/s.exec(files[fileId]?.dataURL ?? "") ?? [];
   if (!IMAGES.includes(type) || !type) {
     lose(type ? `images of the type ${type}` : "images that are not in the file");
     return [];
   }
-  if (crop || scale?.some((/** @type {number} */ factor) => factor < 0)) lose("crops and reflections of images");
   const bytes = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
-  const hash = toHex(sha256(bytes));
-  images.push({ sha256: hash, type, bytes });
+  const part = crop ? [crop.x / crop.naturalWidth, crop.y / crop.naturalHeight, crop.width / crop.naturalWidth, crop.height / crop.naturalHeight] : [0, 0, 1, 1];
+  const edit = { part, scale: [0, 1].map((axis) => (scale?.[axis] < 0 ? -1 : 1)), alpha: (opacity ?? 100) / 100 };
+  const isEdited = crop || edit.scale.includes(-1) || edit.alpha < 1;
+  // An edited image gets its own hash when the page has redrawn it.
+  const hash = toHex(sha256(isEdited ? new TextEncoder().encode(JSON.stringify([fileId, edit])) : bytes));
+  images.push({ sha256: hash, type, bytes, ...(isEdited && { edit }) });
   return [{ kind: "image", type, sha256: hash, fileBytes: bytes.length, x: unit(x), y: unit(y), width: sizeOf(width), height: sizeOf(height) }];
 }
 
@@ -246,7 +278,7 @@ function imageOf({ x, y, width, height, fileId, scale, crop }, { files, images, 
 const styleOf = ({ strokeColor, strokeWidth, opacity }) => ({
   color: colorOf(strokeColor) ?? INK,
   size: sizeOf(strokeWidth ?? 1),
-  opacity: Math.max(1, Math.min(100, Math.round(opacity ?? 100))),
+  opacity: Math.max(1, Math.min(100, Math.round((opacity ?? 100) * (strokeColor ? opacityOf(strokeColor) : 1)))),
 });
 
 /** @param {number} pixels */
@@ -254,19 +286,3 @@ const unit = (pixels) => Math.round(pixels * UNITS_PER_PIXEL);
 
 /** @param {number} pixels */
 const sizeOf = (pixels) => Math.max(1, unit(pixels));
-
-/** `#rgb` or `#rrggbb`, perhaps with an opacity behind it; null for none. @param {any} text */
-function colorOf(text) {
-  if (!text || text === "transparent" || alphaOf(text) === 0) return null;
-  const canvas = String(text).startsWith("#") || !globalThis.OffscreenCanvas ? null : new OffscreenCanvas(1, 1).getContext("2d");
-  // A canvas translates CSS colour names.
-  if (canvas) canvas.fillStyle = text;
-  const [, short, long] = /^#(?:([0-9a-f]{3})[0-9a-f]?|([0-9a-f]{6})(?:[0-9a-f]{2})?)$/i.exec(String(canvas?.fillStyle ?? text)) ?? [];
-  return long || short ? parseInt(long ?? [...String(short)].map((digit) => digit + digit).join(""), 16) : INK;
-}
-
-/** The opacity of `#rgba` or `#rrggbbaa`, from 0 to 1. @param {string} text */
-function alphaOf(text) {
-  const [, short, long] = /^#(?:\w{3}(\w)|\w{6}(\w\w))$/.exec(text) ?? [];
-  return parseInt(long ?? short?.repeat(2) ?? "ff", 16) / 255;
-}

@@ -6,7 +6,7 @@ import { boxOfPoints, pairsOf } from "../../geometry/shapes.js";
 import { bindingOf } from "./bindings.js";
 import { diamond, knotsOf, placed } from "./points.js";
 import { marksOf } from "../../client/board_file.js";
-import { hexOf } from "../../render/colours.js";
+import { alphaOf, hexOf } from "../../render/colours.js";
 import { rotationOf, turned } from "../../geometry/boxes.js";
 import { withContents } from "../../geometry/groups.js";
 import { authorOf, labelOf } from "../../geometry/labels.js";
@@ -78,6 +78,7 @@ function partsOf(shown, name, measure) {
   const isText = shown.operation.kind === "text";
   const bodies = isText ? paperOf(shown, measure) : marks.flatMap(elementsOf);
   const parts = bodies.map((body, at) => elementWith({ ...body, ...own, id: `${name}-${at}` }));
+  if (!isText && shown.fill && parts[0]) parts[0].backgroundColor += alphaOf(shown, extraStyle(shown).fillOpacity);
   const label = isText ? shown : !frame && labelOf(shown, measure);
   if (!label) return parts;
   const [holder] = parts;

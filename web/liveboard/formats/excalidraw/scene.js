@@ -1,23 +1,32 @@
 // The scene that a file of Excalidraw holds: a drawing, a library, the clipboard, and exported PNG and SVG pictures.
 
 import { boxOfPoints } from "../../geometry/shapes.js";
+import { colorOf, opacityOf, tint, WHITE } from "./colours.js";
 import { placed } from "./points.js";
 
 const KEYWORD = "application/vnd.excalidraw+json";
 const PNG_START = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a];
 const GAP = 40;
+/** A background with all these bits passes for the board's own. */
+const PALE = 0xf0f0f0;
 
-/** Elements from the lowest to the highest, and the files of images by their id. @typedef {{elements: any[], files: Record<string, any>}} Scene */
+/** Elements from the lowest to the highest, the files of images by their id, and the colour behind them. @typedef {{elements: any[], files: Record<string, any>, paper?: number}} Scene */
 
 /** @param {any} file parsed JSON @returns {Scene | null} null when it is no file of Excalidraw */
 export function sceneOf(file) {
   if (file?.type === "excalidraw" || file?.type === "excalidraw/clipboard") {
-    return Array.isArray(file.elements) ? { elements: file.elements, files: file.files ?? {} } : null;
+    return Array.isArray(file.elements) ? { elements: file.elements, files: file.files ?? {}, paper: paperOf(file.appState?.viewBackgroundColor) } : null;
   }
   if (file?.type !== "excalidrawlib") return null;
   // The first version lists elements, the second items that have them.
   const items = (file.libraryItems ?? file.library ?? []).map((/** @type {any} */ item) => (Array.isArray(item) ? item : item?.elements));
   return { elements: beside(items.filter(Array.isArray)), files: {} };
+}
+
+/** The colour of a background; undefined if the board's own will do. @param {unknown} css */
+export function paperOf(css) {
+  const paper = tint(colorOf(css) ?? WHITE, opacityOf(css));
+  return (paper & PALE) === PALE ? undefined : paper;
 }
 
 /** The JSON in an exported picture; null when it has none. @param {Uint8Array} bytes @returns {Promise<string | null>} */

@@ -15,7 +15,7 @@ const GEOMETRY = "id class x y dx dy x1 y1 x2 y2 cx cy r rx ry width height d po
 const PROPERTIES = [
   "fill", "fill-rule", "fill-opacity", "stroke", "stroke-width", "stroke-opacity", "stroke-dasharray", "opacity", "color", "display", "visibility",
   "font-size", "text-anchor", "dominant-baseline", "marker-start", "marker-end", "transform", "transform-origin", "clip-path", "mask-image", "filter",
-  "direction", "unicode-bidi", "white-space",
+  "direction", "unicode-bidi", "white-space", "background-color",
 ];
 /** Comments and CDATA sections may contain what looks like a tag, and attribute values may contain ">". */
 const MARKUP = /<!--[^]*?(?:-->|$)|<!\[CDATA\[[^]*?(?:\]\]>|$)|<\/?[\w:](?:[^<>"']|"[^<"]*"|'[^<']*')*>/g;

@@ -2,7 +2,9 @@
 
 import { html } from "../../../assets/dom.js";
 import { fieldsOf } from "../../client/attachments.js";
+import { ImportError } from "../../client/board_file.js";
 import { hexOf } from "../../render/colours.js";
+import { paperOf } from "../excalidraw/scene.js";
 import { subpathsOf } from "./path.js";
 import { safeCopy } from "./safe_copy.js";
 import { allowed } from "./xml.js";
@@ -14,8 +16,30 @@ import { allowed } from "./xml.js";
 const WIDTH_MIN = 240;
 const POSITIONED = "[x], [y], [dy]";
 
-/** @param {string} text @param {Context["lose"]} lose @returns {import("../excalidraw/scene.js").Scene} */
-export function sceneOfSvg(text, lose) {
+/** A scene with shapes in place of its SVG images. @param {import("../excalidraw/scene.js").Scene} scene @param {Context["lose"]} lose */
+export function withSvgImages(scene, lose) {
+  const files = { ...scene.files };
+  const elements = scene.elements.flatMap((image, at) => {
+    const [, base64] = (image?.type === "image" && !image.isDeleted && /^data:image\/svg\+xml;base64,(.*)/s.exec(files[image.fileId]?.dataURL)) || [];
+    if (!base64 || !globalThis.document) return [image];
+    try {
+      const inner = sceneOfSvg(new TextDecoder().decode(Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0))), lose, image);
+      if (image.crop) lose("crops of SVG images");
+      for (const [id, file] of Object.entries(inner.files)) files[`${at} ${id}`] = file;
+      const groupIds = [image.groupIds?.at(-1) ?? `image ${at}`];
+      // Arrows and a link hold on to this box.
+      const box = { ...image, type: "rectangle", strokeColor: "transparent", backgroundColor: inner.paper === undefined ? "" : hexOf(inner.paper), fillStyle: "solid", roughness: 0, groupIds };
+      return [box, ...inner.elements.map((each) => ({ ...each, groupIds, fileId: `${at} ${each.fileId}` }))];
+    } catch (error) {
+      if (error instanceof ImportError || error instanceof DOMException) return [image];
+      throw error;
+    }
+  });
+  return { ...scene, elements, files };
+}
+
+/** @param {string} text @param {Context["lose"]} lose @param {any} [image] an element whose place the drawing takes @returns {import("../excalidraw/scene.js").Scene} */
+export function sceneOfSvg(text, lose, image) {
   const { root, sheet, source } = safeCopy(text, lose);
   const holder = html("div");
   holder.style.cssText = `all: initial; position: fixed; top: 0; left: 0; opacity: 0; color-scheme: light; font-family: "Quartet Board"`;
@@ -27,7 +51,13 @@ export function sceneOfSvg(text, lose) {
   try {
     const canvas = /** @type {OffscreenCanvasRenderingContext2D} */ (new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true }));
     const context = { source, canvas, files: {}, lose };
-    return { elements: elementsOf(root, 100, context), files: context.files };
+    if (image) {
+      if (!root.viewBox.baseVal?.width) root.setAttribute("viewBox", `0 0 ${root.width.baseVal.value} ${root.height.baseVal.value}`);
+      root.style.cssText += "; display: block; max-width: none; width: 100%; height: 100%";
+      const transform = `translate(${image.x}px, ${image.y}px) rotate(${image.angle ?? 0}rad) scale(${image.scale ?? 1})`;
+      Object.assign(holder.style, { width: `${image.width}px`, height: `${image.height}px`, transform });
+    }
+    return { elements: elementsOf(root, image?.opacity ?? 100, context), files: context.files, paper: paperOf(getComputedStyle(root).backgroundColor) };
   } finally {
     holder.remove();
   }

@@ -5,7 +5,7 @@ import { turned } from "../../geometry/boxes.js";
 import { boxOfPoints } from "../../geometry/shapes.js";
 import { LINE_HEIGHT } from "../../geometry/text_layout.js";
 import { hexOf } from "../../render/colours.js";
-import { tint } from "../excalidraw/elements.js";
+import { tint } from "../excalidraw/colours.js";
 import { arc, polygon, segmentPoints } from "./points.js";
 
 /** @typedef {import("./points.js").Point} Point */
@@ -144,7 +144,8 @@ function elementsOf(shape, context) {
       return [isStraight ? line(points) : { ...line(points), type: "freedraw", strokeWidth: strokeWidth / 4, ...(type === "highlight" && marker) }];
     }
     case "image":
-      return [{ ...box, type, fileId: props.assetId, crop: props.crop || props.flipX || props.flipY }];
+      if (props.crop?.isCircle) context.lose("round crops of images");
+      return [{ ...box, type, fileId: props.assetId, crop: props.crop && cropOf(props.crop), scale: [props.flipX ? -1 : 1, props.flipY ? -1 : 1] }];
     case "bookmark":
     case "embed":
       return [{ ...box, type: "embeddable" }];
@@ -180,3 +181,6 @@ function arrowOf(shape, { shapes, bindings, lose }) {
   const points = arc(start.point, end.point, bend, [start, end].map(({ hiddenBy }) => (point) => Boolean(hiddenBy) && covers(hiddenBy, point)));
   return { type: "arrow", x: 0, y: 0, points, elbowed, startBinding: start.binding, endBinding: end.binding, startArrowhead, endArrowhead };
 }
+
+/** @param {any} crop in shares of the image */
+const cropOf = ({ topLeft: { x, y }, bottomRight }) => ({ x, y, width: bottomRight.x - x, height: bottomRight.y - y, naturalWidth: 1, naturalHeight: 1 });

@@ -1,0 +1,58 @@
+// Says what an import has lost, and folds away the differences of style.
+
+import { html } from "/assets/dom.js";
+import { byId, popup } from "./elements.js";
+
+/** These leave a drawing's meaning as it is. All else counts as a loss. */
+const STYLE =
+  /^(the hand-drawn look|hatching|fonts|round corners|filled arrowheads|inner groups|pen pressure|text formatting|moved |labels as free|the background)/;
+/** Whole objects are missing. */
+const MISSING = /^(images$|images (of|that)|elements|damaged|invalid|shapes|embedded|references|<)/;
+
+/** @typedef {{what: string, count: number}} Loss */
+
+/** @param {Loss[]} losses */
+const listed = (losses) => losses.map(({ what, count }) => `${what} (${count})`).join(", ");
+
+/**
+ * Shows a report if anything differs. One with losses stays until it is closed. Returns its first paragraph.
+ * @param {EventTarget} editor @param {number} count of objects @param {Loss[]} skipped @param {Iterable<string>} reasons
+ */
+export async function reportImport(editor, count, skipped, reasons) {
+  const style = skipped.filter(({ what }) => STYLE.test(what));
+  const lost = skipped.filter(({ what }) => !STYLE.test(what));
+  lost.sort((one, other) => Number(MISSING.test(other.what)) - Number(MISSING.test(one.what)));
+  const imported = `Imported ${count === 1 ? "one object" : `${count} objects`}.`;
+  const words = [imported, ...(lost.length ? [`Not kept: ${listed(lost)}.`] : []), ...reasons].join(" ");
+  if (!skipped.length) return words;
+  await popup(Promise.resolve());
+  const report = document.getElementById("import-report") ?? newReport(editor);
+  const entry = html("div", {}, html("p", { class: lost.length ? "import-lost" : "" }, words));
+  if (style.length) entry.append(html("details", {}, html("summary", {}, "Differences of style"), listed(style)));
+  report.lastElementChild?.before(entry);
+  return words;
+}
+
+/** @param {EventTarget} editor */
+function newReport(editor) {
+  const button = html("button", { type: "button", class: "button button-small" }, "Close");
+  const report = html("section", { id: "import-report", "aria-label": "Import" }, button);
+  const closing = new AbortController();
+  const { signal } = closing;
+  signal.onabort = () => report.remove();
+  button.onclick = () => {
+    closing.abort();
+    byId("above").focus({ preventScroll: true });
+  };
+  byId("above").addEventListener("pointerdown", () => report.querySelector(".import-lost") || closing.abort(), {
+    signal,
+  });
+  // Screen readers get the same words from the status line, which need not show them twice.
+  editor.addEventListener(
+    "say",
+    () => report.toggleAttribute("data-said", report.textContent?.includes(String(byId("say").textContent))),
+    { signal },
+  );
+  byId("say").before(report);
+  return report;
+}
