@@ -8,6 +8,7 @@ hosts share the database. README.md has the promises and their tests.
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -34,6 +35,7 @@ from plugins.frontrow.metrics import metrics
 from plugins.frontrow.office import audit_routes, invoice_routes, operator_routes
 from plugins.frontrow.office import commands as office_commands
 from plugins.frontrow.office.app import app as office_app
+from plugins.frontrow.office.attention import AREAS
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.orders import routes as order_routes
 from plugins.frontrow.orders.stripe import webhooks as stripe_webhooks
@@ -178,10 +180,11 @@ def quartet_tasks(ctx: PluginContext, state: Plugin) -> Iterable[Task]:
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: Plugin) -> Iterable[HealthCheck]:
-    """Check Postgres, Redis and the payment key. None makes the host unready, so pages can still report an outage."""
+    """Check Postgres, Redis and the office's list. None makes the host unready, so pages can report an outage."""
     yield HealthCheck("postgres", state.check_postgres)
     yield HealthCheck("redis", state.check_redis)
-    yield HealthCheck("payments", state.check_payments)
+    for area in AREAS:
+        yield HealthCheck(area, partial(state.check_attention, area))
 
 
 @hookimpl

@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
+from babel.numbers import format_decimal
 from cachetools import LRUCache
 
 from host.api import HttpProblem, Request, ServiceError, ServiceUnavailable
@@ -145,6 +146,7 @@ class SalePages:
                 "name": event.name,
                 "places": data.places,
                 "places_free": data.places_free,
+                "counts": [format_decimal(count, locale=language) for count in (data.places_free, data.places)],
                 "most": event.places_per_buyer_max,
                 "tiers": [_tier(event, *tier, language) for tier in event.tiers],
                 "seated_tiers": list(event.seating.by_tier),
@@ -153,6 +155,7 @@ class SalePages:
             "has_room": data.has_waiting_room and not data.performance.is_sale_over(now),
             "is_simulated": is_demo_sale or self._front_row.orders.simulated is not None,
             "is_demo_sale": is_demo_sale,
+            "has_mail": bool(self._plugin.settings.mail_server),
         }
 
     async def run(self, params: Mapping[str, str]) -> dict[str, Any]:
@@ -176,6 +179,7 @@ class SalePages:
         if "paid" in request.query and found.state in ("held", "unpaid"):
             await self._front_row.orders.checkout.check_payment_soon(found.id)
         order = order_document(found)
+        mail = await self._front_row.tickets.mails.last_state(found.id) if self._plugin.settings.mail_server else None
         event = await self._front_row.sale.venues.seat_map(found.event_id)
         booked = await self._front_row.tickets.tickets.of_booking(found.event_id, found.id, language)
         sums = {
@@ -187,6 +191,8 @@ class SalePages:
         return self._frame(shop, language) | {
             **await receipt_of(self._front_row.orders, found, language),
             "order": order | sums,
+            "is_back_from_paying": "paid" in request.query and found.state == "held",
+            "is_mail_late": bool(mail and mail[1]),
             "is_demo_sale": is_demo(found.id),
             "performance": performance_document(booked.performance, language),
             "organiser": {"name": booked.organiser.name, "email": booked.organiser.email},

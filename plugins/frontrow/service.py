@@ -11,6 +11,8 @@ from plugins.frontrow.door.routes import DoorRoutes
 from plugins.frontrow.door.service import open_door
 from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
+from plugins.frontrow.office.app.attention_pages import sentence_of
+from plugins.frontrow.office.attention import Area, read_attention
 from plugins.frontrow.office.service import Office, open_office
 from plugins.frontrow.orders.service import Orders, open_orders
 from plugins.frontrow.outbox.kafka import kafka_module
@@ -105,9 +107,16 @@ class Plugin:
         await self.front_row.seats.inventory.check_unique_index()
 
     async def check_payments(self) -> None:
-        """The payment provider accepts our key."""
-        if problem := await self.front_row.orders.payment_status.problem():
-            raise ServiceUnavailable(problem)
+        """The payment provider works in both directions."""
+        await self.check_attention("payments")
+
+    async def check_attention(self, area: Area) -> None:
+        """The office's list has no entry of this area. Health checks are public, so the error names no buyer."""
+        entries = await read_attention(self.ctx.postgres, self.settings, self.front_row.office, area)
+        # Cash can wait at the desk for months. An alert for it would hide all others.
+        entries = [each for each in entries if each.kind != "refund_at_desk"]
+        if lines := dict.fromkeys(sentence_of(each) + (f" ({each.cause})" if each.cause else "") for each in entries):
+            raise ServiceUnavailable(" ".join(lines))
 
     async def check_redis(self) -> None:
         """Redis answers. Without it seats are sold all the same, with less fairness."""

@@ -129,14 +129,28 @@ def test_empty_office_becomes_the_organisers_shop(open_page: Open, mails: MailSe
     expect(office.get_by_text("7 of 8 steps are done")).to_be_visible()
     look(office)
 
-    buyer = open_page("/frontrow/programme", allowed=("status of 404",), reduced_motion="reduce").page
+    buyer = open_page(
+        "/frontrow/programme", allowed=("status of 404", "status of 422", "status of 402"), reduced_motion="reduce"
+    ).page
     expect(buyer).to_have_title(f"Programme · {SHOP}")
     expect(buyer.get_by_role("listitem")).to_have_count(1)
     look(buyer)
     buyer.get_by_role("link", name="La Mouette").click()
     press(buyer, "Find best seats")
     buyer.locator("[name=name]").fill("Zoë Ångström")
-    buyer.locator("[name=email]").fill("zoe@example.org")
+    address = buyer.locator("[name=email]")
+    address.fill("zoe@example")
+    buyer.locator("#pay-now").click()
+    expect(address).to_be_focused()
+    expect(buyer.locator("label", has=address)).to_contain_text("Check this address.")
+    address.fill("zeo@example.org")
+    buyer.get_by_text("Refused", exact=True).click(force=True)
+    buyer.locator("#pay-now").click()
+    expect(buyer.locator("#say")).to_contain_text("The card was refused")
+    buyer.reload()
+    expect(address).to_have_value("zeo@example.org")
+    address.fill("zoe@example.org")
+    buyer.get_by_text("Good", exact=True).click(force=True)
     expect(buyer.locator("#pay").get_by_role("link", name="Terms and conditions")).to_be_visible()
     look(buyer)
     buyer.locator("#pay-now").click()
@@ -149,3 +163,5 @@ def test_empty_office_becomes_the_organisers_shop(open_page: Open, mails: MailSe
     buyer.goto("/frontrow/orders/none")
     expect(buyer.get_by_role("banner")).to_contain_text(SHOP)
     look(buyer)
+    office.goto(f"{OFFICE}/orders?words=zoe@example.org")
+    expect(office.get_by_role("link", name="Zoë Ångström")).to_be_visible()

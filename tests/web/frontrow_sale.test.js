@@ -3,7 +3,7 @@ import { createHash, createHmac, webcrypto } from "node:crypto";
 import { test } from "node:test";
 
 import { checkLottery } from "../../web/frontrow/sale/lottery.js";
-import { asking, held, LAPSED, NEW, ordered, over, paid, refused, restored } from "../../web/frontrow/sale/sale.js";
+import { asking, held, LAPSED, NEW, notOrdered, ordered, over, paid, refused, restored } from "../../web/frontrow/sale/sale.js";
 
 const NOW = 1_000_000;
 const HOLD = { token: "t", seats: [5, 6], price: 9000, currency: "EUR", ttl_ms: 300_000, protected: true };
@@ -22,8 +22,19 @@ test("a hold has its time from when it was granted, an order from when it was ma
   assert.equal(paying.token, "t");
 });
 
+test("a refused field or a busy host leaves the seats held", () => {
+  const problem = { type: "", title: "", detail: "", status: 422, errors: [{ field: "details/email" }] };
+  const sale = paid(paying, 422, problem, null);
+  assert.deepEqual([sale.step, sale.token, sale.mistakes], ["held", "t", ["email"]]);
+  assert.equal(notOrdered(mine, { ...problem, status: 429 }).step, "held");
+});
+
+test("an order whose time is over may have been paid elsewhere", () => {
+  assert.doesNotMatch(restored({ ...paying, step: "held" }, paying.until).sentence, /not charged/);
+});
+
 test("a hold without layer 1, or apart, says so", () => {
-  assert.match(held(holding, { ...HOLD, protected: false }, NOW).sentence, /not guaranteed/);
+  assert.match(held(holding, { ...HOLD, protected: false }, NOW).sentence, /^Holds are not guaranteed/);
   assert.match(held(holding, { ...HOLD, how: "apart" }, NOW).sentence, /not all side by side/);
 });
 

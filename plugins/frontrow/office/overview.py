@@ -18,7 +18,8 @@ SELECT event.id, concat_ws(' ', event.name, series.name, known.place) FROM front
 # A day after its end a performance is in the archive by itself.
 _PAGE: Final = """
 WITH listed AS (
-    SELECT event.id, event.name, event.currency, known.starts_at, coalesce(known.time_zone, 'UTC') AS zone,
+    SELECT event.id, event.name, event.currency, event.is_sample, known.starts_at,
+           coalesce(known.time_zone, 'UTC') AS zone,
            CASE WHEN sale.state = 'open' AND event.sale_starts_at > clock_timestamp() THEN 'scheduled'
                 ELSE sale.state END AS state,
            coalesce(known.place, '') AS place, coalesce(series.name, '') AS series,
@@ -36,18 +37,18 @@ WITH listed AS (
     SELECT * FROM listed
      WHERE is_archived = (%(direction)s < 0)
        AND (%(ids)s::bigint[] IS NULL OR id = ANY(%(ids)s))
-     ORDER BY rank NULLS FIRST, id LIMIT %(limit)s OFFSET %(offset)s
+     ORDER BY is_sample, rank NULLS FIRST, id LIMIT %(limit)s OFFSET %(offset)s
 )
 SELECT id, name, state, currency, starts_at, zone, place, series, is_cancelled,
        seat.places + area.places, seat.sold + area.sold,
        (SELECT coalesce(sum(captured - refunded), 0)::bigint FROM frontrow.orders
-         WHERE event_id = chosen.id AND NOT frontrow.is_demo(id))
+         WHERE event_id = chosen.id AND NOT frontrow.is_demo(id)), is_sample
   FROM chosen,
        LATERAL (SELECT count(*) AS places, count(booking_id) AS sold
                   FROM frontrow.seats WHERE event_id = chosen.id) AS seat,
        LATERAL (SELECT coalesce(sum(capacity), 0) AS places, coalesce(sum(sold), 0) AS sold
                   FROM frontrow.areas WHERE event_id = chosen.id) AS area
- ORDER BY rank NULLS FIRST, id
+ ORDER BY is_sample, rank NULLS FIRST, id
 """
 
 
@@ -67,6 +68,7 @@ class Listed:
     places: int
     sold: int
     money: int
+    is_sample: bool = False
 
 
 async def list_performances(
@@ -74,7 +76,7 @@ async def list_performances(
 ) -> tuple[list[Listed], bool]:
     """The performances whose name, series or place has these words, and whether there are more.
 
-    Those without a date come first, then the next ones; in the archive, the latest ones.
+    Those without a date come first, then the next ones; in the archive, the latest ones. Samples come last.
     """
     ids = None
     if words:

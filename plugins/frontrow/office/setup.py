@@ -1,15 +1,19 @@
 """Finds out which steps of a shop's set-up are done."""
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from typing import Final
 
 from host.api import Postgres
+from plugins.frontrow.office.attention import Entry, read_attention
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.sale.performances import Organiser
 from plugins.frontrow.sale.samples import EVENT_NAMES, FIRST_EVENT_NAME, VENUE_NAMES
 from plugins.frontrow.sale.shop import DOCUMENTS, read_shop
 from plugins.frontrow.settings import Settings
 
+# One buyer's order or address says nothing about the set-up.
+_OF_ONE: Final = ("order_stuck", "mail_lost")
 # Samples do not count: their venues have known names, and their events have no date.
 _PROGRAMME: Final = """
 SELECT EXISTS (SELECT FROM frontrow.venues WHERE name <> ALL(%s::text[])),
@@ -36,6 +40,8 @@ class Setup:
     organiser: Organiser
     missing_documents: tuple[str, ...]
     samples: dict[int, str]
+    faults: Mapping[str, list[Entry]] = field(default_factory=dict)
+    lacks_webhook: bool = False
 
     @property
     def done(self) -> int:
@@ -49,7 +55,7 @@ class Setup:
 
 
 async def read_setup(postgres: Postgres, settings: Settings, office: Office) -> Setup:
-    """The present state. Asks the database only. Payments count as done once real money moves."""
+    """The present state. Asks the database only. Payments and e-mails count as done once they have worked."""
     payments = office.orders.payment_status
     payment_problem, mail_problem = await payments.problem(), await office.mails.last_problem()
     organiser, shop = await office.sale.performances.organiser(), await read_shop(postgres)
@@ -57,9 +63,15 @@ async def read_setup(postgres: Postgres, settings: Settings, office: Office) -> 
     programme = await postgres.fetch_one(_PROGRAMME, [list(VENUE_NAMES) if settings.samples else []])
     assert programme is not None
     samples = await listed_samples(postgres)
+    faults: dict[str, list[Entry]] = {
+        area: [each for each in await read_attention(postgres, settings, office, area) if each.kind not in _OF_ONE]
+        for area in ("payments", "mail")
+    }
+    lacks_webhook = payments.provider == "stripe" and await payments.webhooks.problem() != ""
+    is_live = payments.provider != "simulated" and not payments.is_test_mode
     steps = {
-        "payments": payments.provider != "simulated" and not payments.is_test_mode and not payment_problem,
-        "mail": bool(settings.mail_server) and not mail_problem,
+        "payments": is_live and not lacks_webhook and not faults["payments"],
+        "mail": await office.mails.last_answer.problem() == "" and not faults["mail"],
         "address": bool(settings.public_url),
         "seller": bool(organiser.name and organiser.address and organiser.email),
         "texts": not missing,
@@ -67,7 +79,7 @@ async def read_setup(postgres: Postgres, settings: Settings, office: Office) -> 
         "performance": programme[1],
         "samples": not samples,
     }
-    return Setup(steps, payment_problem, mail_problem, organiser, missing, samples)
+    return Setup(steps, payment_problem, mail_problem, organiser, missing, samples, faults, lacks_webhook)
 
 
 async def listed_samples(postgres: Postgres) -> dict[int, str]:

@@ -5,7 +5,7 @@ the provider is idempotent, so they may overlap. No row is locked during such a 
 repeated later: a timeout never fails an order.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -19,6 +19,7 @@ from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.orders.buyers import correct_buyer
 from plugins.frontrow.orders.document import unless_declined
 from plugins.frontrow.orders.models import OrderRequest
 from plugins.frontrow.orders.payment_reports import Report
@@ -123,6 +124,12 @@ class Checkout:
             raise HttpProblem(409, text, type="hold-lost", title="Hold lost")
         self._made[order.id] = trio.current_time() + order.left_ms / 1000, order
         return order
+
+    async def correct(self, order_id: str, details: Mapping[str, object]) -> None:
+        """Correct the buyer's details of an unpaid order. A payment page that shows the old address closes."""
+        if await correct_buyer(self._postgres, order_id, details, only_unpaid=True):
+            with suppress(Refused, OutcomeUnknown):
+                await self.provider.close(order_id)
 
     async def pay(self, order_id: str, card: str) -> Order:
         """Pay and process an order, then return it. Repeating the call never charges twice.

@@ -14,6 +14,9 @@ VALUES (%s, %s, %s, %s, %s, %s, %s)
 ON CONFLICT (id) DO UPDATE SET state = excluded.state, amount = excluded.amount, due_by = excluded.due_by
  WHERE known.state = 'open'
 """
+_WAKE_REFUNDS: Final = """
+UPDATE frontrow.refunds SET try_at = clock_timestamp() WHERE order_id = %s AND state IN ('requested', 'failed')
+"""
 _SELECT: Final = "SELECT id, order_id::text, amount, currency, reason, state, due_by FROM frontrow.disputes"
 
 
@@ -32,7 +35,8 @@ class Dispute:
 
 async def save_dispute(postgres: Postgres, dispute: Dispute) -> None:
     """Insert or update a dispute. A late webhook cannot reopen a closed one."""
-    await postgres.execute(_SAVE, astuple(dispute))
+    if await postgres.execute(_SAVE, astuple(dispute)) and dispute.state != "open":
+        await postgres.execute(_WAKE_REFUNDS, [dispute.order_id])
 
 
 async def open_disputes(postgres: Postgres) -> list[Dispute]:

@@ -13,7 +13,7 @@ PersonName = Annotated[str, StringConstraints(max_length=120, pattern=r"^[^\x00-
 """A name as its owner writes it, in any script."""
 EmailAddress = Annotated[
     str,
-    StringConstraints(max_length=254, pattern=rf"^({_WORD}(\.{_WORD})*@{_WORD}(\.{_WORD})*)?$", strip_whitespace=True),
+    StringConstraints(max_length=254, pattern=rf"^({_WORD}(\.{_WORD})*@{_WORD}(\.{_WORD})+)?$", strip_whitespace=True),
 ]
 HOLDERS_MAX = 100
 VOUCHER_CHARS_MAX = 40
@@ -70,9 +70,13 @@ class QuoteAnswer(BaseModel):
 
 
 class PaymentRequest(StrictBody):
-    """How to pay. With the simulated provider, the card's name says what will happen."""
+    """How to pay. With the simulated provider, the card's name says what will happen.
+
+    The fields given in `details` correct those of the order, unless it is paid already.
+    """
 
     card: str = Field("ok", min_length=1, max_length=40)
+    details: BuyerDetails | None = None
 
 
 class OrderStep(BaseModel):

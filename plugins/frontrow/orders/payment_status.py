@@ -1,4 +1,4 @@
-"""Knows whether the payment provider accepts our key. All workers share the answer, and the office shows it."""
+"""Knows whether the payment provider works in both directions. All workers share the answer."""
 
 import uuid
 from collections.abc import Awaitable, Callable
@@ -10,6 +10,7 @@ import structlog
 import trio
 
 from host.api import OutcomeUnknown, Postgres, ServiceError
+from plugins.frontrow.last_answer import LastAnswer
 from plugins.frontrow.orders.payments import KeyRefused, PaymentProvider, Refused
 
 LOOK_INTERVAL_S: Final = 5.0
@@ -28,7 +29,7 @@ _MAY_NOT: Final = 403
 
 
 class PaymentStatus:
-    """`probe` makes a request that changes nothing."""
+    """`probe` makes a request that changes nothing, and `page_probe` opens a payment page."""
 
     def __init__(
         self,
@@ -37,7 +38,12 @@ class PaymentStatus:
         log: "structlog.stdlib.BoundLogger",
         *,
         is_test_mode: bool,
+        webhook_secret: str = "",
     ) -> None:
+        self.connection = LastAnswer(postgres, "payment provider", provider)
+        self.pages = LastAnswer(postgres, "payment page", provider)
+        self.webhooks = LastAnswer(postgres, "payment webhooks", provider, webhook_secret)
+        self.page_probe: Callable[[], Awaitable[object]] = trio.lowlevel.checkpoint
         self.provider = provider
         self.is_test_mode = is_test_mode
         self.probe: Callable[[], Awaitable[object]] = trio.lowlevel.checkpoint
@@ -57,18 +63,26 @@ class PaymentStatus:
             await trio.sleep(LOOK_INTERVAL_S)
             with suppress(ServiceError):
                 problem, status, _ = await self._postgres.fetch_one(_READ) or ("", 0, None)
+                problem = problem or await self.connection.problem()
                 if status != _MAY_NOT and (problem or trio.current_time() > test_at):
                     test_at = trio.current_time() + TEST_INTERVAL_S
                     await self.test()
 
-    async def test(self) -> str:
+    async def test(self, *, with_page: bool = False) -> str:
         """Ask the provider now. Returns the error, or "" if it works."""
+        tested = self.connection
         try:
             await self.probe()
+            await tested.note()
+            if with_page:
+                tested = self.pages
+                await self.page_probe()
+                await tested.note()
         except KeyRefused as refused:
             await self.note_refusal(refused)
             return str(refused)
         except (Refused, OutcomeUnknown) as error:
+            await tested.note(str(error))
             return str(error)
         if await self._postgres.execute(_SET, {"text": "", "status": 0}):
             self._log.info("the payment provider accepts the key again")
@@ -91,3 +105,4 @@ class PaymentStatus:
     async def note_webhook(self) -> None:
         """Store that a signed webhook has come."""
         await self._postgres.execute(_NOTE_WEBHOOK)
+        await self.webhooks.note()

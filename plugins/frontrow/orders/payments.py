@@ -19,11 +19,12 @@ ANSWER_BYTES_MAX: Final = 64 * 1024
 
 
 class Refused(HostError):
-    """The provider will not do it. `reason` is its own."""
+    """The provider will not do it. `reason` and `code` are its own."""
 
-    def __init__(self, reason: str) -> None:
+    def __init__(self, reason: str, code: str = "") -> None:
         super().__init__(f"the payment provider refuses: {reason}")
         self.reason = reason
+        self.code = code
 
 
 class ProviderError(OutcomeUnknown):

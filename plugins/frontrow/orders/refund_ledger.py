@@ -18,7 +18,7 @@ from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, difference, items_from_json, items_to_json, scaled
 from plugins.frontrow.core.payment import ProviderRefund
 from plugins.frontrow.orders.invoices import issue_credit_note, items_of, prepare_change
-from plugins.frontrow.orders.refund_states import Refund, match, moved, sum_of
+from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, sum_of
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
 
@@ -150,6 +150,7 @@ async def _save(books: Books, before: dict[str, Refund]) -> None:
     for refund in changed:
         values = {name: getattr(refund, name) for name in (*_NAMES, "amount")}
         is_watched = refund.state in ("requested", "pending", "done") and not refund.by_hand
+        is_watched |= refund.state == "failed" and is_about_dispute(refund.problem)
         await connection.execute(
             _SAVE, values | {"items": Jsonb(items_to_json(refund.items)), "is_watched": is_watched}
         )

@@ -51,6 +51,11 @@ class Refund:
         return total_of(self.items)
 
 
+def is_about_dispute(problem: str) -> bool:
+    """Whether the provider's words blame a dispute."""
+    return "disput" in problem or "charged back" in problem
+
+
 def sum_of(refunds: Iterable[Refund], *states: State) -> int:
     """The total of the refunds in these states. Without states, the total of all that are not replaced."""
     return sum(each.amount for each in refunds if (each.state in states if states else each.state != "replaced"))

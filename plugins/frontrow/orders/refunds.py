@@ -18,9 +18,10 @@ from host.api import HostError, OutcomeUnknown, Postgres, ServiceError, ServiceU
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.items import Item, scaled, total_of
 from plugins.frontrow.core.payment import Payment, ProviderRefund
+from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused
 from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, refunds_of
-from plugins.frontrow.orders.refund_states import Refund, moved, renewed, sum_of
+from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, moved, renewed, sum_of
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.sale.hold_service import HoldService
 
@@ -36,6 +37,8 @@ _LEASE: Final = """
 UPDATE frontrow.refunds
    SET tries = tries + 1,
        try_at = clock_timestamp() + CASE
+           WHEN state <> 'done' AND order_id IN (SELECT order_id FROM frontrow.disputes WHERE state = 'open')
+           THEN interval '1 hour'
            WHEN state <> 'done' THEN make_interval(secs => least(2 ^ least(tries + 1, 20), %s))
            WHEN done_at > clock_timestamp() - make_interval(days => %s) THEN interval '1 hour' END
  WHERE id IN (SELECT id FROM frontrow.refunds WHERE try_at <= clock_timestamp()
@@ -48,6 +51,7 @@ UPDATE frontrow.refunds
                      THEN clock_timestamp() + interval '1 day' END
  WHERE order_id = %s AND state = 'done' AND try_at IS NOT NULL
 """
+_REST_FAILED: Final = "UPDATE frontrow.refunds SET try_at = NULL WHERE order_id = %s AND state = 'failed'"
 _ORDER_OF: Final = "SELECT order_id::text FROM frontrow.refunds WHERE id = %s"
 _OPEN_DISPUTE: Final = "SELECT FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
 _LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
@@ -117,6 +121,8 @@ class Refunds:
             for refund in waiting:
                 await self._note_error(refund, error)
             return
+        if any(each.state == "failed" for each in books.refunds):
+            waiting += await self._renew_after_dispute(order_id)
         for refund in waiting:
             if not await self._send(order, refund):
                 break
@@ -189,6 +195,19 @@ class Refunds:
             elif not refund.by_hand and all(each.id != _by_hand_id(refund) for each in books.refunds):
                 raise AlreadyPaid("this refund has gone to the payment provider meanwhile")
         return str(order_id)
+
+    async def _renew_after_dispute(self, order_id: str) -> list[Refund]:
+        """Request the refunds again that failed over a dispute, once it is won. Returns the new refunds."""
+        states, new = {each.state for each in await disputes_of(self._postgres, order_id)}, []
+        if "open" in states:
+            return []
+        async with self._books(order_id) as books:
+            for refund in books.refunds if states == {"won"} else ():
+                if refund.state == "failed" and is_about_dispute(refund.problem):
+                    books.put(*(pair := renewed(refund, new_id())))
+                    new.append(pair[1])
+            await books.connection.execute(_REST_FAILED, [order_id])
+        return new
 
     async def _send(self, order: Order, refund: Refund) -> bool:
         """Send a refund that was read before the last comparison. Returns whether the next one may follow."""

@@ -199,7 +199,7 @@ class OrderRoutes:
             402: "Type “payment-declined”: another card may be tried",
             404: "No such order",
             409: "Type “seats-gone” (the money goes back), “expired”, “cancelled” or “in-flight”",
-            422: "Not a payment, or the Idempotency-Key belongs to another request",
+            422: "Not a payment, an address or amount that the provider refuses, or another request’s key",
             503: "Type “payment-unavailable” (nothing was charged), or the database is unavailable; a retry is safe",
         },
     )
@@ -207,12 +207,15 @@ class OrderRoutes:
         key = key_of(request)
         order_id = _id_of(request)
         wanted = await request.json(PaymentRequest)
+        details = wanted.details.model_dump(exclude_unset=True) if wanted.details else {}
 
         async def work(_: str) -> Response:
+            if details:
+                await self._checkout.correct(order_id, details)
             return _paid(await self._known(self._checkout.pay(order_id, wanted.card)))
 
         scope = Key("", f"{ORDERS}/{order_id}/payment", key)
-        return await self._once(scope, {"card": wanted.card}, order_id, work)
+        return await self._once(scope, {"card": wanted.card} | details, order_id, work)
 
     @Operation(
         "POST",

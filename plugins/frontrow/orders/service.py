@@ -62,8 +62,8 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     if settings.stripe_key is not None:
         key = settings.stripe_key.reveal()
         api = StripeApi(ctx.http, settings.stripe_url, key, settings.payment_timeout, status.note_refusal)
-        online = stripe = StripeProvider(api, ctx.postgres, settings.public_url)
-        status.probe = stripe.check_key
+        online = stripe = StripeProvider(api, ctx.postgres, settings.public_url, status.pages)
+        status.probe, status.page_probe = stripe.check_key, stripe.check_page
     else:
         url = settings.payment_url or simulated_url
         online = generic = HttpPaymentProvider(transport, url, settings.payment_timeout)
@@ -109,7 +109,9 @@ def payment_secret(settings: Settings, installation: Installation) -> bytes:
 
 def _payment_status(ctx: PluginContext, settings: Settings) -> PaymentStatus:
     if settings.stripe_key is not None:
-        return PaymentStatus(ctx.postgres, "stripe", ctx.log, is_test_mode="_test_" in settings.stripe_key.reveal())
+        secret = settings.stripe_webhook_secret.reveal() if settings.stripe_webhook_secret else ""
+        is_test_mode = "_test_" in settings.stripe_key.reveal()
+        return PaymentStatus(ctx.postgres, "stripe", ctx.log, is_test_mode=is_test_mode, webhook_secret=secret)
     provider: Final = "other" if settings.payment_url else "simulated"
     return PaymentStatus(ctx.postgres, provider, ctx.log, is_test_mode=not settings.payment_url)
 

@@ -66,6 +66,8 @@ class KafkaTopic:
         Raises `HostError` when the package is missing.
         """
         self._module = kafka_module()
+        # An event only reports that it timed out. The connection's error names the wrong address or password.
+        self._cause = ""
         self._options: dict[str, Any] = {
             "bootstrap.servers": brokers,
             "client.id": "quartet-frontrow",
@@ -90,14 +92,15 @@ class KafkaTopic:
 
     def _append(self, events: Sequence["OutboxEvent"]) -> None:
         errors: list[str] = []
+        self._cause = ""
 
         def delivered(error: Any, message: Any) -> None:
             if error is not None:
-                errors.append(str(error))
+                errors.append(error.str())
 
         try:
             if self._producer is None:
-                self._producer = self._module.Producer(self._options)
+                self._producer = self._module.Producer(self._options | {"error_cb": self._note_cause})
             for told in events:
                 headers = {"id": told.id, "kind": told.kind}
                 value, key = to_json(told.document()), told.booking_id
@@ -112,4 +115,8 @@ class KafkaTopic:
             if producer is not None:
                 producer.purge()
             reason = errors[0] if errors else f"{waiting} events were not taken in time"
-            raise ServiceUnavailable(f"Kafka does not take events: {reason}")
+            raise ServiceUnavailable(f"Kafka does not take events: {self._cause or reason}")
+
+    def _note_cause(self, error: Any) -> None:
+        if error.name() != "_ALL_BROKERS_DOWN":
+            self._cause = error.str()

@@ -37,6 +37,8 @@ TURN_S: Final = 3.0
 """How long the other relays wait for one that was killed or frozen."""
 CHECK_INTERVAL_S: Final = 2.0
 """How often an idle relay checks that the stream has the last batch."""
+RESCAN_S: Final = 60.0
+"""How often a relay whose sink fails reads all waiting events again, because one may have committed late."""
 RESENT_S: Final = 300.0
 """A Redis that has lost everything gets the batches of the last five minutes of sending again."""
 RESENT_AGE_MAX_S: Final = 3600.0
@@ -53,6 +55,7 @@ RETURNING batch
 _SET_TURN: Final = (
     "UPDATE frontrow.relay_turn SET ends_at = clock_timestamp() + make_interval(secs => %s) WHERE batch = %s"
 )
+_END_TURN: Final = "UPDATE frontrow.relay_turn SET ends_at = clock_timestamp(), problem = %s WHERE batch = %s"
 _LAST_BATCH: Final = "SELECT coalesce(max(batch), 0) FROM frontrow.outbox"
 _LAST_OLD_BATCH: Final = """
 SELECT coalesce(max(batch), 0) FROM frontrow.outbox
@@ -228,7 +231,7 @@ class Relay:
         self.backlog = 0
         self._owed_to = 0
         """The last position queued for subscribers while the sinks are failing."""
-        self._check_at = 0.0
+        self._check_at = self._rescan_at = 0.0
 
     async def run(self, queues: QueueWatch | None = None) -> None:
         """Relay until cancelled. The next relay resends any messages that were in flight.
@@ -265,6 +268,8 @@ class Relay:
 
     async def _owe_meanwhile(self) -> None:
         """Queue messages for subscribers even though the sinks have not accepted them."""
+        if trio.current_time() >= self._rescan_at:
+            self._owed_to, self._rescan_at = 0, trio.current_time() + RESCAN_S
         while reached := await self._postgres.fetch_value(_OWED_MEANWHILE, [self._owed_to, BATCH_MAX]):
             if self._has_mail:
                 await self._postgres.execute(_MAILS.format("> %s AND told.position <= %s"), [self._owed_to, reached])
@@ -297,7 +302,7 @@ class Relay:
                     nursery.cancel_scope.cancel("the batch is done")
         finally:
             with trio.move_on_after(TURN_S, shield=True), suppress(*_AWAY):
-                await self._postgres.execute(_SET_TURN, [0.0, batch])
+                await self._postgres.execute(_END_TURN, [str(failure or ""), batch])
         raise failure or OutcomeUnknown("the relay's turn ended before its batch was done")
 
     async def _keep_turn(self, batch: int, turn: trio.CancelScope) -> None:

@@ -3,10 +3,10 @@
 Any number of hosts may send. One that dies between the server's answer and the note of it sends that e-mail twice.
 """
 
-import random
 import smtplib
 import ssl
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import closing, suppress
 from email.message import EmailMessage
 from typing import Any, Final
 
@@ -15,38 +15,56 @@ import trio
 from psycopg.types.json import Jsonb
 
 from host.api import OutageLog, Postgres, ServiceError, run_polling
-from plugins.frontrow.core.webhook_retries import pause_s, verdict
+from plugins.frontrow.last_answer import LastAnswer
 from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language, texts_in
+from plugins.frontrow.tickets.mail_refusals import Refusal, refusal_of
 from plugins.frontrow.tickets.messages import Kind, plain_message
 
 AT_ONCE_MAX: Final = 4
 INTERVAL_S: Final = 1.0
 MESSAGES_SHOWN_MAX: Final = 50
-_FINAL_REPLY: Final = 500
+PAUSE_S_MAX: Final = 900
+TRIES_MAX: Final = 700
+"""The pause doubles from a second to `PAUSE_S_MAX`, so the last try is a week after the first."""
+_NEEDLESS: Final = "there is nobody to write to"
+
+IS_LOST: Final = f"""(mail.state = 'given_up' AND NOT mail.is_dismissed AND mail.last_answer <> '{_NEEDLESS}'
+    AND NOT EXISTS (SELECT FROM frontrow.mails WHERE booking_id = mail.booking_id AND id > mail.id
+                       AND kind = mail.kind AND kind IN ('tickets', 'moved')))"""
+"""Whether `mail` was given up, and its buyer still lacks the news."""
 
 # The e-mails of one order go out in order, so that the newest one is true.
 _LEASE: Final = """
-UPDATE frontrow.mails SET tries = tries + 1, try_at = clock_timestamp() + make_interval(secs => %s)
+UPDATE frontrow.mails SET tries = tries + 1, try_at = clock_timestamp() + make_interval(secs => %(lease_s)s),
+       leased_until = clock_timestamp() + make_interval(secs => %(lease_s)s)
  WHERE id IN (SELECT id FROM frontrow.mails AS mail WHERE state = 'due' AND try_at <= clock_timestamp()
                  AND NOT EXISTS (SELECT FROM frontrow.mails WHERE booking_id = mail.booking_id AND id < mail.id
                                     AND state = 'due')
-               ORDER BY try_at LIMIT %s FOR UPDATE SKIP LOCKED)
+               ORDER BY try_at LIMIT %(limit)s FOR UPDATE SKIP LOCKED)
 RETURNING id, booking_id::text, kind, tries,
           coalesce(details, (SELECT payload FROM frontrow.outbox WHERE position = mails.position), '{}')
 """
-_DONE: Final = """
+_DONE: Final = f"""
 UPDATE frontrow.mails
-   SET state = %(state)s, last_answer = %(answer)s, try_at = clock_timestamp() + make_interval(secs => %(pause_s)s),
+   SET state = %(state)s, last_answer = %(answer)s, leased_until = '-infinity',
+       try_at = clock_timestamp() + make_interval(secs => least(2 ^ least(tries - 1, 20), {PAUSE_S_MAX})),
        sent_at = CASE WHEN %(state)s = 'sent' THEN clock_timestamp() END
  WHERE id = %(id)s AND state <> 'sent' AND (tries = %(tries)s OR %(state)s = 'sent')
 """
+# Providers lock an account that keeps trying at its limit. So a refused batch counts for all due e-mails. They come
+# half a second before that batch next time, and a few e-mails that alone cause the refusal cannot block the others.
+_POSTPONE: Final = f"""
+UPDATE frontrow.mails SET tries = tries + 1, last_answer = %s,
+       try_at = now() + make_interval(secs => least(2 ^ least(tries, 20), {PAUSE_S_MAX}) - 0.5)
+ WHERE id IN (SELECT id FROM frontrow.mails WHERE state = 'due' AND try_at <= now() FOR UPDATE SKIP LOCKED)
+"""
 # A host that was frozen may have lost its lease to another one, which has sent the e-mail and perhaps newer ones.
-_IS_STILL_OURS: Final = "SELECT tries = %s FROM frontrow.mails WHERE id = %s"
-_LAST: Final = """
-SELECT state, last_answer FROM frontrow.mails WHERE booking_id = %s
- ORDER BY state = 'due' AND last_answer <> '' DESC, id DESC LIMIT 1
+_IS_STILL_OURS: Final = "SELECT tries = %s AND state = 'due' FROM frontrow.mails WHERE id = %s"
+_LAST: Final = f"""
+SELECT state, last_answer FROM frontrow.mails AS mail WHERE booking_id = %s AND last_answer <> '{_NEEDLESS}'
+ ORDER BY state = 'due' AND last_answer <> '' DESC, {IS_LOST} DESC, id DESC LIMIT 1
 """
 _ADD: Final = """
 INSERT INTO frontrow.mails (booking_id, kind)
@@ -54,13 +72,25 @@ SELECT id, %(kind)s FROM frontrow.orders AS paid
  WHERE buyer_email <> '' AND (id = %(booking)s::uuid OR %(booking)s::uuid IS NULL AND event_id = %(event)s
                               AND state = 'confirmed')
 """
-# The order's address may have been corrected, and the new e-mail waits for the earlier ones.
-_HURRY: Final = """
-UPDATE frontrow.mails SET try_at = clock_timestamp() WHERE booking_id = %s AND state = 'due' AND last_answer <> ''
+# Under a daily limit, news of refunds must not take the place of tickets and cancellations.
+_RETRY: Final = f"""
+UPDATE frontrow.mails AS mail SET state = 'due', tries = 0,
+       try_at = CASE WHEN kind IN ('refunded', 'part_refunded') THEN now() ELSE now() - interval '1 hour' END,
+       last_answer = CASE WHEN state = 'due' THEN last_answer ELSE '' END
+ WHERE (%(order)s::uuid IS NULL OR booking_id = %(order)s)
+   AND (state = 'due' AND last_answer <> '' AND leased_until < clock_timestamp() OR %(with_lost)s AND {IS_LOST})
 """
-_LAST_PROBLEM: Final = """
-SELECT last_answer FROM frontrow.mails WHERE state = 'sent' OR state = 'due' AND last_answer <> ''
- ORDER BY id DESC LIMIT 1
+# The newest notice of each booking. Its e-mail is queued when the relay reads the event.
+_NOTICES: Final = """
+SELECT CASE WHEN mail.state IN ('sent', 'due') THEN mail.state
+            WHEN mail.id IS NULL AND told.sent_at IS NULL AND buyer_email <> '' AND %s THEN 'due' ELSE 'untold' END,
+       count(*)
+  FROM frontrow.bookings AS booking LEFT JOIN frontrow.orders USING (id)
+ CROSS JOIN LATERAL (SELECT position, sent_at, kind FROM frontrow.outbox WHERE booking_id = booking.id
+                        AND starts_with(kind, 'performance.') ORDER BY position DESC LIMIT 1) AS told
+  LEFT JOIN frontrow.mails AS mail USING (position)
+ WHERE booking.event_id = %s AND erased_at IS NULL
+   AND (booking.state = 'confirmed' OR told.kind = 'performance.cancelled') GROUP BY 1
 """
 _BUYERS: Final = """
 SELECT count(DISTINCT lower(nullif(buyer_email, ''))), count(*) FILTER (WHERE buyer_email = '')
@@ -101,22 +131,34 @@ class MailQueue:
         self._compose = compose
         self._log = log
         self._outage = OutageLog(log, "e-mails wait")
+        account = settings.mail_server, settings.mail_security, settings.mail_username, settings.mail_from
+        self.last_answer = LastAnswer(postgres, "mail", *account)
         self._threads = trio.CapacityLimiter(AT_ONCE_MAX)
 
     async def add(self, kind: Kind, *, booking_id: str | None = None, event_id: int | None = None) -> int:
         """Let the buyer of an order, or all buyers of an event, have an e-mail; how many get one."""
         if not self._settings.mail_server:
             return 0
-        await self._postgres.execute(_HURRY, [booking_id])
+        if booking_id:
+            # The new e-mail waits for the earlier ones.
+            await self.retry(booking_id, with_lost=False)
         return await self._postgres.execute(_ADD, {"kind": kind, "booking": booking_id, "event": event_id})
+
+    async def retry(self, booking_id: str | None = None, *, with_lost: bool = True) -> None:
+        """Try the refused e-mails of an order, or all, at once. `with_lost` includes those that were given up."""
+        await self._postgres.execute(_RETRY, {"order": booking_id, "with_lost": with_lost})
+
+    async def count_notices(self, event_id: int) -> dict[str, int]:
+        """For how many bookings the news of a new date or a cancellation is "sent", "due" or "untold"."""
+        return dict(await self._postgres.fetch_all(_NOTICES, [bool(self._settings.mail_server), event_id]))
 
     async def last_state(self, booking_id: str) -> tuple[str, str] | None:
         """The state of an order's stuck or else newest e-mail ("due", "sent" or "given_up"), and its error."""
         return await self._postgres.fetch_one(_LAST, [booking_id])
 
     async def last_problem(self) -> str:
-        """The mail server's error if the newest e-mail that was tried still waits, or ""."""
-        return str(await self._postgres.fetch_value(_LAST_PROBLEM) or "")
+        """The mail server's error if it has taken no e-mail since, or ""."""
+        return await self.last_answer.problem() or ""
 
     async def count_buyers(self, event_id: int) -> tuple[int, int]:
         """How many addresses `write_to_buyers` reaches, and how many orders have no address."""
@@ -140,8 +182,15 @@ class MailQueue:
             written = plain_message(sender, ("", address), texts["mail_test_subject"], texts["mail_test"], language)
             await trio.to_thread.run_sync(deliver, written, self._settings, limiter=self._threads)
         except (OSError, ValueError) as error:
-            return f"{type(error).__name__}: {error}"[:300]
+            if not (refusal := refusal_of(error)).is_final:
+                await self.last_answer.note(refusal.answer)
+            return refusal.answer
+        await self._note_success()
         return ""
+
+    async def _note_success(self) -> None:
+        if await self.last_answer.note():
+            await self.retry(with_lost=False)
 
     async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Send until cancelled."""
@@ -150,61 +199,71 @@ class MailQueue:
     async def send_some(self) -> int:
         """Send due e-mails, several at a time. Returns the number attempted."""
         lease_s = 3 * self._settings.mail_timeout
-        rows = await self._postgres.fetch_all(_LEASE, [lease_s, AT_ONCE_MAX])
+        rows = await self._postgres.fetch_all(_LEASE, {"lease_s": lease_s, "limit": AT_ONCE_MAX})
+        stops: list[str] = []
+
+        async def send(*row: Any) -> None:
+            if (refusal := await self._send(*row)) and refusal.stops_all:
+                stops.append(refusal.answer)
+
         async with trio.open_nursery() as nursery:
             for row in rows:
-                nursery.start_soon(self._send, *row)
+                nursery.start_soon(send, *row)
+        if len(stops) == AT_ONCE_MAX:
+            await self._postgres.execute(_POSTPONE, [stops[0]])
         return len(rows)
 
-    async def _send(self, mail_id: int, booking_id: str, kind: Kind, tries: int, details: Mapping[str, Any]) -> None:
-        state, answer = "sent", ""
+    async def _send(
+        self, mail_id: int, booking_id: str, kind: Kind, tries: int, details: Mapping[str, Any]
+    ) -> Refusal | None:
+        refusal = None
         try:
             written = await self._compose(booking_id, kind, details)
             if written is None:
-                state, answer = "given_up", "there is nobody to write to"
+                refusal = Refusal(_NEEDLESS, is_final=True)
             elif await self._postgres.fetch_value(_IS_STILL_OURS, [tries, mail_id]):
                 await trio.to_thread.run_sync(deliver, written, self._settings, limiter=self._threads)
             else:
-                return
+                return None
         except ServiceError:
             # It is sent when its lease is over.
-            return
-        except (OSError, smtplib.SMTPException) as error:
-            answer = repr(error)[:300]
-            state = "given_up" if _is_final(error) or verdict(None, tries) == "give_up" else "due"
-            self._log.warning("an e-mail is not sent", order=booking_id, error=answer, is_tried_again=state == "due")
+            return None
+        except OSError as error:
+            refusal = refusal_of(error)
+            self._log.warning("an e-mail is not sent", order=booking_id, error=refusal.answer)
         except Exception as error:
             # One buyer's address or name must not stop the sale.
-            state, answer = "given_up", repr(error)[:300]
+            refusal = refusal_of(error)
             self._log.exception("an e-mail cannot be written", order=booking_id)
-        pause = pause_s(tries, random.random()) if state == "due" else 0.0
-        values = {"state": state, "answer": answer, "pause_s": pause, "id": mail_id, "tries": tries}
+        state = "sent" if refusal is None else "given_up" if refusal.is_final or tries >= TRIES_MAX else "due"
+        answer = refusal.answer if refusal else ""
         try:
-            await self._postgres.execute(_DONE, values)
+            await self._postgres.execute(_DONE, {"state": state, "answer": answer, "id": mail_id, "tries": tries})
+            if refusal is None:
+                await self._note_success()
+            elif refusal.stops_all:
+                await self.last_answer.note(answer)
         except ServiceError as error:
             self._log.warning("an e-mail is not noted as sent", order=booking_id, error=str(error))
-
-
-def _is_final(error: Exception) -> bool:
-    """Whether the server will never take this e-mail: a reply from 500 on (RFC 5321, section 4.2.1)."""
-    if isinstance(error, smtplib.SMTPRecipientsRefused):
-        return all(code >= _FINAL_REPLY for code, _ in error.recipients.values())
-    return isinstance(error, (smtplib.SMTPDataError, smtplib.SMTPNotSupportedError)) and (
-        getattr(error, "smtp_code", _FINAL_REPLY) >= _FINAL_REPLY
-    )
+        return refusal
 
 
 def deliver(written: EmailMessage, settings: Settings) -> None:
     """Hand an e-mail to the mail server. Raises `OSError` or `SMTPException`."""
     host, _, port = settings.mail_server.rpartition(":")
-    context, timeout_s = ssl.create_default_context(), settings.mail_timeout
+    timeout_s = settings.mail_timeout
     if settings.mail_security == "tls":
-        server: smtplib.SMTP = smtplib.SMTP_SSL(host, int(port), timeout=timeout_s, context=context)
+        server: smtplib.SMTP = smtplib.SMTP_SSL(
+            host, int(port), timeout=timeout_s, context=ssl.create_default_context()
+        )
     else:
         server = smtplib.SMTP(host, int(port), timeout=timeout_s)
-    with server:
+    with closing(server):
         if settings.mail_security == "starttls":
-            server.starttls(context=context)
+            server.starttls(context=ssl.create_default_context())
         if settings.mail_username and settings.mail_password is not None:
             server.login(settings.mail_username, settings.mail_password.reveal())
         server.send_message(written)
+        # The server has the e-mail, however it says goodbye.
+        with suppress(OSError):
+            server.quit()

@@ -49,7 +49,9 @@ def open_tickets(
             return None
         buyer = await tickets.contact(booking_id)
         booked = await tickets.of_booking(order.event_id, booking_id, buyer[2])
-        if not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
+        # An e-mail may have waited for days.
+        is_outdated = kind == "refund_failed" and order.state == "refunded"
+        if is_outdated or not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
             return None
         url = f"{settings.public_url.rstrip('/')}/frontrow/orders/{booking_id}" if settings.public_url else ""
         pdf = await print_tickets(booked, buyer[2]) if kind in WITH_TICKETS and booked.tickets else b""

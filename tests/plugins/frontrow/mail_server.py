@@ -1,6 +1,7 @@
 """A real SMTP server on loopback, with STARTTLS and a password."""
 
 import email
+import math
 import socket
 import ssl
 from email import policy
@@ -11,10 +12,11 @@ from aiosmtpd.smtp import AuthResult
 
 
 class MailServer:
-    """Keeps what it is sent. `refusals` are the replies to the next recipients."""
+    """Keeps what it is sent. `refusals` are the replies to the next recipients. It takes `limit` e-mails."""
 
     def __init__(self):
         self.taken, self.refusals, self.recipients = [], [], []
+        self.limit, self.over_limit = math.inf, 0
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if self.refusals:
@@ -24,8 +26,17 @@ class MailServer:
         return "250 OK"
 
     async def handle_DATA(self, server, session, envelope):
+        if len(self.taken) >= self.limit:
+            self.over_limit += 1
+            return "550 5.4.5 Daily user sending limit exceeded."
         self.taken.append(email.message_from_bytes(envelope.content, policy=policy.default))
         return "250 OK"
+
+
+def free_port():
+    with socket.socket() as free:
+        free.bind(("127.0.0.1", 0))
+        return free.getsockname()[1]
 
 
 def serve_mail(monkeypatch, tmp_path):
@@ -34,10 +45,7 @@ def serve_mail(monkeypatch, tmp_path):
     monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     authority.issue_cert("localhost").configure_cert(context)
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        port = free.getsockname()[1]
-    handler = MailServer()
+    handler, port = MailServer(), free_port()
 
     def check(server, session, envelope, mechanism, login):
         return AuthResult(success=(login.login, login.password) == (b"box", b"office"))

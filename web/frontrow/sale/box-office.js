@@ -2,7 +2,7 @@
 
 import { Problem, requestJson } from "/assets/fetch.js";
 import { money } from "./money.js";
-import { asking, discounted, held, LAPSED, NEW, notOrdered, ordered, over, paid, quoted, refusal, refused, restored } from "./sale.js";
+import { asking, discounted, held, lapsed, NEW, notOrdered, ordered, over, paid, quoted, refusal, refused, restored } from "./sale.js";
 import { say } from "./words.js";
 
 /** @typedef {import("./sale.js").Sale} Sale */
@@ -83,7 +83,7 @@ export class BoxOffice {
   }
 
   #lapse() {
-    this.#become(over(this.sale, LAPSED));
+    this.#become(lapsed(this.sale));
     void this.#checkOrder();
   }
 
@@ -115,7 +115,11 @@ export class BoxOffice {
     try {
       await requestJson(url, { method: "DELETE" });
     } catch (error) {
-      if (!(error instanceof Problem) || error.status === 0 || error.status >= 500) return this.#say(say("We could not release the seats. They become free when the hold expires."));
+      if (!(error instanceof Problem) || error.status === 429 || isUnanswered(error)) return this.#say(say("We could not release the seats. They become free when the hold expires."));
+      if (error.status === 409 && order !== "") {
+        this.#become(over(this.sale, say("This order can no longer be changed here. If you have paid, open the order details.")));
+        return this.#checkOrder();
+      }
     }
     this.#become({ ...NEW, sentence: say("Seats released. You were not charged.") });
   }
@@ -159,6 +163,7 @@ export class BoxOffice {
     } catch (error) {
       // Removing a voucher always works, also when the price without it is refused.
       if (voucher === "" && this.#quoting === asked && this.sale.order === "") this.#become(discounted(this.sale, "", 0));
+      if (asProblem(error).errors.some(({ field }) => field === "voucher")) return say("This voucher code is not valid for this performance.");
       return isUnanswered(error) ? say("The box office does not answer; your seats are still held. Try again.") : refusal(asProblem(error));
     }
   }
@@ -172,7 +177,7 @@ export class BoxOffice {
     await this.#quoting?.catch(() => null);
     const { token, voucher, reductions, price } = this.sale;
     if (token === "") return false;
-    this.#become({ ...this.sale, isOrderSent: true, sentence: "" });
+    this.#become({ ...this.sale, isOrderSent: true, sentence: "", mistakes: [] });
     try {
       const { data } = await requestJson(ORDERS, { method: "POST", body: { token, buyer: this.buyer, voucher, reductions, ...details }, headers: { "idempotency-key": random() } });
       this.#become(ordered(this.sale, data, Date.now()));
@@ -189,12 +194,13 @@ export class BoxOffice {
   /**
    * Pays what is held.
    * @param {string} card the simulated provider's; where nothing is to be paid, it does not matter
-   * @param {{name: string, email: string, address: string, holders: string[], language: string}} details who the tickets are for
+   * @param {object} details who the tickets are for; they correct an order that exists already
    */
   async pay(card, details) {
+    const body = this.sale.isOrderSent ? { card, details } : { card };
     if (this.sale.order === "" && !(await this.#order(details))) return;
     const url = `${ORDERS}/${this.sale.order}/payment`;
-    this.#become(asking(this.sale, "paying", { url, body: { card }, key: random() }, this.sale.price > 0 ? say("Contacting the payment provider …") : say("Booking …")));
+    this.#become(asking(this.sale, "paying", { url, body, key: random() }, this.sale.price > 0 ? say("Contacting the payment provider …") : say("Booking …")));
     return this.#pay();
   }
 

@@ -2,14 +2,13 @@
 
 import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
-import { count } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { money, setDecimals } from "./money.js";
 import { Plan } from "./plan.js";
 import { SeatMap } from "./seat-map.js";
 import { Seats, STATE_WORDS } from "./seats.js";
-import { say } from "./words.js";
+import { count, say } from "./words.js";
 
 /** @typedef {import("./sale-panel.js").SalePanel} SalePanel */
 /** @typedef {import("./seat-list.js").SeatList} SeatList */

@@ -1,11 +1,10 @@
 // Draws a part of a venue on a canvas: sections from far away, seats from near, and only what is in sight.
 
 import { resizeCanvas } from "/assets/canvas.js";
-import { count } from "/assets/format.js";
 import { inkOf, tierColour, word } from "./ink.js";
 import { SeatPainter } from "./seat-painter.js";
 import { ROWS_PX, seen, SEATS_PX } from "./view.js";
-import { say } from "./words.js";
+import { count, say } from "./words.js";
 
 /** @typedef {import("./plan.js").Plan} Plan */
 /** @typedef {import("./plan.js").Section} Section */

@@ -16,6 +16,7 @@ import { say } from "./words.js";
  * @property {Step} step
  * @property {string} sentence what the customer is told
  * @property {{url: string, body: any, key: string} | null} asked what is under way
+ * @property {string[]} mistakes the fields that the buyer must correct, such as "email" or "holders/1"
  * @property {string} token of the hold
  * @property {number[]} seats ids
  * @property {number | null} area
@@ -36,6 +37,7 @@ export const NEW = {
   step: "choosing",
   sentence: "",
   asked: null,
+  mistakes: [],
   token: "",
   seats: [],
   area: null,
@@ -93,7 +95,7 @@ export function refusal({ type, detail, title }) {
  * @returns {Sale}
  */
 export function asking(sale, step, asked, sentence) {
-  return { ...sale, step, asked, sentence };
+  return { ...sale, step, asked, sentence, mistakes: [] };
 }
 
 /**
@@ -105,11 +107,10 @@ export function asking(sale, step, asked, sentence) {
  */
 export function held(sale, hold, now) {
   const apart = hold.how === "apart" ? ` ${say("They are not all side by side: no others were left.")}` : "";
-  const unprotected = hold.protected === false ? ` ${say("Holds are not guaranteed right now: whoever pays first gets the seats.")}` : "";
   const { token, seats, price, currency } = hold;
   const [area, quantity] = [hold.area ?? null, hold.quantity ?? 0];
   const kept = seats.length + quantity === 1 ? say("Held for you; nobody else can take it.") : say("Held for you; nobody else can take them.");
-  const sentence = `${kept}${apart}${unprotected}`;
+  const sentence = `${hold.protected === false ? say("Holds are not guaranteed right now: whoever pays first gets the seats.") : kept}${apart}`;
   return { ...NEW, step: "held", sentence, token, seats, area, quantity, price, currency, total_ms: hold.ttl_ms, until: now + hold.ttl_ms };
 }
 
@@ -155,8 +156,22 @@ export function ordered(sale, order, now) {
 export function notOrdered(sale, problem) {
   const [type, open] = [short(problem.type), { ...sale, isOrderSent: false }];
   if (type.startsWith("voucher-")) return { ...discounted(open, "", 0), sentence: refusal(problem) };
+  if (problem.status === 429) return { ...open, sentence: say("Many people are buying right now. Try again.") };
   if (problem.status !== 422) return refused(sale, problem);
-  return { ...open, sentence: type in REFUSALS ? refusal(problem) : say("Check your name and e-mail address.") };
+  return mistaken(open, problem);
+}
+
+/**
+ * The buyer's input was refused. The seats stay held.
+ * @param {Sale} sale
+ * @param {{type: string, detail: string, title: string, errors?: {field: string}[]}} problem
+ * @returns {Sale}
+ */
+function mistaken(sale, problem) {
+  const type = short(problem.type);
+  const mistakes = type === "nothing-to-pay" ? ["name"] : (problem.errors ?? []).map(({ field }) => field.replace("details/", ""));
+  const check = mistakes.length > 0 ? say("Please correct the marked field. Your seats are still held.") : say("Check your name and e-mail address.");
+  return { ...sale, step: "held", asked: null, mistakes, sentence: type in REFUSALS ? refusal(problem) : check };
 }
 
 /**
@@ -187,6 +202,7 @@ export function paid(sale, status, problem, order) {
   if (status === 402) return { ...sale, step: "held", asked: null, sentence: say("The card was refused; you were not charged. The seats are still held for you: try another card.") };
   const type = short(problem?.type ?? "");
   if (type === "payment-unavailable" && problem !== null) return { ...sale, step: "held", asked: null, sentence: refusal(problem) };
+  if (status === 422 && problem !== null) return mistaken(sale, problem);
   if (status === 409 && type === "in-flight") return { ...sale, sentence: say("The first request is still under way. Asking again …") };
   if (status === 409 && type === "seats-gone") return over(sale, say("Somebody else has one of these seats now, or the sale has ended. Your payment is being refunded."));
   if (status === 409 && type === "expired") return over(sale, say("The time to pay was over. You were not charged, and the seats are on sale again."));
@@ -208,6 +224,15 @@ export function over(sale, sentence) {
 }
 
 /**
+ * The time is over. An order may have been paid on the provider's page meanwhile.
+ * @param {Sale} sale
+ * @returns {Sale}
+ */
+export function lapsed(sale) {
+  return over(sale, sale.order === "" ? LAPSED : say("Your time is over. If you have paid, open the order details."));
+}
+
+/**
  * A kept sale as it stands at another time.
  * @param {unknown} kept
  * @param {number} now Unix milliseconds
@@ -216,7 +241,7 @@ export function over(sale, sentence) {
 export function restored(kept, now) {
   if (typeof kept !== "object" || kept === null || !("step" in kept)) return NEW;
   const sale = /** @type {Sale} */ ({ ...NEW, ...kept });
-  if (sale.step === "held" && sale.until <= now) return over(sale, LAPSED);
+  if (sale.step === "held" && sale.until <= now) return lapsed(sale);
   // What was bought a while ago is on the page of its order.
   if (sale.step === "done" && sale.until <= now) return NEW;
   // A request that was not kept cannot be repeated.

@@ -1,10 +1,9 @@
 // The house as a list: a section, its rows, their seats. One stop of the Tab key, arrows from seat to seat.
 
 import { html } from "/assets/dom.js";
-import { count } from "/assets/format.js";
 import { money } from "./money.js";
 import { BLOCKED, FREE, STATE_WORDS } from "./seats.js";
-import { say } from "./words.js";
+import { count, say } from "./words.js";
 
 /** @typedef {import("./plan.js").Plan} Plan */
 /** @typedef {import("./seats.js").Seats} Seats */

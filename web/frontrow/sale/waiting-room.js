@@ -3,11 +3,11 @@
 import { VerdictMark } from "/assets/components/verdict-mark.js";
 import { html, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
-import { count, moment, toDate } from "/assets/format.js";
+import { moment, toDate } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { checkLottery } from "./lottery.js";
 import { roughly } from "./money.js";
-import { say } from "./words.js";
+import { count, say } from "./words.js";
 
 const SILENCE_MS = 20_000;
 

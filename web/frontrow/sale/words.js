@@ -12,3 +12,13 @@ const words = typeof document === "undefined" ? {} : JSON.parse(document.querySe
 export function say(english, values = {}) {
   return (words[english] ?? english).replace(/\{(\w+)\}/g, (whole, name) => String(values[name] ?? whole));
 }
+
+const counts = new Intl.NumberFormat(typeof document === "undefined" ? "en" : document.documentElement.lang || "en");
+
+/**
+ * A count in the page's language.
+ * @param {unknown} value
+ */
+export function count(value) {
+  return typeof value === "number" ? counts.format(value) : "–";
+}

@@ -8,6 +8,7 @@ from quart.typing import ResponseReturnValue
 from quart_trio import QuartTrio
 
 from host.api import HttpProblem, OutcomeUnknown, PluginContext, ServiceUnavailable, TemplateCache
+from plugins.frontrow.office.app.attention_pages import AttentionPages
 from plugins.frontrow.office.app.buyer_pages import BuyerPages
 from plugins.frontrow.office.app.guard import Guard, OfficeOf, refusal
 from plugins.frontrow.office.app.guest_pages import GuestPages
@@ -52,6 +53,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     SettingsPages(guard)
     ShopPages(guard, ctx)
     SetupPages(guard, ctx)
+    AttentionPages(guard, ctx)
     PerformancePages(guard, ctx)
     PricePages(guard)
     PlanPages(guard)

@@ -67,7 +67,6 @@ class BuyerPages:
             "message.html",
             form=form,
             performance=performance,
-            has_mail=bool(self._ctx.config.mail_server),
             reached=reached,
             without_address=without_address,
             messages=await mails.messages(performance.event_id),

@@ -17,7 +17,7 @@ YEARS: Final = range(1971, 3000)
 _DIGITS_MAX: Final = 12
 _ID_DIGITS_MAX: Final = 18
 _CURRENCY: Final = re.compile(r"[A-Z]{3}")
-_EMAIL: Final = re.compile(r"[^@\s]+@[^@\s]+")
+_EMAIL: Final = re.compile(r"[^@\s]+@[^@\s.,;]+(\.[^@\s.,;]+)+")
 _PER_CENT: Final = re.compile(r"[0-9]{1,2}(\.[0-9]{1,3})?")
 
 Choice = TypeVar("Choice", bound=str)

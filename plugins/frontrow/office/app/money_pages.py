@@ -11,7 +11,7 @@ from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import method_of, say
 from plugins.frontrow.office.money import Summary, add_to, categories, journal
-from plugins.frontrow.office.open_refunds import count_refunds, overpayments
+from plugins.frontrow.office.open_refunds import overpayments
 from plugins.frontrow.office.payouts import Payout, Payouts
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, WORDS, workbook
 from plugins.frontrow.orders.payments import Refused
@@ -89,7 +89,6 @@ class MoneyPages:
             "event_money.html",
             performance=performance,
             summaries=await self._sums(event_id=event_id),
-            refund_counts=await count_refunds(self._postgres, event_id),
             overpayments=await overpayments(self._postgres, event_id=event_id),
             categories=await categories(self._postgres, event_id),
             compared=compared,
@@ -106,7 +105,6 @@ class MoneyPages:
             first=first,
             last=last,
             summaries=await self._sums(first=first, last=last),
-            refund_counts=await count_refunds(self._postgres),
             overpayments=await overpayments(self._postgres),
             payouts=await self._payouts.latest(),
             outstanding=await self._payouts.outstanding(),

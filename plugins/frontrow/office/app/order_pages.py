@@ -3,7 +3,7 @@
 from typing import Final
 from uuid import UUID
 
-from quart import render_template, request
+from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
@@ -55,7 +55,8 @@ class OrderPages:
         if form.errors:
             return await self._page.render(order_id, form), 422
         await self._office().orders.invoices.issue_due(str(order_id))
-        await correct_buyer(self._ctx.postgres, str(order_id), details)
+        if await correct_buyer(self._ctx.postgres, str(order_id), details):
+            await self._office().mails.retry(str(order_id))
         return self._page.saved(order_id)
 
     async def send_ticket(self, order_id: UUID) -> ResponseReturnValue:
@@ -65,7 +66,7 @@ class OrderPages:
             return await self._page.refuse(
                 order_id, say("Not sent: the order has no e-mail, or this host no mail server.")
             )
-        return self._page.saved(order_id)
+        return redirect(url_for("order", order_id=order_id), 303)
 
     async def refund_order(self, order_id: UUID) -> ResponseReturnValue:
         found = await self._page.undisputed(order_id)

@@ -25,7 +25,7 @@ class SetupPages:
         return await self._page(Form({}), passed=request.args.get("passed", ""))
 
     async def try_payments(self) -> ResponseReturnValue:
-        if problem := await self._office().orders.payment_status.test():
+        if problem := await self._office().orders.payment_status.test(with_page=True):
             form = Form({})
             form.refuse("payments", say("The test failed: {reason}", reason=problem))
             return await self._page(form), 422

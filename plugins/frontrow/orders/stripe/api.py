@@ -80,4 +80,4 @@ class StripeApi:
             raise OutcomeUnknown(text)
         if status >= 500 or told.get("type") == "idempotency_error":
             raise ProviderError(text)
-        raise Refused(reason)
+        raise Refused(reason, "email_invalid" if told.get("param") == "customer_email" else told.get("code") or "")

@@ -11,11 +11,16 @@ from typing import Any, Final
 from host.api import HttpProblem, OutcomeUnknown, Postgres
 from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.core.payment import Payment, ProviderRefund
-from plugins.frontrow.orders.payments import NotStarted, ProviderError, Refused
+from plugins.frontrow.last_answer import LastAnswer
+from plugins.frontrow.orders.disputes import save_dispute
+from plugins.frontrow.orders.payments import KeyRefused, NotStarted, ProviderError, Refused
+from plugins.frontrow.orders.refund_states import is_about_dispute
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.currencies import from_stripe, minimum_of, to_stripe, unit_of
-from plugins.frontrow.orders.stripe.objects import chargeback_of, payment_of, payment_of_session, refund_of
+from plugins.frontrow.orders.stripe.objects import chargeback_of, dispute_of, payment_of, payment_of_session, refund_of
+from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.texts import date_and_time
 
 __all__ = ["StripeProvider", "from_stripe", "payment_of", "to_stripe"]
 
@@ -27,7 +32,10 @@ PAGE_GRACE_S: Final = 35 * 60
 """Stripe closes a payment page this long after the time to pay, if FrontRow cannot. It demands at least 30 minutes."""
 PAGE_S_MAX: Final = 23 * 3600
 """Stripe closes every payment page after 24 hours."""
+TEST_AMOUNT: Final = 100_000
+"""The amount of the test's payment page, as Stripe counts. Nobody sees that page."""
 
+_CURRENCY: Final = "SELECT currency FROM frontrow.events WHERE is_public AND currency <> '' ORDER BY id DESC LIMIT 1"
 _SESSION: Final = "SELECT session_id, attempt FROM frontrow.stripe_sessions WHERE order_id = %s"
 # An attempt that ended in an error has no session.
 _KEEP_SESSION: Final = """
@@ -37,13 +45,15 @@ INSERT INTO frontrow.stripe_sessions AS known (order_id, session_id, attempt) VA
 """
 _ABOUT: Final = """
 SELECT event.name, paid.event_id, paid.buyer_email, paid.language, extract(epoch FROM paid.pay_by)::bigint,
-       extract(epoch FROM paid.pay_by - paid.created_at)::bigint
-  FROM frontrow.orders AS paid JOIN frontrow.events AS event ON event.id = paid.event_id WHERE paid.id = %s
+       extract(epoch FROM paid.pay_by - paid.created_at)::bigint, known.starts_at, coalesce(known.time_zone, 'UTC')
+  FROM frontrow.orders AS paid JOIN frontrow.events AS event ON event.id = paid.event_id
+  LEFT JOIN frontrow.performances AS known ON known.event_id = event.id WHERE paid.id = %s
 """
 
 
 class StripeProvider:
-    def __init__(self, api: StripeApi, postgres: Postgres, public_url: str) -> None:
+    def __init__(self, api: StripeApi, postgres: Postgres, public_url: str, pages: LastAnswer | None = None) -> None:
+        self._pages = pages or LastAnswer(postgres, "payment page")
         self._api = api
         self._postgres = postgres
         self._public_url = public_url.rstrip("/")
@@ -61,21 +71,41 @@ class StripeProvider:
         """Make a request that changes nothing. Raises `Refused` and `OutcomeUnknown`."""
         await self._api.get(SESSIONS, limit="1")
 
+    async def check_page(self) -> None:
+        """Open and close a payment page, which a read-only key or an inactive account cannot. Raises as `check_key`."""
+        form = _item("Test", TEST_AMOUNT, await self._postgres.fetch_value(_CURRENCY) or "EUR", "card")
+        try:
+            session = await self._api.post(SESSIONS, str(uuid.uuid4()), form | {"success_url": self._public_url})
+        except Refused as refused:
+            if refused.code == "amount_too_small":
+                return
+            raise
+        await self._change(f"{SESSIONS}/{session['id']}/expire", {})
+
     async def authorise(self, order_id: str, amount: int, currency: str, method: str, card: str) -> Payment:
         """Let the buyer pay at `url`. `card` means nothing here: it is typed on Stripe's page."""
         try:
             payment = await self.find(order_id)
-            if payment is not None and (payment.has_money or payment.is_pending):
-                return payment
-            return await self._open_page(order_id, amount, currency, method, payment)
+            if payment is None or not (payment.has_money or payment.is_pending):
+                payment = await self._open_page(order_id, amount, currency, method, payment)
         except (Refused, OutcomeUnknown) as error:
+            code = error.code if isinstance(error, Refused) else ""
+            if code == "email_invalid":
+                text = "the payment provider does not accept this e-mail address"
+                raise HttpProblem(422, text, errors=[{"pointer": "#/details/email", "detail": text}]) from None
+            if code == "amount_too_small":
+                raise HttpProblem(422, str(error), type="amount-too-small", title="Amount too small") from None
+            if not isinstance(error, KeyRefused):
+                await self._pages.note(str(error))
             # The buyer has not seen a page, so this call has moved no money.
             raise NotStarted(str(error)) from error
+        await self._pages.note()
+        return payment
 
     async def find(self, order_id: str) -> Payment | None:
         if (session := await self._session(order_id)) is None:
             return None
-        return payment_of_session(session, order_id, await self._refunds(session.get("payment_intent")))
+        return payment_of_session(session, order_id, await self._refunds(session.get("payment_intent"), order_id))
 
     async def close(self, order_id: str) -> None:
         session = await self._session(order_id)
@@ -120,7 +150,16 @@ class StripeProvider:
             form["metadata[refund_id]"] = refund_id
         # Without an id, the key names the refunds so far: Stripe accepts only one of two requests that start there.
         key = f"refund-{refund_id or f'{payment_id}-{len(refunds)}'}-{attempt}"
-        made = replace(refund_of(await self._api.post(REFUNDS, key, form)), refund_id=refund_id)
+        try:
+            made = replace(refund_of(await self._api.post(REFUNDS, key, form)), refund_id=refund_id)
+        except Refused as refused:
+            is_lost = any(not each.can_fail for each in refunds)
+            # These refusals pass, so the refund stays requested.
+            if refused.code == "balance_insufficient" or (
+                is_about_dispute(refused.code + refused.reason) and not is_lost
+            ):
+                raise ProviderError(refused.reason) from None
+            raise
         return payment_of(intent, [*(each for each in refunds if each.id != made.id), made])
 
     async def _open_page(self, order_id: str, amount: int, currency: str, method: str, old: Payment | None) -> Payment:
@@ -148,18 +187,14 @@ class StripeProvider:
         if row is None:
             # The worker remembers an order that the database has lost, in a failover to an asynchronous standby.
             raise NoOrder("there is no such order")
-        name, event_id, email, language, pay_by, pay_s = row
-        form: dict[str, str | int] = {
-            "mode": "payment",
+        name, event_id, email, language, pay_by, pay_s, starts_at, zone = row
+        if starts_at:
+            name += f" · {date_and_time(starts_at.astimezone(zone_of(zone)), language)}"
+        form = _item(name, to_stripe(amount, currency), currency, method) | {
             "client_reference_id": order_id,
             "success_url": f"{self._public_url}/frontrow/orders/{order_id}?paid=1&lang={language}",
             "cancel_url": f"{self._public_url}/frontrow/events/{event_id}?lang={language}",
             "locale": language,
-            "line_items[0][quantity]": 1,
-            "line_items[0][price_data][currency]": currency.lower(),
-            "line_items[0][price_data][unit_amount]": to_stripe(amount, currency),
-            "line_items[0][price_data][product_data][name]": name,
-            "payment_intent_data[capture_method]": "manual" if method == "card" else "automatic",
             "payment_intent_data[metadata][order_id]": order_id,
         }
         if pay_s + PAGE_GRACE_S <= PAGE_S_MAX:
@@ -185,12 +220,27 @@ class StripeProvider:
     async def _intent(self, payment_id: str) -> dict[str, Any]:
         return await self._api.get(f"{INTENTS}/{payment_id}", **{"expand[]": "latest_charge"})
 
-    async def _refunds(self, intent: dict[str, Any] | None) -> list[ProviderRefund]:
-        """The refunds and lost disputes of a payment."""
+    async def _refunds(self, intent: dict[str, Any] | None, order_id: str = "") -> list[ProviderRefund]:
+        """The refunds and lost disputes of a payment. With an order, stores its disputes: a webhook may be lost."""
         if not intent or not intent["amount_received"]:
             return []
         found = list(map(refund_of, await self._api.get_all(REFUNDS, payment_intent=intent["id"])))
         if (intent.get("latest_charge") or {}).get("disputed"):
             disputes = await self._api.get_all(DISPUTES, payment_intent=intent["id"])
             found += [chargeback_of(each) for each in disputes if each["status"] == "lost"]
+            for each in disputes if order_id else ():
+                await save_dispute(self._postgres, replace(dispute_of(each), order_id=order_id))
         return found
+
+
+def _item(name: str, amount: int, currency: str, method: str) -> dict[str, str | int]:
+    """What a payment page sells. Stripe's receipts and dashboard show the description."""
+    return {
+        "mode": "payment",
+        "line_items[0][quantity]": 1,
+        "line_items[0][price_data][currency]": currency.lower(),
+        "line_items[0][price_data][unit_amount]": amount,
+        "line_items[0][price_data][product_data][name]": name,
+        "payment_intent_data[description]": name,
+        "payment_intent_data[capture_method]": "manual" if method == "card" else "automatic",
+    }

@@ -20,7 +20,9 @@ from host.api import (
     Response,
     json_response,
 )
+from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.signature import problem_of
+from plugins.frontrow.models import without_nul
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.disputes import Dispute, save_dispute
 from plugins.frontrow.orders.payment_reports import Report
@@ -72,6 +74,8 @@ class StripeWebhooks:
             raise HttpProblem(404, "Stripe is not the payment provider here")
         body = await request.body(REPORT_BYTES_MAX)
         if problem := problem_of(request.headers.get(HEADER), body, self._secret, round(self._clock.now()), HEADER):
+            if self._status is not None and await self._names_a_payment(body):
+                await self._status.webhooks.note(problem)
             raise HttpProblem(401, problem)
         try:
             event = from_json(body)
@@ -91,6 +95,22 @@ class StripeWebhooks:
         if isinstance(answer, Exception) and not isinstance(answer, NoOrder):
             raise answer
         return json_response({"noted": answer is True})
+
+    async def _names_a_payment(self, body: bytes) -> bool:
+        """Whether an unverified event names a real payment of ours. A stranger's request must raise no alarm."""
+        try:
+            about = from_json(body)["data"]["object"]
+            payment_id: str = without_nul(str(about.get("payment_intent") or about["id"]))
+            if await self._postgres.fetch_value(_OF_PAYMENT, [payment_id]):
+                return payment_id.startswith("pi_")
+            order_id = str(uuid.UUID(about["metadata"]["order_id"]))
+            payment = await self._checkout.provider.find(order_id)
+        except (ValueError, KeyError, TypeError, AttributeError, Refused, OutcomeUnknown):
+            return False
+        if payment is None or payment.id != payment_id or not payment.has_money or is_demo(order_id):
+            return False
+        await self._checkout.check_payment_soon(order_id)
+        return True
 
     async def _record_return(self, payment_id: str | None, dispute: Dispute | None) -> bool:
         """Store a dispute for the office, and book the payment's refunds. False if the payment is not ours."""

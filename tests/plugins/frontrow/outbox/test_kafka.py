@@ -1,7 +1,12 @@
-"""The relay to Kafka, by its real protocol: librdkafka brings a cluster of its own for tests."""
+"""The relay to Kafka, by its real protocol: librdkafka brings a cluster of its own for tests.
+
+`QUARTET_TEST_KAFKA=host:port` takes a real broker without TLS instead. Each test makes and deletes its own topic there.
+"""
 
 import json
+import os
 import sys
+import uuid
 
 import pytest
 import structlog
@@ -16,24 +21,40 @@ from tests.closed_port import CLOSED
 from tests.plugins.frontrow.outbox.kit import WRITE, outbox  # noqa: F401
 
 kafka = pytest.importorskip("confluent_kafka")
+admin = pytest.importorskip("confluent_kafka.admin")
 LOG = structlog.get_logger("test")
 TOPIC = "frontrow.events"
 WITHIN_S = 60
+REAL = os.environ.get("QUARTET_TEST_KAFKA")
 
 
 @pytest.fixture
 def brokers():
     """The address of a cluster that lives as long as this client of it."""
+    if REAL:
+        yield REAL
+        return
     cluster = kafka.Producer({"bootstrap.servers": "none", "test.mock.num.brokers": 1, "log_level": 0})
     (broker,) = cluster.list_topics(timeout=WITHIN_S).brokers.values()
     yield f"{broker.host}:{broker.port}"
     del cluster
 
 
-def read(brokers, count):
+@pytest.fixture
+def topic():
+    name = f"quartet-test-{uuid.uuid4()}"
+    if REAL:
+        client = admin.AdminClient({"bootstrap.servers": REAL})
+        client.create_topics([admin.NewTopic(name, 4)])[name].result(WITHIN_S)
+    yield name
+    if REAL:
+        client.delete_topics([name])[name].result(WITHIN_S)
+
+
+def read(brokers, topic, count):
     """The first messages of the topic: key, headers, document."""
-    consumer = kafka.Consumer({"bootstrap.servers": brokers, "group.id": "test", "auto.offset.reset": "earliest"})
-    consumer.subscribe([TOPIC])
+    consumer = kafka.Consumer({"bootstrap.servers": brokers, "group.id": topic, "auto.offset.reset": "earliest"})
+    consumer.subscribe([topic])
     found = []
     try:
         while len(found) < count:
@@ -49,34 +70,35 @@ def read(brokers, count):
     return found
 
 
-async def test_outbox_is_in_the_topic_once_each_under_its_bookings_key(outbox, brokers):  # noqa: F811
+async def test_outbox_is_in_the_topic_once_each_under_its_bookings_key(outbox, brokers, topic):  # noqa: F811
     postgres, _ = outbox
     await postgres.execute(WRITE)
-    relay = Relay(postgres, [KafkaTopic(brokers, TOPIC)], LOG)
+    relay = Relay(postgres, [KafkaTopic(brokers, topic)], LOG)
     assert await relay.relay_some() == 20
     assert await relay.relay_some() == 0
     rows = await postgres.fetch_all("SELECT id::text, booking_id::text, kind FROM frontrow.outbox")
-    told = {headers["id"].decode(): (key, document["kind"]) for key, headers, document in read(brokers, 20)}
+    told = {headers["id"].decode(): (key, document["kind"]) for key, headers, document in read(brokers, topic, 20)}
     assert told == {event: (booking, kind) for event, booking, kind in rows}
 
 
 @pytest.mark.slow
-async def test_events_of_a_booking_are_in_order(outbox, brokers):  # noqa: F811
+async def test_events_of_a_booking_are_in_order(outbox, brokers, topic):  # noqa: F811
     postgres, _ = outbox
     await postgres.execute(WRITE)
     await postgres.execute("UPDATE frontrow.outbox SET booking_id = (SELECT booking_id FROM frontrow.outbox LIMIT 1)")
-    await Relay(postgres, [KafkaTopic(brokers, TOPIC)], LOG).relay_some()
-    assert [document["kind"] for _, _, document in read(brokers, 20)] == [f"test.{n + 1}" for n in range(20)]
+    await Relay(postgres, [KafkaTopic(brokers, topic)], LOG).relay_some()
+    assert [document["kind"] for _, _, document in read(brokers, topic, 20)] == [f"test.{n + 1}" for n in range(20)]
 
 
 @pytest.mark.slow
-async def test_events_wait_in_the_outbox_while_the_brokers_are_away(outbox, brokers):  # noqa: F811
+async def test_events_wait_in_the_outbox_while_the_brokers_are_away(outbox, brokers, topic):  # noqa: F811
     postgres, _ = outbox
     await postgres.execute(WRITE)
     with pytest.raises(ServiceUnavailable, match="Kafka"):
         await Relay(postgres, [KafkaTopic(CLOSED, TOPIC, timeout_s=0.5)], LOG).relay_some()
+    assert "Kafka" in await postgres.fetch_value("SELECT problem FROM frontrow.relay_turn")
     assert await postgres.fetch_value("SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL") == 20
-    assert await Relay(postgres, [KafkaTopic(brokers, TOPIC)], LOG).relay_some() == 20
+    assert await Relay(postgres, [KafkaTopic(brokers, topic)], LOG).relay_some() == 20
 
 
 def test_missing_package_names_the_extra(monkeypatch):

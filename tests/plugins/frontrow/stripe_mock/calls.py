@@ -47,8 +47,9 @@ class Calls:
         prices = [(item["price_data"], item["quantity"]) for item in values["line_items"]]
         if not all(price["product_data"]["name"] for price, _ in prices):
             raise InvalidRequest("You passed an empty string for the product's name.", "parameter_invalid_empty")
-        if not re.fullmatch(r"[^@\s]+@[^@\s]+\.[^@\s]+", values.get("customer_email", "a@b.c")):
-            raise InvalidRequest("Invalid email address.", "email_invalid")
+        # Stripe does not document its rule, so a client cannot avoid this refusal.
+        if not re.fullmatch(r"[^@\s]+@[^@\s]+\.[^@\s.]{2,}", address := values.get("customer_email", "a@b.org")):
+            raise StripeError(f"Invalid email address: {address}", "email_invalid")
         if len(values.get("client_reference_id", "")) > REFERENCE_CHARS_MAX:
             raise InvalidRequest("client_reference_id has at most 200 characters.")
         total, currency = sum(price["unit_amount"] * count for price, count in prices), prices[0][0]["currency"]

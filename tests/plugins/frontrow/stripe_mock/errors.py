@@ -29,4 +29,4 @@ def trouble(status: int) -> Answer:
     }
     if status >= 500:
         return StripeError("Something went wrong on our side.", None, status, "api_error").answer
-    return known.get(status, StripeError("Your balance is too low for this.", "balance_insufficient", status)).answer
+    return known.get(status, StripeError("This payment cannot be refunded.", "charge_not_refundable", status)).answer

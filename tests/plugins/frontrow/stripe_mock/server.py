@@ -64,6 +64,8 @@ class StripeMock(Books):
         """One line per request that broke a documented rule. A correct client leaves it empty."""
         self.failures: dict[str, list[Failure]] = {call: [] for call in ROUTES}
         self.refuses_captures = False
+        self.refusals: dict[str, StripeError] = {}
+        """The lasting answer to a call, as of an inactive account or an empty balance."""
         self.lost_answers = 0
         """So many answers to what changes something get lost."""
         self._kept: dict[str, _Kept] = {}
@@ -160,6 +162,8 @@ class StripeMock(Books):
         return None if failure and failure.status is None else answer
 
     def _execute(self, call: str, object_id: str, values: Document, pairs: list[tuple[str, str]]) -> Answer:
+        if call in self.refusals:
+            return self.refusals[call].answer
         try:
             document = getattr(self.calls, call)(object_id, values)
         except InvalidRequest:

@@ -2,7 +2,6 @@
 
 import uuid
 from contextlib import suppress
-from types import SimpleNamespace
 
 import pytest
 import trio
@@ -14,6 +13,7 @@ from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.provider import from_stripe, to_stripe
 from plugins.frontrow.service import Plugin
 from tests.plugins.frontrow.orders.stripe.steps import REPORTS, bought, check_money, go_to_pay, report
+from tests.plugins.frontrow.tickets.kit import DATE
 from tests.waiting import eventually
 
 
@@ -260,8 +260,10 @@ async def test_refused_key_is_reported_until_stripe_accepts_it_again(shop, strip
     status = shop.front_row.orders.payment_status
     assert (await shop.pay(await shop.order(0))).status_code == 503
     assert "Stripe answered 401" in await status.problem()
+    plugin = Plugin(shop.front_row.ctx)
+    plugin._front_row = shop.front_row
     with pytest.raises(ServiceUnavailable, match="401"):
-        await Plugin.check_payments(SimpleNamespace(front_row=shop.front_row))
+        await plugin.check_payments()
     stripe.key = key
     assert (await status.test(), await status.problem()) == ("", "")
 
@@ -282,3 +284,26 @@ async def test_an_order_that_a_failover_lost_gets_no_payment_page(shop, stripe):
     with pytest.raises(NoOrder):
         await shop.front_row.orders.checkout.provider.authorise(str(uuid.uuid4()), 5000, "EUR", "card", "")
     assert stripe.sessions == {}
+
+
+async def test_buyer_corrects_an_address_and_pays_on_a_page_that_names_the_date(shop, stripe):
+    await shop.front_row.ctx.postgres.execute(DATE, [shop.event_id])
+    body = {"token": await shop.hold(0), "buyer": "ann", "name": "Zoë", "language": "de"}
+    refused = await shop.client.post("/api/frontrow/orders", json=body | {"email": "zoe@example"})
+    assert [each["pointer"] for each in refused.json()["errors"]] == ["#/email"]
+    order = (await shop.client.post("/api/frontrow/orders", json=body | {"email": "zoe@example.c"})).json()
+    assert [each["pointer"] for each in (await shop.pay(order)).json()["errors"]] == ["#/details/email"]
+
+    async def pay_as(email):
+        return await shop.client.post(f"{order['url']}/payment", json={"details": {"email": email}})
+
+    for email in ("zeo@example.org", "zoe@example.org", "zoe@example.org"):
+        assert (await pay_as(email)).status_code == 202
+    old, new = stripe.sessions.values()
+    assert (old["status"], new["form"]["customer_email"]) == ("expired", "zoe@example.org")
+    for name in ("line_items[0][price_data][product_data][name]", "payment_intent_data[description]"):
+        assert new["form"][name] == "Gala · Freitag, 15. Januar 2027, 20:00"
+    stripe.pay(new["id"])
+    await shop.until_resumed(order, "confirmed")
+    await pay_as("late@example.org")
+    assert await shop.front_row.tickets.tickets.contact(order["id"]) == ("Zoë", "zoe@example.org", "de")

@@ -8,6 +8,7 @@ from plugins.frontrow.office.payouts import Payouts
 from plugins.frontrow.orders.external_refunds import book_external_refund
 from plugins.frontrow.orders.refunds import AlreadyPaid, Disputed
 from tests.plugins.frontrow.orders.stripe.steps import bought, check_money, report
+from tests.plugins.frontrow.stripe_mock.errors import StripeError
 
 
 async def refund(shop, order):
@@ -109,7 +110,7 @@ async def test_dispute_that_is_lost_after_a_cancellation_pays_the_refused_refund
     order = await bought(shop, stripe, 0)
     stripe.dispute(order["payment_id"])
     await refund(shop, order)
-    assert await standing(shop, order) == ("refunding", 0, [(5000, "failed")])
+    assert await standing(shop, order) == ("refunding", 0, [(5000, "requested")])
     stripe.close_dispute("lost")
     await report(shop, stripe, *stripe.events)
     assert await standing(shop, order) == ("refunded", 5000, [(5000, "done")])
@@ -118,6 +119,7 @@ async def test_dispute_that_is_lost_after_a_cancellation_pays_the_refused_refund
 
 async def test_failed_refund_waits_while_the_payment_is_disputed(shop, stripe):
     order = await bought(shop, stripe, 0)
+    stripe.fail("refund", 400)
     stripe.dispute(order["payment_id"])
     await report(shop, stripe, stripe.events[-1])
     await refund(shop, order)
@@ -179,3 +181,31 @@ async def test_former_function_books_a_refund_that_stripe_also_reports_once(shop
     await report(shop, stripe, stripe.events[-1])
     assert [(each.amount, each.reason) for each in await checkout.refunds.of_order(order["id"])] == [(1500, "goodwill")]
     await check_money(shop, stripe)
+
+
+@pytest.mark.parametrize(("was_pending", "has_webhooks"), [(False, True), (False, False), (True, True), (True, False)])
+async def test_refund_goes_on_by_itself_when_the_dispute_is_won(shop, stripe, was_pending, has_webhooks):
+    order = await bought(shop, stripe, 0)
+    if was_pending:
+        stripe.refund_status = "pending"
+        await refund(shop, order)
+        stripe.refund_status = "succeeded"
+    stripe.dispute(order["payment_id"])
+    await refund(shop, order)
+    await let_time_pass(shop)
+    assert await standing(shop, order) == ("refunding", 0, [(5000, "failed" if was_pending else "requested")])
+    stripe.close_dispute("won")
+    await (report(shop, stripe, stripe.events[-1]) if has_webhooks else let_time_pass(shop))
+    await shop.until(order, "refunded")
+    assert await shop.value("SELECT state FROM frontrow.disputes") == "won"
+    await check_money(shop, stripe)
+
+
+async def test_refund_waits_for_the_balance(shop, stripe):
+    order = await bought(shop, stripe, 0)
+    stripe.refusals["refund"] = StripeError("Your balance is too low for this.", "balance_insufficient")
+    await refund(shop, order)
+    assert await standing(shop, order) == ("refunding", 0, [(5000, "requested")])
+    stripe.refusals.clear()
+    await let_time_pass(shop)
+    await shop.until(order, "refunded")

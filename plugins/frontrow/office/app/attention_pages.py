@@ -1,0 +1,88 @@
+"""Words the list of what needs a person, and takes its buttons."""
+
+from uuid import UUID
+
+from quart import redirect, request, url_for
+from quart.typing import ResponseReturnValue
+
+from host.api import PluginContext
+from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.texts import say
+from plugins.frontrow.office.attention import AREAS, Entry, mend, read_attention
+
+
+def sentence_of(entry: Entry) -> str:
+    """What is wrong, in the page's language or else in English. It names nobody."""
+    return {
+        "key": say("Online payments fail. The payment provider refuses our key."),
+        "provider": say("The last request to the payment provider failed. Buyers may be unable to pay."),
+        "webhooks_refused": say("Stripe’s webhooks are refused. Check the signing secret and the host’s clock."),
+        "webhooks_missing": say("Payments without a webhook from Stripe: {count}. Disputes can go unnoticed."),
+        "order_stuck": say("The payment provider does not finish a payment. The buyer has no tickets."),
+        "mail_server": say("The mail server did not take the last e-mail."),
+        "mail_waiting": say("E-mails that wait for the mail server: {count}. FrontRow keeps trying."),
+        "mail_no_server": say("E-mails that wait until a mail server is set: {count}."),
+        "mail_lost": say("E-mails to a buyer that were not sent: {count}."),
+        "dispute": say("A buyer disputes a payment. Answer in Stripe’s dashboard."),
+        "refund_failed": say("Refunds that did not go through: {count}."),
+        "refund_waiting": say("Refunds that wait for the payment provider: {count}. FrontRow keeps trying."),
+        "refund_slow": say("Refunds still pending after two weeks: {count}. Ask the payment provider."),
+        "refund_at_desk": say("Refunds to hand back at the desk: {count}."),
+        "stream": say("Events that wait for Kafka or Redis: {count}. Tell whoever runs the host."),
+        "subscriber_waiting": say("Webhooks that wait for their receiver: {count}. FrontRow keeps trying."),
+        "subscriber_lost": say("Webhooks that were given up: {count}."),
+        "subscriber_gone": say("A receiver of webhooks has ended its subscription. It gets no more events."),
+        "audit": say("The recount of seats and money found a fault. Tell whoever runs the host."),
+    }[entry.kind].format(count=entry.count)
+
+
+class AttentionPages:
+    """Gives templates `attention`, `notices_of` and `has_mail`."""
+
+    def __init__(self, guard: Guard, ctx: PluginContext) -> None:
+        self._office = guard.office
+        self._ctx = ctx
+        guard.app.jinja_env.globals.update(
+            attention=self._entries,
+            sentence_of=sentence_of,
+            notices_of=self._notices,
+            has_mail=bool(ctx.config.mail_server),
+        )
+        guard.add_action("/mails/retry", self.retry_mails, "box-office")
+        guard.add_action("/orders/<uuid:key>/mails/retry", self.retry_mails, "box-office")
+        guard.add_action("/orders/<uuid:key>/mails/dismiss", self.dismiss_mails, "box-office")
+        guard.add_action("/orders/<uuid:key>/dispute/dismiss", self.dismiss_dispute)
+        guard.add_action("/subscriptions/<int:key>/retry", self.retry_webhooks)
+        guard.add_action("/subscriptions/<int:key>/dismiss", self.dismiss_webhooks)
+        guard.add_action("/recount", self.recount)
+
+    async def retry_mails(self, key: UUID | None = None) -> ResponseReturnValue:
+        await self._office().mails.retry(str(key) if key else None, with_lost="waiting" not in request.args)
+        return redirect(url_for("home", retried=1), 303)
+
+    async def dismiss_mails(self, key: UUID) -> ResponseReturnValue:
+        return await self._mend("dismiss e-mails", str(key))
+
+    async def dismiss_dispute(self, key: UUID) -> ResponseReturnValue:
+        return await self._mend("dismiss dispute", str(key))
+
+    async def retry_webhooks(self, key: int) -> ResponseReturnValue:
+        return await self._mend("retry webhooks", key, retried=1)
+
+    async def dismiss_webhooks(self, key: int) -> ResponseReturnValue:
+        return await self._mend("dismiss webhooks", key)
+
+    async def recount(self) -> ResponseReturnValue:
+        await self._office().auditor.check("office")
+        return redirect(url_for("home"), 303)
+
+    async def _mend(self, action: str, key: str | int, retried: int | None = None) -> ResponseReturnValue:
+        await mend(self._ctx.postgres, action, key, account().name)
+        return redirect(url_for("home", retried=retried), 303)
+
+    async def _notices(self, event_id: int) -> dict[str, int]:
+        return await self._office().mails.count_notices(event_id)
+
+    async def _entries(self) -> list[Entry]:
+        postgres, settings = self._ctx.postgres, self._ctx.config
+        return [each for area in AREAS for each in await read_attention(postgres, settings, self._office(), area)]
