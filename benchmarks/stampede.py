@@ -23,6 +23,7 @@ import secrets
 import socket
 import tempfile
 import time
+import uuid
 from os import cpu_count
 from pathlib import Path
 from statistics import median
@@ -36,7 +37,7 @@ from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
 from plugins.frontrow.core.history import percentile
 from plugins.frontrow.seats.box_office import new_nonce
-from plugins.frontrow.seats.claims import Claim, SeatClaims
+from plugins.frontrow.seats.claims import BatchedClaims, Claim
 from plugins.frontrow.service import FrontRow
 from plugins.frontrow.stampede.gate import Gate
 from plugins.frontrow.stampede.run_store import RunStore
@@ -91,10 +92,10 @@ async def task_floor_ms(buyers: int) -> float:
     return (ended_ns - began_ns) / 1e6
 
 
-async def commit_floor_ms(store: RunStore, desk: SeatClaims) -> float:
+async def commit_floor_ms(store: RunStore, desk: BatchedClaims) -> float:
     """One claim of a free seat and its commit, nothing else going on."""
     new_run = await store.begin(secrets.token_hex(6), seed=0, buyers=1, seats=1, timeout_s=60)
-    claim = Claim(f"{secrets.token_hex(16)}", new_run.event_id, new_run.seat_ids, "floor")
+    claim = Claim(str(uuid.uuid4()), new_run.event_id, new_run.seat_ids, "floor")
     began_ns = time.perf_counter_ns()
     assert await desk.claim(claim) == "won"
     return (time.perf_counter_ns() - began_ns) / 1e6
@@ -108,7 +109,7 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
         durable = [await postgres.fetch_value(f"SHOW {name}") for name in ("fsync", "synchronous_commit")]
         if durable != ["on", "on"]:
             raise SystemExit(f"fsync and synchronous_commit must be on: {durable}")
-        desk = SeatClaims(postgres)
+        desk = plugin.sale.box_office.claims
         for _ in range(WARM_UP_RUNS):
             await _run(plugin, arguments)
         for name in rounds.turns(["stampede", "redis", "commit", "tasks"], arguments.runs):

@@ -1,15 +1,19 @@
 """FrontRow's former names."""
 
-from dataclasses import replace
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import partial
 from types import SimpleNamespace
-from typing import Any, Final
+from typing import Any, Final, cast
 from uuid import UUID
 
+import trio
 from babel.dates import format_datetime
 
 from host.api import OutageLog as OutageLog
-from host.api import Postgres, operations_of
+from host.api import Postgres, ServiceError, operations_of
 from plugins.frontrow.core.desk import desk_payment, order_of
 from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.office import audit_routes, operator_routes
@@ -24,7 +28,13 @@ from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.stripe.webhooks import StripeWebhooks
 from plugins.frontrow.outbox.webhook_routes import WebhookRoutes
 from plugins.frontrow.sale import booking_routes, event_routes, order_lines, waiting_room_routes
+from plugins.frontrow.seats.claims import BatchedClaims, Claim, Claimed
+from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, EndSessions, Fault, Record
+from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
+from plugins.frontrow.stampede.demo.faults import note_fault, strike_stand
+from plugins.frontrow.stampede.demo.stand import Stand
 from plugins.frontrow.stampede.run_routes import RunRoutes
+from plugins.frontrow.stampede.runs import LiveRun
 from plugins.frontrow.stampede.strategies.routes import ComparisonRoutes
 from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.routes import TicketRoutes
@@ -121,3 +131,107 @@ async def invoice(self: order_pages.OrderPages, order_id: UUID) -> Any:
 
 async def change_places(self: order_pages.OrderPages, order_id: UUID) -> Any:
     return await place_pages.PlacePages(*_parts_of(self)).change_places(order_id)
+
+
+# Quartet never sends this text. Callers derive the `sql` of `SeatClaims` from it.
+CLAIM: Final = """
+WITH wanted AS MATERIALIZED (
+    SELECT id FROM frontrow.seats
+     WHERE id = ANY(%(seats)s::bigint[]) AND event_id = %(event)s AND booking_id IS NULL
+     ORDER BY id
+       FOR UPDATE
+), won AS (
+    UPDATE frontrow.seats AS seat
+       SET booking_id = %(booking)s
+      FROM wanted
+     WHERE seat.id = wanted.id
+       AND (SELECT count(*) FROM wanted) = cardinality(%(seats)s::bigint[])
+    RETURNING seat.id
+), booking AS (
+    INSERT INTO frontrow.bookings (id, event_id, buyer)
+    SELECT %(booking)s, %(event)s, %(buyer)s WHERE EXISTS (SELECT FROM won)
+), sale AS (
+    INSERT INTO frontrow.booking_seats (booking_id, seat_id) SELECT %(booking)s, id FROM won
+)
+SELECT id FROM won WHERE frontrow.require_whole((SELECT count(*) FROM won) = cardinality(%(seats)s::bigint[]))
+"""
+
+
+class SeatClaims(BatchedClaims):
+    """Sends each claim alone, and needs no `run`. Another `sql` has the parameters and the row count of `CLAIM`."""
+
+    def __init__(self, postgres: Postgres, *, sql: str = CLAIM) -> None:
+        super().__init__(postgres)
+        self.batcher = cast(Any, SimpleNamespace(ask=self._ask))
+        if sql != CLAIM:
+            self.send = partial(self._send_own, sql)
+
+    async def _ask(self, claim: Claim) -> Claimed:
+        return (await self.send([Claim(str(UUID(str(claim.booking_id))), claim.event_id, claim.seats, claim.buyer)]))[0]
+
+    async def _send_own(self, sql: str, claims: Sequence[Claim]) -> list[Claimed]:
+        (one,) = claims
+        values = {"seats": list(one.seats), "event": one.event_id, "booking": one.booking_id, "buyer": one.buyer}
+        self.statements_total += 1
+        return ["won" if await self._postgres.execute(sql, values) == len(one.seats) else "lost"]
+
+
+@dataclass(frozen=True, slots=True)
+class DemoFault:
+    """A fault of a single run."""
+
+    name: str
+    title: str
+    sentence: str
+    strike: Callable[[Stand], Awaitable[Record]] | None = None
+    has_own_redis: bool = False
+    ends_claim: Callable[[int, float], bool] | None = None
+    leaving: int = 0
+
+
+@dataclass(slots=True, eq=False)
+class Striker:
+    """Strikes one run with one fault. `live` must be set before the run's first buyer asks."""
+
+    fault: DemoFault
+    stand: Stand
+    live: LiveRun = field(init=False)
+
+    async def midway(self) -> None:
+        if self.fault.strike is not None:
+            with suppress(ServiceError):
+                await self.stand.redis.ping()
+            self.note().update(await self.fault.strike(self.stand))
+        elif self.fault.leaving:
+            self.note().update(winners_leaving=self.fault.leaving)
+
+    def note(self) -> Record:
+        return note_fault(self.live, self.fault.name, self.fault.sentence)
+
+
+class EndingClaims(SeatClaims):
+    """Claims whose sessions Postgres ends, after a fifth of the seats."""
+
+    def __init__(self, striker: Striker, ends_claim: Callable[[int, float], bool]) -> None:
+        super().__init__(striker.stand.postgres)
+
+        async def send_first(claims: Sequence[Claim]) -> list[Claimed]:
+            spared = striker.live.head["seats"] // STRIKE_AT
+            self.send = EndSessions(ends_claim).around(self._carry_out, self._postgres, spared, striker.note)
+            return await self.send(claims)
+
+        self.send = send_first
+
+
+def _demo_fault(fault: Fault) -> DemoFault:
+    async def strike(stand: Stand) -> Record:
+        record: Record = {}
+        await strike_stand(fault, stand, cast(LiveRun, SimpleNamespace(finished=trio.Event())), record)
+        return record
+
+    ends = fault.strike.goes_on if isinstance(fault.strike, EndSessions) else None
+    midway = None if ends or fault.leaving else strike
+    return DemoFault(fault.name, fault.title, fault.demo_sentence, midway, fault.has_own_redis, ends, fault.leaving)
+
+
+DEMO_FAULTS: Final = {fault.name: _demo_fault(fault) for fault in ALL_FAULTS if fault.demo_sentence}

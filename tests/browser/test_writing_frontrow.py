@@ -77,12 +77,12 @@ def test_strategies_start_recorded_and_are_replaced_by_a_live_run(open_page: Ope
 
 def test_note_lights_up_its_lines_without_script(open_page: Open) -> None:
     page = open_page(ARTICLE, java_script_enabled=False).page
-    lock, update = (page.locator(".listing .row", has_text=text) for text in ("FOR UPDATE", "SET booking_id"))
+    join, guard = (page.locator(".listing .row", has_text=text) for text in ("JOIN asked", "IS NULL"))
     page.get_by_role("link", name="Lines of note 1").focus()
-    expect(lock).not_to_have_css("background-color", CLEAR)
-    expect(update).to_have_css("background-color", CLEAR)
+    expect(join).not_to_have_css("background-color", CLEAR)
+    expect(guard).to_have_css("background-color", CLEAR)
     page.locator(".code li").nth(1).hover()
-    expect(update).not_to_have_css("background-color", CLEAR)
+    expect(guard).not_to_have_css("background-color", CLEAR)
 
 
 def test_code_is_never_clipped(open_page: Open) -> None:

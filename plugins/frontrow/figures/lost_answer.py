@@ -1,36 +1,36 @@
 """Ada claims a seat over a network that loses what the reader chose, and tries again until she has an answer."""
 
 import uuid
-from typing import Any, Final, cast
+from typing import Final
 
 from host.api import OutcomeUnknown, Postgres, ServiceUnavailable
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.figures.models import ClaimMove, ClaimMoves, FigureOutcome, FigureStep, Verdict, Who
 from plugins.frontrow.figures.scratch import SETTINGS, Scratch
 from plugins.frontrow.seats.box_office import BOOKED, SOLD, UNKNOWN, BoxOffice, new_nonce
-from plugins.frontrow.seats.claims import SeatClaims
+from plugins.frontrow.seats.claims import BatchedClaims, Claim, Claimed
 
 LOSSES_MAX: Final = 3
 _STATES: Final = {"": "wants the seat", BOOKED: "told “booked”", SOLD: "told “sold out”", UNKNOWN: "has no answer"}
 _LOSSES: Final = {"request_lost": "Lose the claim", "answer_lost": "Lose the answer"}
 
 
-class _Network:
+class _Network(BatchedClaims):
     """Stands between the box office and Postgres. The box office sees the same error for either loss."""
 
     def __init__(self, postgres: Postgres, move: ClaimMove) -> None:
-        self._postgres = postgres
+        super().__init__(postgres)
         self._move = move
-        self.fetch_value = postgres.fetch_value
-        self.rows: int | None = None
-        """The row count of the claim, if Postgres has run it."""
+        self.result = ""
+        """What became of the claim, if it has reached Postgres."""
 
-    async def execute(self, sql: str, values: Any) -> int:
+    async def claim(self, claim: Claim, *, is_repeated: bool = False) -> Claimed:
         if self._move != "request_lost":
-            self.rows = await self._postgres.execute(sql, values)
-        if self.rows is None or self._move == "answer_lost":
-            raise OutcomeUnknown("the reader cut the connection")
-        return self.rows
+            verdict = await super().claim(claim, is_repeated=is_repeated)
+            self.result = ("wins" if verdict == "won" else "loses") if self.batcher.statements else "finds her booking"
+            if self._move != "answer_lost":
+                return verdict
+        raise OutcomeUnknown("the reader cut the connection")
 
 
 async def claim(scratch: Scratch, wanted: ClaimMoves) -> FigureOutcome:
@@ -44,18 +44,19 @@ async def claim(scratch: Scratch, wanted: ClaimMoves) -> FigureOutcome:
         who: Who = "ben" if move == "ben" else "ada"
         keeps_id = who == "ada" and wanted.strategy == "same_id"
         network = _Network(scratch.postgres, move)
-        office = BoxOffice(scratch.holds, SeatClaims(cast(Postgres, network)), SETTINGS)
-        told[who] = await office.book(
-            Hold(scratch.id, (scratch.id,), new_nonce()),
-            f"buyer-{int(who == 'ben')}",
-            first_id if keeps_id else str(uuid.uuid4()),
-            had_hold=False,
-            is_repeated=keeps_id and losses > 0,
-        )
+        office = BoxOffice(scratch.holds, network, SETTINGS)
+        async with network.running():
+            told[who] = await office.book(
+                Hold(scratch.id, (scratch.id,), new_nonce()),
+                f"buyer-{int(who == 'ben')}",
+                first_id if keeps_id else str(uuid.uuid4()),
+                had_hold=False,
+                is_repeated=keeps_id and losses > 0,
+            )
         if told[who] not in ((UNKNOWN,) if move in _LOSSES else (BOOKED, SOLD)):
             raise ServiceUnavailable("Postgres did not answer")
         number = 1 if keeps_id else losses + 1
-        steps += _steps(who, "Ben claims" if who == "ben" else f"Ada claims, id {number}", network.rows, told[who])
+        steps += _steps(who, "Ben claims" if who == "ben" else f"Ada claims, id {number}", network.result, told[who])
         losses += move in _LOSSES
     sold_to = await scratch.sold_to()
     verdict, summary = _judge(told, sold_to)
@@ -81,14 +82,12 @@ def _offers(told: dict[Who, str], losses: int) -> dict[str, str]:
     return offers
 
 
-def _steps(who: Who, words: str, rows: int | None, told: str) -> list[FigureStep]:
-    if rows is None:
+def _steps(who: Who, words: str, result: str, told: str) -> list[FigureStep]:
+    if not result:
         return [FigureStep(who=who, text=words), FigureStep(who="network", text="The claim is lost")]
-    sent = FigureStep(who=who, text=f"{words}: {'1 row' if rows else '0 rows'}")
+    sent = FigureStep(who=who, text=f"{words}: {result}")
     if told == UNKNOWN:
         return [sent, FigureStep(who="network", text="The answer is lost")]
-    if told == BOOKED and not rows:
-        return [sent, FigureStep(who=who, text="Ada finds booking 1")]
     return [sent]
 
 

@@ -14,7 +14,7 @@ from plugins.frontrow.core.trace import SeatRequest
 from plugins.frontrow.figures.models import FigureOutcome, FigureStep, SaleMoves, Verdict, Who
 from plugins.frontrow.figures.scratch import SETTINGS, STRATEGY, Scratch
 from plugins.frontrow.seats.box_office import BoxOffice
-from plugins.frontrow.seats.claims import SeatClaims
+from plugins.frontrow.seats.claims import BatchedClaims
 from plugins.frontrow.stampede.strategies import sellers
 from plugins.frontrow.stampede.strategies.sellers import BOOKED, Counter, Seller
 
@@ -68,7 +68,7 @@ class _Buyer(Counter):
 async def sell(scratch: Scratch, wanted: SaleMoves) -> FigureOutcome:
     """Carry out the moves. Errors of the servers come in an exception group."""
     sale = _Sale(scratch, wanted.strategy)
-    async with trio.open_nursery() as nursery:
+    async with sale.claims.running(), trio.open_nursery() as nursery:
         for number, buyer in enumerate(sale.buyers.values()):
             nursery.start_soon(buyer.run, sale.seller, SeatRequest(number, 0, (0,)))
         for move in wanted.moves:
@@ -94,7 +94,7 @@ class _Sale:
     def __init__(self, scratch: Scratch, strategy: str) -> None:
         self._scratch = scratch
         self._strategy = strategy
-        self._claims = SeatClaims(scratch.postgres)
+        self.claims = BatchedClaims(scratch.postgres)
         self._flushes = 0
         self._meanings: dict[bytes | str | None, str] = {None: "not used" if strategy == "naive" else "no key"}
         self.redis = self._meanings[None]
@@ -106,7 +106,7 @@ class _Sale:
             "naive": sellers.naive,
             "redis_only": sellers.redis_only(scratch.holds, scratch.id),
             "two_layers": sellers.two_layers(
-                BoxOffice(scratch.holds, self._claims, SETTINGS), scratch.id, (scratch.id,)
+                BoxOffice(scratch.holds, self.claims, SETTINGS), scratch.id, (scratch.id,)
             ),
         }[strategy]
 
@@ -126,11 +126,11 @@ class _Sale:
         self.steps.append(FigureStep(who="redis", text="Redis forgets the key"))
 
     async def step(self, who: Who) -> None:
-        buyer, statements = self.buyers[who], self._claims.statements_total
+        buyer, statements = self.buyers[who], self.claims.statements_total
         await buyer.step()
         if self._scratch.holds.tally.holds_missing:
             raise ServiceUnavailable("Redis grants no holds")
-        has_claimed = self._claims.statements_total > statements
+        has_claimed = self.claims.statements_total > statements
         meaning = f"held for {who.title()}"
         if has_claimed and buyer.told == BOOKED:
             # On public sale a background task sets this mark.
@@ -152,7 +152,7 @@ class _Sale:
             return "writes the sale"
         if not has_claimed:
             return "has lost the hold"
-        return "claims: 1 row" if buyer.told == BOOKED else "claims: 0 rows"
+        return "claims and wins" if buyer.told == BOOKED else "claims and loses"
 
     def judge(self, sold_to: list[str]) -> tuple[Verdict, str]:
         if len(sold_to) > 1:

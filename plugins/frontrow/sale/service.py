@@ -6,7 +6,6 @@ from typing import Final
 import trio
 
 from host.api import PluginContext, Router, ServiceError
-from plugins.frontrow.sale.batched_claims import BatchedClaims
 from plugins.frontrow.sale.booking_routes import BookingRoutes
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.event_routes import EventRoutes
@@ -23,6 +22,7 @@ from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.sale.waiting_room import WaitingRooms
 from plugins.frontrow.sale.waiting_room_routes import WaitingRoomRoutes
 from plugins.frontrow.seats.box_office import BoxOffice
+from plugins.frontrow.seats.claims import BatchedClaims
 from plugins.frontrow.seats.service import Seats
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.visitors import Visitors
@@ -34,7 +34,7 @@ SAMPLES_RETRY_S: Final = 5.0
 
 @dataclass(frozen=True, slots=True)
 class Sale:
-    """`box_office` claims many bookings in one statement, within the limits of events, areas and buyers."""
+    """`box_office` has its own queue and batches, so no customer shares a statement with a stampede."""
 
     box_office: BoxOffice
     venues: Venues

@@ -89,17 +89,21 @@ class Batcher(Generic[Ask, Answer]):
         free = trio.Semaphore(self._statements_max)
         async with trio.open_nursery() as nursery:
             task_status.started()
-            while True:
-                await free.acquire()
-                while not self._waiting:
-                    self._arrived = trio.Event()
-                    await self._arrived.wait()
-                if self._look is not None:
-                    await self._turn_away(self._look)
-                if batch := self._next_batch():
-                    nursery.start_soon(self._send, batch, free)
-                else:
-                    free.release()
+            try:
+                while True:
+                    await free.acquire()
+                    while not self._waiting:
+                        self._arrived = trio.Event()
+                        await self._arrived.wait()
+                    if self._look is not None:
+                        await self._turn_away(self._look)
+                    if batch := self._next_batch():
+                        nursery.start_soon(self._send, batch, free)
+                    else:
+                        free.release()
+            finally:
+                _fail(self._waiting, ServiceUnavailable("the plugin is stopping"))
+                self._waiting = []
 
     async def ask(self, request: Ask) -> Answer:
         """The answer to one request, or the error of its statement."""

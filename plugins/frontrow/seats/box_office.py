@@ -4,7 +4,7 @@
 
 - A late holder: a booking first makes the hold last long enough. If it expired, or Redis lost it, and nobody took the
   seats since, it stands again; if somebody did, the late holder gets GONE and the newer hold is untouched.
-- Without Redis, everybody goes on to Postgres. At most `claims_max` ask at one time, and the others wait in line.
+- Without Redis, everybody goes on to Postgres. `ClaimQueue` limits how many ask at one time.
 - An answer that got lost is asked for again, under the same booking id, for `claim_patience`; then it is UNKNOWN, which
   is neither a sale nor a refusal. It can be settled later, and never turns into "failed" by itself.
 """
@@ -21,7 +21,7 @@ import trio
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import NONCE_BYTES, Hold
-from plugins.frontrow.seats.claims import Claim, DoubleSalePrevented, SeatClaims, is_retryable
+from plugins.frontrow.seats.claims import BatchedClaims, Claim, DoubleSalePrevented, is_retryable
 from plugins.frontrow.seats.holds import RETAKEN, TAKEN, UNPROTECTED, SeatHolds
 from plugins.frontrow.settings import Settings
 
@@ -93,7 +93,7 @@ class BoxOffice:
     """Holds and claims seats. Any number of tasks may use it at once."""
 
     holds: SeatHolds
-    claims: SeatClaims
+    claims: BatchedClaims
     settings: Settings
     announce_sale: Callable[[int, tuple[int, ...]], None] = lambda event_id, seats: None
     """Called after each sale with the event and the seats; must not block."""
@@ -109,7 +109,7 @@ class BoxOffice:
         apart.tally = Tally()
         return apart
 
-    def with_claims(self, claims: SeatClaims, claims_max: int) -> "BoxOffice":
+    def with_claims(self, claims: BatchedClaims, claims_max: int) -> "BoxOffice":
         """A copy that uses `claims` and shares the tally. Its own queue admits `claims_max` claims at a time."""
         other = copy(self)
         other.claims = claims

@@ -21,10 +21,9 @@ from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.sale_invariants import SALE_INVARIANTS
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.statements import FREE, STEP_MANY
-from plugins.frontrow.sale.batched_claims import CLAIM_MANY
 from plugins.frontrow.seats import holds as hold_scripts
 from plugins.frontrow.seats.batcher import records
-from plugins.frontrow.seats.claims import CLAIM
+from plugins.frontrow.seats.claims import CLAIM_MANY, Claim, parameters_of
 from plugins.frontrow.seats.holds import TAKEN, SeatHolds
 from plugins.frontrow.settings import Settings
 
@@ -92,14 +91,8 @@ class Scratch:
     async def sell(self, sql: str, *, buyer: str = "", seats: tuple[int, ...] = (), quantity: int = 0) -> str:
         """One claim of the public's, by this statement; its booking's id."""
         booking = str(uuid.uuid4())
-        claim = {"booking": booking, "event": self.event, "buyer": buyer or booking, "is_order": False}
-        areas = [{"booking": booking, "area": self.area, "quantity": quantity}] if quantity else []
-        parameters = {
-            "claims": records([claim]),
-            "seats": records({"booking": booking, "seat": seat} for seat in seats),
-            "areas": records(areas),
-        }
-        await self.attempt(sql, parameters)
+        claim = Claim(booking, self.event, seats, buyer or booking, self.area if quantity else 0, quantity)
+        await self.attempt(sql, parameters_of([claim]))
         return booking
 
     async def step(self, sql: str, order: str, name: str, captured: int = 0) -> None:
@@ -114,9 +107,9 @@ class Scratch:
         """An order of the first seat, claimed and captured; the step to "confirmed" is taken by this statement."""
         order = str(uuid.uuid4())
         await self.execute(_ORDER, [order, self.event, order, [self.seats[0]]])
-        claim = {"booking": order, "event": self.event, "buyer": "ann", "is_order": True}
-        seat = {"booking": order, "seat": self.seats[0]}
-        await self.execute(CLAIM_MANY, {"claims": records([claim]), "seats": records([seat]), "areas": "[]"})
+        await self.execute(
+            CLAIM_MANY, parameters_of([Claim(order, self.event, (self.seats[0],), "ann", is_order=True)])
+        )
         await self.step(sql, order, "capture", captured=100)
         return order
 
@@ -340,17 +333,17 @@ async def _taken_from(desk: SeatHolds, hold: Hold, count: int) -> int:
 
 async def _lock_order(bench: Bench, is_out: bool) -> int:
     """The lower seat is locked by somebody else, and lies behind the higher: which is locked while it is waited for."""
-    sql = _without(CLAIM, "ORDER BY id\n") if is_out else CLAIM
+    sql = _without(CLAIM_MANY, "ORDER BY seat.id\n") if is_out else CLAIM_MANY
     postgres, schema = bench.postgres, bench.schema
     async with postgres.transaction() as connection:
         scratch = Scratch(connection, schema)
         await scratch.build()
     event, (low, high) = scratch.event, scratch.seats
-    # A row that was rewritten lies last.
+    # A row that was rewritten lies last. The claim also names it last, so either side of the join finds it last.
     await postgres.execute(f"UPDATE {schema}.seats SET label = 'moved' WHERE id = %s", [low])
     async with trio.open_nursery() as nursery, postgres.transaction() as blocker:
         await blocker.execute(f"SELECT id FROM {schema}.seats WHERE id = %s FOR UPDATE", [low])
-        pid: int = await nursery.start(_claim_as_rows_lie, bench, sql, event, [low, high])
+        pid: int = await nursery.start(_claim_as_rows_lie, bench, sql, event, [high, low])
         with trio.fail_after(BLOCKED_WITHIN_S):
             # The blocker asks, so that two connections are enough: a pooler may have no more.
             while not await (await blocker.execute("SELECT unnest(pg_blocking_pids(%s))", [pid])).fetchall():  # noqa: ASYNC110
@@ -374,7 +367,7 @@ async def _claim_as_rows_lie(
         row = await (await connection.execute("SELECT pg_backend_pid()")).fetchone()
         assert row is not None
         task_status.started(row[0])
-        parameters = {"seats": seats, "event": event, "booking": str(uuid.uuid4()), "buyer": "ann"}
+        parameters = parameters_of([Claim(str(uuid.uuid4()), event, tuple(seats), "ann")])
         await connection.execute(sql.replace("frontrow.", f"{bench.schema}."), parameters)
         raise Rollback
 

@@ -12,7 +12,7 @@ import platform
 import secrets
 import time
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from importlib.metadata import version
 from os import cpu_count
 from typing import Any, Final
@@ -211,7 +211,8 @@ class RunService:
                     await live.stampede.run()
                 live.stampede.give_up()
                 if live.apart is None:
-                    self._office.tally.add(live.office.tally)
+                    # The metric of bookings counts sales only.
+                    self._office.tally.add(replace(live.office.tally, bookings=0))
                 await self._decide(live)
             finally:
                 if live.apart is None:

@@ -108,7 +108,7 @@ async def test_cited_files_are_shown_by_line_and_no_others(tmp_path: Path) -> No
     async with running_host({}, data_dir=tmp_path) as host:
         page = await host.http.get("/writing/source/plugins/frontrow/seats/claims.py", headers={"accept": "text/html"})
         assert page.status_code == 200
-        assert re.search(r'<li id="SeatClaims"><code [^>]*><span class="k">class</span> ', page.text)
+        assert re.search(r'<li id="BatchedClaims"><code [^>]*><span class="k">class</span> ', page.text)
         for path in (
             "host/base/secret.py",
             "config.toml",

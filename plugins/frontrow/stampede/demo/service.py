@@ -4,19 +4,22 @@ They use none of the slots for administrators' runs. The work belongs to the plu
 """
 
 from collections.abc import AsyncIterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from dataclasses import replace
 from typing import Final, TypeVar, cast
 
 import structlog
 import trio
 
-from host.api import HttpProblem, PluginContext, Scope, Turns, first_error, is_redis_installed
-from plugins.frontrow.seats.box_office import BoxOffice, ClaimQueue
-from plugins.frontrow.seats.claims import SeatClaims
+from host.api import HttpProblem, PluginContext, Scope, ServiceError, Turns, first_error, is_redis_installed
+from plugins.frontrow.seats.box_office import BoxOffice
+from plugins.frontrow.seats.claims import BatchedClaims
 from plugins.frontrow.seats.holds import SeatHolds
-from plugins.frontrow.stampede.demo.faults import DEMO_FAULTS, DemoFault, EndingClaims, Striker
+from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, EndSessions, Record
+from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
+from plugins.frontrow.stampede.demo.faults import note_fault, strike_stand
 from plugins.frontrow.stampede.demo.limits import COMPARISON_MAX, STAMPEDE_MAX, check_size
-from plugins.frontrow.stampede.demo.stand import CONNECTIONS_MAX, open_stand
+from plugins.frontrow.stampede.demo.stand import open_stand
 from plugins.frontrow.stampede.models import ComparisonRequest, StampedeRequest
 from plugins.frontrow.stampede.runs import Apart, LiveRun, RunService
 from plugins.frontrow.stampede.strategies.comparison import Comparisons, LiveComparison, Terms
@@ -26,7 +29,6 @@ RUN_TIMEOUT_S: Final = 20.0
 """The longest that a visitor's stampede may take, on a machine that is far too busy."""
 CLOSING_S: Final = 5.0
 """How long a press waits for the end of work whose result is out."""
-_NO_FAULT: Final = DemoFault("", "", "")
 
 Live = TypeVar("Live", LiveRun, LiveComparison)
 
@@ -52,7 +54,11 @@ class Demos:
         self._run_line = _Line(nursery, Turns("stampedes", ctx.is_admin), ctx.log)
         self._comparison_line = _Line(nursery, Turns("comparisons", ctx.is_admin), ctx.log)
         has_program = is_redis_installed()
-        self.faults = {name: each for name, each in DEMO_FAULTS.items() if has_program or not each.has_own_redis}
+        self.faults = {
+            each.name: replace(each, sentence=each.demo_sentence)
+            for each in ALL_FAULTS
+            if each.demo_sentence and (has_program or not each.has_own_redis)
+        }
         """The faults that this host can strike."""
 
     def fault_documents(self) -> list[dict[str, str]]:
@@ -80,21 +86,33 @@ class Demos:
 
     @asynccontextmanager
     async def _open_run(self, wanted: StampedeRequest, visitor: str) -> AsyncIterator[LiveRun]:
-        settings, fault = self._ctx.config, self.faults.get(wanted.fault or "", _NO_FAULT)
-        async with open_stand(self._ctx, has_own_redis=fault.has_own_redis) as stand:
-            striker, holds = Striker(fault, stand), SeatHolds(stand.redis, self._namespace, settings)
+        settings, fault = self._ctx.config, self.faults.get(wanted.fault or "")
+
+        def note() -> Record:
+            assert fault is not None
+            return note_fault(live, fault.name, fault.sentence)
+
+        async def midway() -> None:
+            if fault and not isinstance(fault.strike, EndSessions):
+                # The connection answers in order, so the buyers before this have their holds.
+                with suppress(ServiceError):
+                    await stand.redis.ping()
+                await strike_stand(fault, stand, live, note())
+
+        async with open_stand(self._ctx, has_own_redis=bool(fault and fault.has_own_redis)) as stand:
+            holds, claims = SeatHolds(stand.redis, self._namespace, settings), BatchedClaims(stand.postgres)
             stand.nursery.start_soon(holds.run)
-            claims = EndingClaims(striker, fault.ends_claim) if fault.ends_claim else SeatClaims(stand.postgres)
-            office = BoxOffice(holds, claims, settings)
-            office.line = ClaimQueue(CONNECTIONS_MAX, settings.claims_waiting_max)
+            stand.nursery.start_soon(claims.run)
+            if fault and isinstance(fault.strike, EndSessions):
+                spared = min(wanted.buyers, wanted.seats) // STRIKE_AT
+                claims.send = fault.strike.around(claims.send, stand.postgres, spared, note)
             timeout_s = min(RUN_TIMEOUT_S, settings.run_timeout) if visitor else settings.run_timeout
-            apart = Apart(office, visitor, timeout_s, striker.midway if wanted.fault else None)
-            striker.live = await self._runs.start(
-                wanted.buyers, wanted.seats, wanted.seed, leaving=fault.leaving, apart=apart
-            )
-            yield striker.live
+            apart = Apart(BoxOffice(holds, claims, settings), visitor, timeout_s, midway if fault else None)
+            leaving = fault.leaving if fault else 0
+            live = await self._runs.start(wanted.buyers, wanted.seats, wanted.seed, leaving=leaving, apart=apart)
+            yield live
             # A run that is undecided asks Postgres again, for as long as that is away.
-            await striker.live.decided.wait()
+            await live.decided.wait()
 
     @asynccontextmanager
     async def _open_comparison(self, terms: Terms, visitor: str) -> AsyncIterator[LiveComparison]:

@@ -22,7 +22,7 @@ from host.api import HttpProblem, Postgres, Redis, ServiceError, ServiceUnavaila
 from plugins.frontrow.core.history import spread_of
 from plugins.frontrow.core.trace import SeatRequest, still_possible, trace_of, trace_sha256
 from plugins.frontrow.seats.box_office import BoxOffice
-from plugins.frontrow.seats.claims import SeatClaims
+from plugins.frontrow.seats.claims import BatchedClaims
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.retention import surplus
@@ -238,7 +238,7 @@ class _Trial:
         self._settings = settings
         self._id = comparison_id
         self._strategy = strategy
-        self._claims = SeatClaims(postgres)
+        self._claims = BatchedClaims(postgres)
         self._event_id = 0
         self._verdicts: dict[int, str] = {}
         self._waits_ms: dict[int, float] = {}
@@ -262,7 +262,7 @@ class _Trial:
         with trio.move_on_after(self._settings.comparison_timeout):
             asking = trace
             for _ in range(ROUNDS_MAX):
-                async with trio.open_nursery() as nursery:
+                async with self._claims.running(), trio.open_nursery() as nursery:
                     for request in asking:
                         nursery.start_soon(self._buyer, sell, counter, request)
                 asking = still_possible(trace, self._turned_away(), set(await self._sales_of_seats()))
@@ -286,6 +286,7 @@ class _Trial:
                 assert row is not None
                 self._event_id = row[0]
                 rows = await (await connection.execute(_EVENT_SEATS, [self._event_id, seats])).fetchall()
+            await self._claims.warm_up(seats)
             return tuple(seat_id for seat_id, _ in sorted(rows, key=lambda row: row[1]))
         await self._postgres.execute(_SEATS, [self._id, name, seats])
         return tuple(range(seats))

@@ -10,10 +10,9 @@ from host.services.migrations import migrate
 from host.services.postgres import Postgres
 from plugins import frontrow
 from plugins.frontrow.orders.statements import FREE
-from plugins.frontrow.sale.batched_claims import CLAIM_MANY, BatchedClaims
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.sale.venues import Venues
-from plugins.frontrow.seats.claims import Claim, DoubleSalePrevented, in_lock_order
+from plugins.frontrow.seats.claims import CLAIM_MANY, BatchedClaims, Claim, DoubleSalePrevented, in_lock_order
 from tests.plugins.frontrow.seats.kit import until_blocked
 from tests.plugins.frontrow.small_venue import PLAN
 

@@ -8,10 +8,10 @@ import trio
 from host.api import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Redis
 from plugins.frontrow.core.tokens import encode
-from plugins.frontrow.seats.claims import Claim, SeatClaims
+from plugins.frontrow.seats.claims import Claim
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
-from tests.plugins.frontrow.seats.kit import hold_of
+from tests.plugins.frontrow.seats.kit import LoneClaims, hold_of
 from tests.waiting import eventually
 
 JSON = {"content-type": "application/json"}
@@ -254,7 +254,7 @@ async def test_keys_of_different_buyers_are_different_keys(client, house):
 
 async def test_final_refusal_is_repeated_with_its_key(client, house, front_row):
     token = await token_of(client, house, 0)
-    await SeatClaims(front_row.ctx.postgres).claim(Claim(str(uuid.uuid4()), house[0], (house[1][0],), "bob"))
+    await LoneClaims(front_row.ctx.postgres).claim(Claim(str(uuid.uuid4()), house[0], (house[1][0],), "bob"))
     first = await post_booking(client, token, key="k1")
     again = await post_booking(client, token, key="k1")
     assert (first.status_code, first.json()["type"]) == (409, "sold")
@@ -267,7 +267,7 @@ async def test_key_that_is_none_is_400(client, house, key):
     assert (await post_hold(client, house, 0, key=key)).status_code == 400
 
 
-class Held(SeatClaims):
+class Held(LoneClaims):
     """Keeps a claim waiting until it is let go."""
 
     def __init__(self, postgres):
@@ -302,7 +302,7 @@ async def test_booking_repeated_while_the_first_is_under_way_is_409_and_both_end
     assert (await post_booking(client, token, key="k1")).json() == answers[0].json()
 
 
-class AnswerLost(SeatClaims):
+class AnswerLost(LoneClaims):
     """Commits, and loses the answer every time."""
 
     async def claim(self, claim, *, is_repeated=False):
@@ -325,7 +325,7 @@ async def test_booking_whose_answer_got_lost_is_202_then_found_by_its_location_o
     assert await sold_count(front_row) == 1
 
 
-class NeverSent(SeatClaims):
+class NeverSent(LoneClaims):
     """Loses the request as well as the answer."""
 
     async def claim(self, claim, *, is_repeated=False):
@@ -347,7 +347,7 @@ async def test_booking_that_may_have_been_made_and_was_not_is_202_until_it_is_as
 
 
 async def test_booking_while_layer_2_is_away_is_503_and_the_key_is_free_again(client, house, front_row, monkeypatch):
-    class Away(SeatClaims):
+    class Away(LoneClaims):
         async def claim(self, claim, *, is_repeated=False):
             await trio.lowlevel.checkpoint()
             raise ServiceUnavailable("away")

@@ -2,6 +2,7 @@
 
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.seats.box_office import new_nonce
+from plugins.frontrow.seats.claims import BatchedClaims
 from tests.waiting import eventually
 
 
@@ -24,3 +25,15 @@ def hold_of(*seats):
 
 async def ask(desk, hold):
     return await desk.hold(desk.request(hold))
+
+
+class LoneClaims(BatchedClaims):
+    """Gives each claim a batcher of its own, as if each came from another host."""
+
+    async def claim(self, claim, *, is_repeated=False):
+        alone = BatchedClaims(self._postgres, sql=self._sql)
+        try:
+            async with alone.running():
+                return await alone.claim(claim, is_repeated=is_repeated)
+        except ExceptionGroup as errors:
+            raise errors.exceptions[0] from None

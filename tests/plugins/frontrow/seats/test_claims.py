@@ -7,10 +7,11 @@ import trio
 from host.services.migrations import migrate
 from host.services.postgres import Postgres, TrioConnection
 from plugins import frontrow
-from plugins.frontrow.seats.claims import CLAIM, Claim, DoubleSalePrevented, SeatClaims, in_lock_order
+from plugins.frontrow.seats import claims as released
+from plugins.frontrow.seats.claims import CLAIM_MANY, Claim, DoubleSalePrevented, in_lock_order, parameters_of
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.verification import count
-from tests.plugins.frontrow.seats.kit import until_blocked
+from tests.plugins.frontrow.seats.kit import LoneClaims, until_blocked
 
 RIVALS = 12
 
@@ -53,7 +54,7 @@ async def live_sales(postgres, seat):
 async def test_claim_of_a_free_seat_wins_and_writes_all_three_tables(postgres):
     event_id, (seat,) = await house(postgres, 1)
     claim = claim_of(event_id, seat)
-    assert await SeatClaims(postgres).claim(claim) == "won"
+    assert await LoneClaims(postgres).claim(claim) == "won"
     row = "SELECT booking_id::text FROM frontrow.seats WHERE id = %s"
     assert await postgres.fetch_value(row, [seat]) == claim.booking_id
     assert await postgres.fetch_value("SELECT buyer FROM frontrow.bookings WHERE id = %s", [claim.booking_id]) == "ann"
@@ -62,7 +63,7 @@ async def test_claim_of_a_free_seat_wins_and_writes_all_three_tables(postgres):
 
 async def test_claim_of_a_sold_seat_loses_and_writes_nothing(postgres):
     event_id, (seat,) = await house(postgres, 1)
-    desk = SeatClaims(postgres)
+    desk = LoneClaims(postgres)
     await desk.claim(claim_of(event_id, seat))
     assert await desk.claim(claim_of(event_id, seat, buyer="bob")) == "lost"
     assert await postgres.fetch_value("SELECT count(*) FROM frontrow.bookings WHERE event_id = %s", [event_id]) == 1
@@ -71,18 +72,18 @@ async def test_claim_of_a_sold_seat_loses_and_writes_nothing(postgres):
 async def test_claim_of_another_events_seat_loses(postgres):
     event_id, _ = await house(postgres, 1)
     _, (seat,) = await house(postgres, 1)
-    assert await SeatClaims(postgres).claim(claim_of(event_id, seat)) == "lost"
+    assert await LoneClaims(postgres).claim(claim_of(event_id, seat)) == "lost"
 
 
 async def test_rivals_for_one_seat_at_once_exactly_one_wins(postgres):
     event_id, (seat,) = await house(postgres, 1)
-    verdicts = await rush(SeatClaims(postgres), [claim_of(event_id, seat, buyer=f"b{n}") for n in range(RIVALS)])
+    verdicts = await rush(LoneClaims(postgres), [claim_of(event_id, seat, buyer=f"b{n}") for n in range(RIVALS)])
     assert sorted(verdicts) == ["lost"] * (RIVALS - 1) + ["won"]
 
 
 async def test_several_seats_one_of_them_sold_are_all_or_nothing(postgres):
     event_id, seats = await house(postgres, 3)
-    desk = SeatClaims(postgres)
+    desk = LoneClaims(postgres)
     await desk.claim(claim_of(event_id, seats[1]))
     assert await desk.claim(claim_of(event_id, *seats, buyer="bob")) == "lost"
     assert [await live_sales(postgres, seat) for seat in seats] == [0, 1, 0]
@@ -92,7 +93,7 @@ async def test_several_seats_one_of_them_sold_are_all_or_nothing(postgres):
 async def test_overlapping_claims_at_once_never_deadlock_and_fill_the_house_consistently(postgres):
     event_id, seats = await house(postgres, 6)
     claims = [claim_of(event_id, seats[n % 6], seats[(n + 1) % 6], seats[(n + 3) % 6]) for n in range(24)]
-    verdicts = await rush(SeatClaims(postgres), claims)
+    verdicts = await rush(LoneClaims(postgres), claims)
     counts = await count(postgres, event_id, None, 0)
     assert counts.live_sales == counts.seats_sold == 3 * verdicts.count("won") > 0
     assert counts.by_name["seats_and_sales_agree"] == 0
@@ -109,11 +110,11 @@ async def test_claim_that_waits_for_a_winner_sees_its_commit_and_loses(postgres,
     """PostgreSQL 13.2.1: "the second updater ... will attempt to apply its operation to the updated version of the
     row. The search condition of the command (the WHERE clause) is re-evaluated"."""
     event_id, (seat,) = await house(postgres, 1)
-    first = await hold_back(postgres_url, CLAIM, _parameters(claim_of(event_id, seat)))
+    first = await hold_back(postgres_url, CLAIM_MANY, _parameters(claim_of(event_id, seat)))
     async with trio.open_nursery() as nursery:
 
         async def second():
-            assert await SeatClaims(postgres).claim(claim_of(event_id, seat, buyer="bob")) == "lost"
+            assert await LoneClaims(postgres).claim(claim_of(event_id, seat, buyer="bob")) == "lost"
 
         nursery.start_soon(second)
         await until_blocked(postgres, 1)
@@ -123,11 +124,11 @@ async def test_claim_that_waits_for_a_winner_sees_its_commit_and_loses(postgres,
 
 async def test_claim_that_waits_for_a_winner_who_rolls_back_wins(postgres, postgres_url):
     event_id, (seat,) = await house(postgres, 1)
-    first = await hold_back(postgres_url, CLAIM, _parameters(claim_of(event_id, seat)))
+    first = await hold_back(postgres_url, CLAIM_MANY, _parameters(claim_of(event_id, seat)))
     async with trio.open_nursery() as nursery:
 
         async def second():
-            assert await SeatClaims(postgres).claim(claim_of(event_id, seat, buyer="bob")) == "won"
+            assert await LoneClaims(postgres).claim(claim_of(event_id, seat, buyer="bob")) == "won"
 
         nursery.start_soon(second)
         await until_blocked(postgres, 1)
@@ -144,7 +145,7 @@ async def test_claim_that_waits_for_a_change_of_something_else_still_wins(postgr
     async with trio.open_nursery() as nursery:
 
         async def claim():
-            assert await SeatClaims(postgres).claim(claim_of(event_id, *seats)) == "won"
+            assert await LoneClaims(postgres).claim(claim_of(event_id, *seats)) == "won"
 
         nursery.start_soon(claim)
         await until_blocked(postgres, 1)
@@ -156,7 +157,7 @@ async def test_claim_that_waits_for_a_change_of_something_else_still_wins(postgr
 
 
 def _parameters(claim):
-    return {"seats": list(claim.seats), "event": claim.event_id, "booking": claim.booking_id, "buyer": claim.buyer}
+    return parameters_of([claim])
 
 
 async def test_isolation_of_a_claim_is_read_committed_whatever_the_database_defaults_to(postgres, postgres_url):
@@ -167,21 +168,21 @@ async def test_isolation_of_a_claim_is_read_committed_whatever_the_database_defa
         async with fresh.transaction() as connection:
             assert (await (await connection.execute("SHOW transaction_isolation")).fetchone())[0] == "read committed"
         event_id, (seat,) = await house(fresh, 1)
-        verdicts = await rush(SeatClaims(fresh), [claim_of(event_id, seat) for _ in range(RIVALS)])
+        verdicts = await rush(LoneClaims(fresh), [claim_of(event_id, seat) for _ in range(RIVALS)])
     assert sorted(verdicts) == ["lost"] * (RIVALS - 1) + ["won"]
 
 
 async def test_under_repeatable_read_the_loser_gets_an_error_instead_of_a_verdict(postgres, postgres_url):
     """Why the level is stated: no double sale, but 999 losers would have to start again, each with a new snapshot."""
     event_id, (seat,) = await house(postgres, 1)
-    first = await hold_back(postgres_url, CLAIM, _parameters(claim_of(event_id, seat)))
+    first = await hold_back(postgres_url, CLAIM_MANY, _parameters(claim_of(event_id, seat)))
     second = await TrioConnection.connect(postgres_url)
     await second.set_isolation_level(psycopg.IsolationLevel.REPEATABLE_READ)
     async with trio.open_nursery() as nursery:
 
         async def claim():
             with pytest.raises(psycopg.errors.SerializationFailure):
-                await second.execute(CLAIM, _parameters(claim_of(event_id, seat, buyer="bob")))
+                await second.execute(CLAIM_MANY, _parameters(claim_of(event_id, seat, buyer="bob")))
 
         nursery.start_soon(claim)
         await until_blocked(postgres, 1)
@@ -193,7 +194,7 @@ async def test_under_repeatable_read_the_loser_gets_an_error_instead_of_a_verdic
 
 async def test_repeated_claim_whose_first_was_committed_finds_it(postgres):
     event_id, (seat,) = await house(postgres, 1)
-    desk, claim = SeatClaims(postgres), claim_of(event_id, seat)
+    desk, claim = LoneClaims(postgres), claim_of(event_id, seat)
     await desk.claim(claim)
     assert await desk.claim(claim, is_repeated=True) == "won"
     assert await live_sales(postgres, seat) == 1
@@ -202,11 +203,11 @@ async def test_repeated_claim_whose_first_was_committed_finds_it(postgres):
 async def test_repeated_claim_whose_first_is_under_way_waits_for_it_and_finds_it(postgres, postgres_url):
     event_id, (seat,) = await house(postgres, 1)
     claim = claim_of(event_id, seat)
-    first = await hold_back(postgres_url, CLAIM, _parameters(claim))
+    first = await hold_back(postgres_url, CLAIM_MANY, _parameters(claim))
     async with trio.open_nursery() as nursery:
 
         async def again():
-            assert await SeatClaims(postgres).claim(claim, is_repeated=True) == "won"
+            assert await LoneClaims(postgres).claim(claim, is_repeated=True) == "won"
 
         nursery.start_soon(again)
         await until_blocked(postgres, 1)
@@ -218,11 +219,11 @@ async def test_repeated_claim_whose_first_is_under_way_waits_for_it_and_finds_it
 async def test_settle_while_the_claim_is_under_way_waits_and_says_what_it_became(postgres, postgres_url):
     event_id, (seat,) = await house(postgres, 1)
     claim = claim_of(event_id, seat)
-    first = await hold_back(postgres_url, CLAIM, _parameters(claim))
+    first = await hold_back(postgres_url, CLAIM_MANY, _parameters(claim))
     async with trio.open_nursery() as nursery:
 
         async def settle():
-            assert await SeatClaims(postgres).settle(claim) == "won"
+            assert await LoneClaims(postgres).settle(claim) == "won"
 
         nursery.start_soon(settle)
         await until_blocked(postgres, 1)
@@ -232,23 +233,33 @@ async def test_settle_while_the_claim_is_under_way_waits_and_says_what_it_became
 
 async def test_settle_of_a_claim_that_never_came_keeps_it_from_coming_late(postgres):
     event_id, (seat,) = await house(postgres, 1)
-    desk, claim = SeatClaims(postgres), claim_of(event_id, seat)
+    desk, claim = LoneClaims(postgres), claim_of(event_id, seat)
     assert await desk.settle(claim) == "void"
     assert await desk.claim(claim) == "void"
     assert await live_sales(postgres, seat) == 0
     assert await desk.claim(claim_of(event_id, seat)) == "won"
 
 
+async def test_released_seat_claims_need_no_task_and_take_a_statement_of_the_released_form(postgres):
+    event_id, (seat,) = await house(postgres, 1)
+    desk = released.SeatClaims(postgres)
+    assert await desk.claim(claim_of(event_id, seat, booking_id=uuid.uuid4().hex)) == "won"
+    assert await desk.claim(claim_of(event_id, seat)) == "lost"
+    blind = released.SeatClaims(postgres, sql=released.CLAIM.replace("AND booking_id IS NULL", ""))
+    with pytest.raises(DoubleSalePrevented):
+        await blind.claim(claim_of(event_id, seat))
+
+
 # Negative controls: each takes one guard out, and a named check must turn red.
 
-WITHOUT_GUARD = CLAIM.replace("AND booking_id IS NULL\n     ORDER BY", "ORDER BY")
-WITHOUT_ORDER = CLAIM.replace("ORDER BY id\n", "")
+WITHOUT_GUARD = CLAIM_MANY.replace("seat.booking_id IS NULL AND ", "")
+WITHOUT_ORDER = CLAIM_MANY.replace("ORDER BY seat.id\n", "")
 
 
 async def test_control_guard_taken_out_the_unique_index_stops_the_second_sale(postgres):
     assert WITHOUT_GUARD.count("booking_id IS NULL") == 0
     event_id, (seat,) = await house(postgres, 1)
-    desk = SeatClaims(postgres, sql=WITHOUT_GUARD)
+    desk = LoneClaims(postgres, sql=WITHOUT_GUARD)
     assert await desk.claim(claim_of(event_id, seat)) == "won"
     with pytest.raises(DoubleSalePrevented):
         await desk.claim(claim_of(event_id, seat))
@@ -260,7 +271,7 @@ async def test_control_guard_taken_out_the_unique_index_stops_the_second_sale(po
 async def test_control_guard_and_index_taken_out_one_sale_per_seat_turns_red(postgres):
     event_id, (seat,) = await house(postgres, 1)
     await postgres.execute("DROP INDEX frontrow.booking_seats_one_live_sale")
-    desk = SeatClaims(postgres, sql=WITHOUT_GUARD)
+    desk = LoneClaims(postgres, sql=WITHOUT_GUARD)
     assert [await desk.claim(claim_of(event_id, seat)) for _ in range(2)] == ["won", "won"]
     counts = await count(postgres, event_id, None, 0)
     assert counts.by_name["one_sale_per_seat"] == 1
@@ -272,7 +283,7 @@ async def test_control_guard_and_index_taken_out_one_sale_per_seat_turns_red(pos
 @pytest.mark.parametrize("damage", ["booking_id = gen_random_uuid()", "booking_id = NULL"])
 async def test_control_seat_changed_behind_the_sale_turns_seats_and_sales_agree_red(postgres, damage):
     event_id, (seat, free) = await house(postgres, 2)
-    await SeatClaims(postgres).claim(claim_of(event_id, seat))
+    await LoneClaims(postgres).claim(claim_of(event_id, seat))
     damaged = free if "random" in damage else seat
     await postgres.execute(f"UPDATE frontrow.seats SET {damage} WHERE id = %s", [damaged])
     assert (await count(postgres, event_id, None, 0)).by_name["seats_and_sales_agree"] == 1
@@ -303,7 +314,7 @@ async def test_control_lock_order_taken_out_crossing_claims_deadlock(postgres, p
     await other.close()
 
 
-@pytest.mark.parametrize(("sql", "not_locked_yet"), [(CLAIM, 3), (WITHOUT_ORDER, 0)])
+@pytest.mark.parametrize(("sql", "not_locked_yet"), [(CLAIM_MANY, 3), (WITHOUT_ORDER, 0)], ids=["whole", "without"])
 async def test_control_order_taken_out_a_claim_locks_as_the_rows_lie(postgres, postgres_url, sql, not_locked_yet):
     """The lowest seat is held back and its row lies last: in order the claim waits there, with no other seat locked."""
     event_id, seats = await house(postgres, 4)
@@ -312,7 +323,7 @@ async def test_control_order_taken_out_a_claim_locks_as_the_rows_lie(postgres, p
     await postgres.execute("ALTER TABLE frontrow.seats DROP CONSTRAINT seats_event_id_position_key")
     blocker = await hold_back(postgres_url, "SELECT id FROM frontrow.seats WHERE id = %s FOR UPDATE", [seats[0]])
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(SeatClaims(postgres, sql=sql).claim, claim_of(event_id, *seats))
+        nursery.start_soon(LoneClaims(postgres, sql=sql).claim, Claim(str(uuid.uuid4()), event_id, seats[::-1], "ann"))
         await until_blocked(postgres, 1)
         probe = "SELECT count(*) FROM (SELECT FROM frontrow.seats WHERE id = ANY(%s) FOR UPDATE SKIP LOCKED) AS open"
         assert await postgres.fetch_value(probe, [list(seats[1:])]) == not_locked_yet

@@ -43,10 +43,9 @@ async def test_postgres_on_tcp_is_not_killed(redis_url, tmp_path):
         assert server.sql("SELECT 1") == [(1,)]
 
 
-async def test_no_session_is_ended_behind_a_pooler(postgres_url, redis_url, tmp_path):
+async def test_postgres_behind_a_pooler_is_not_killed(postgres_url, redis_url, tmp_path):
     if program() is None:
         missing("there is no pgbouncer on this machine: apt install pgbouncer")
     with pgbouncer(postgres_url) as bouncer:
         async with open_front_row(bouncer.url, redis_url, tmp_path) as front_row:
-            assert "behind a pooler" in await refusal(front_row, "claims-end")
             await refusal(front_row, "postgres-kill")

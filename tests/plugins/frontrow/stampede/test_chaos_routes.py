@@ -54,6 +54,8 @@ def test_no_fault_sells_a_seat_twice_or_leaves_one_unsold(http, fault):
     assert found["recovered_ms"] is not None
     kept = http.get(run["api_url"]).json()
     assert (kept["evidence_sha256"], kept["faults"][0]["at_ms"]) == (run["evidence_sha256"], found["struck"]["at_ms"])
+    if fault == "claims-end":
+        assert found["struck"]["sessions_ended"] > 0
     if fault == "clients-leave":
         assert run["unknowns_resolved"] >= 50
 

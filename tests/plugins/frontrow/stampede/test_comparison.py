@@ -69,7 +69,7 @@ async def test_pairs_are_sold_once_and_nothing_is_left_that_somebody_wanted(fron
         each = found[name]
         assert (each["oversold"], each["undersold"], each["deadlocks"], each["unserved"]) == (0, 0, 0, 0), name
         assert each["seats_sold"] == 2 * each["booked"] > 0
-        assert each["statements"] >= each["booked"]
+        assert each["statements"] >= (1 if each["name"].startswith("two_layers") else each["booked"])
     assert found["naive"]["oversold"] > 0
 
 

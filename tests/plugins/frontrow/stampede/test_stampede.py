@@ -10,10 +10,10 @@ import trio
 from host.api import ServiceUnavailable
 from host.services.redis.pipeline import Pipeline
 from plugins.frontrow.core import outcome
-from plugins.frontrow.seats.claims import SeatClaims
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.gate import Gate
 from tests.plugins.frontrow.conftest import invariant, run_stampede
+from tests.plugins.frontrow.seats.kit import LoneClaims
 
 
 @pytest.mark.parametrize(("buyers", "seats"), [(1000, 1), (500, 5), (1, 1), (3, 8), (40, 40), (300, 60)])
@@ -103,7 +103,7 @@ async def test_two_runs_at_once_do_not_touch_each_others_seats(front_row):
     assert [(result["booked"], result["rejected"], result["verdict"]) for result in results] == [(4, 146, "holds")] * 2
 
 
-class FailingFirst(SeatClaims):
+class FailingFirst(LoneClaims):
     """Layer 2 is away for the first claims, and lets them know once everybody else has been turned away."""
 
     failures = 1
@@ -142,7 +142,7 @@ async def test_layer_2_away_to_the_end_is_excused_and_not_undersold(front_row, m
     assert (result["oversold"], result["undersold"], result["verdict"]) == (0, 0, "holds")
 
 
-class Forgetful(SeatClaims):
+class Forgetful(LoneClaims):
     """Tells everybody that they have won, and sells to nobody."""
 
     async def claim(self, claim, *, is_repeated=False):
@@ -159,7 +159,7 @@ async def test_control_booking_told_and_not_made_breaks_the_run(front_row, monke
     assert result["oversold"] == 1
 
 
-class Denying(SeatClaims):
+class Denying(LoneClaims):
     """Sells, and tells the buyer that it did not."""
 
     async def claim(self, claim, *, is_repeated=False):
@@ -174,7 +174,7 @@ async def test_control_booking_made_and_denied_breaks_the_run(front_row, monkeyp
     assert invariant(result, "booked_is_told") is False
 
 
-class Refusing(SeatClaims):
+class Refusing(LoneClaims):
     """Calls every seat sold."""
 
     async def claim(self, claim, *, is_repeated=False):
@@ -192,7 +192,7 @@ async def test_control_phantom_sold_out_breaks_the_run(front_row, monkeypatch):
 
 
 async def test_run_cut_short_tells_apart_who_asked_and_who_did_not(front_row, monkeypatch):
-    class Hanging(SeatClaims):
+    class Hanging(LoneClaims):
         async def claim(self, claim, *, is_repeated=False):
             await trio.sleep_forever()
 

@@ -7,7 +7,7 @@ import trio
 
 from host.api import is_redis_installed
 from host.services.embedded import binaries, conda_forge
-from plugins.frontrow.stampede.demo.faults import DEMO_FAULTS
+from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS
 from plugins.frontrow.stampede.run_store import VISITORS_RUNS_KEPT
 from tests.needs import missing
 from tests.plugins.frontrow.conftest import open_front_row
@@ -62,7 +62,7 @@ async def test_visitor_pushes_out_only_their_own_runs(site):
     assert len((await eager.get("/runs?limit=100")).json()["runs"]) <= len(others) + VISITORS_RUNS_KEPT
 
 
-@pytest.mark.parametrize("fault", DEMO_FAULTS)
+@pytest.mark.parametrize("fault", [each.name for each in ALL_FAULTS if each.demo_sentence])
 async def test_fault_strikes_its_run_and_nothing_else(site, fault):
     if fault not in site.stampede.demos.faults:
         missing("there is no Redis or Valkey on this machine: apt install redis-server")
@@ -115,8 +115,8 @@ async def test_real_work_gets_all_its_connections_while_a_stampede_waits_for_loc
         while not (await (await blocker.execute(waiting)).fetchone())[0]:
             await trio.lowlevel.checkpoint()
         assert site.seats.box_office.line.waiting == 0
-        assert site.seats.box_office.claims.statements_total == 0
     assert "holds" in (await client_of(site, 1).get(f"/runs/{started.json()['run_id']}/events")).text
+    assert site.seats.box_office.claims.statements_total == site.sale.box_office.claims.statements_total == 0
 
 
 @pytest.mark.slow
