@@ -14,6 +14,8 @@ DRIFT_PERCENT: Final = 1
 """The leader's monotonic clock may run this much too fast, and still no lease ends early."""
 COMMIT_US_MAX: Final = 5_000_000
 """Clients give up after this time, so a longer wait for a commit is an outage, however slow commits usually are."""
+PACE_MEMORY: Final = 16
+"""A slow commit is forgotten within this many times its duration."""
 
 
 class Timekeeper:
@@ -32,6 +34,8 @@ class Timekeeper:
         self._looked_us = 0
         self._applied = self._applied_us = 0
         """The last applied entry, and the last look that found a new one or none that waited."""
+        self._pace_us = 0
+        """The longest recent wait for a commit. A wait of more than twice that is an outage."""
         self._command = b""
         self._number = self._made_us = self._sent_us = 0
         """The advance that is under way: its number, when it was made, and when it was last handed out."""
@@ -44,6 +48,9 @@ class Timekeeper:
         if self._command and (timers.advances != self._number or node.term != self._term):
             self._command, self.commit_us = b"", before_us - self._made_us if node.term == self._term else 0
         if node.last_applied != self._applied or node.last_applied == node.log.last_index:
+            waited_us = before_us - self._applied_us
+            fading_us = self._pace_us - (now_us - self._applied_us) // PACE_MEMORY
+            self._pace_us = max(fading_us, waited_us if waited_us <= COMMIT_US_MAX else 0)
             self._applied, self._applied_us = node.last_applied, now_us
         if not (self._store.revision and len(timers) and self._is_serving(node, before_us, now_us)):
             return None
@@ -66,7 +73,7 @@ class Timekeeper:
         heard_us = joint_index(
             group.voters, group.outgoing, lambda voter: now_us if voter == node.id else node.progress[voter].heard_us
         )
-        patience_us = settings.election_timeout_us + min(2 * self.commit_us, COMMIT_US_MAX)
+        patience_us = settings.election_timeout_us + min(2 * self._pace_us, COMMIT_US_MAX)
         return heard_us + settings.heartbeat_us >= before_us and now_us - self._applied_us <= patience_us
 
     def _count(self, term: int, now_us: int) -> None:

@@ -5,7 +5,7 @@ measurements. Lost messages and snapshots have no bound, so plans with them are 
 
 | name | statement |
 | --- | --- |
-| LeaseLate | a lease ends at most 1 %, 0.2 s and four commit times late |
+| LeaseLate | a lease ends at most 1 %, 0.2 s and five commit times late |
 | ReadLate | every node answers a read within four commit times and a heartbeat |
 | WatchLate | every node has a change for its watchers at most that long after the first node |
 """
@@ -67,7 +67,7 @@ class Bounds:
             self._term, self._since_us, self._reading = leader.led_term, {}, {}
             return
         allowed_us = {
-            ("LeaseLate", f"lease {owner!r}, {life}"): life.ttl_ms * 1010 + 200 * MS + 4 * commit_us
+            ("LeaseLate", f"lease {owner!r}, {life}"): life.ttl_ms * 1010 + 200 * MS + 5 * commit_us
             for owner, life in state.lifetimes.items()
             if not life.ends_ms
         }
