@@ -5,6 +5,8 @@
 - `commits_per_s`: three processes of `quartet raft node` on loopback, each with its log on disk and an fsync before
   every answer; one client over TCP keeps a window of 64-byte commands unanswered at the leader. A commit counts when
   its answer, given after it was applied, is back at the client.
+- `commits_per_cpu_s`: the same per second of processor time of all three nodes. `--only pipelined` measures just these
+  two beside the release, and prints their ratios.
 - `commit_p50_ms`: the same group, one client, one command at a time.
 - `pysyncobj_commits_per_s`: three processes of PySyncObj with its defaults (in memory, nothing fsynced), called within
   the leader's process, with the window that was the best in a trial.
@@ -39,7 +41,7 @@ from unittest import mock
 import trio
 
 from benchmarks import release
-from benchmarks.raft_etcd import beside_etcd
+from benchmarks.raft_etcd import beside_etcd, group_cpu_seconds
 from benchmarks.rounds import Rounds
 from plugins.raft.kv_client import command_of
 from plugins.raft.lab.live.cluster import Cluster
@@ -77,8 +79,8 @@ def say(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
 
 
-async def pipelined(group: LocalGroup, seconds: float) -> float:
-    """Commits per second with a window of unanswered commands at the leader."""
+async def pipelined(group: LocalGroup, seconds: float) -> tuple[float, float]:
+    """Commits with a window of unanswered commands at the leader, per second and per second of processor time."""
     number = group.leader()
     lane = await Lane.open(group.peers[number], number)
     answered = refused = 0
@@ -101,7 +103,7 @@ async def pipelined(group: LocalGroup, seconds: float) -> float:
         until = counted_from + seconds
         while (now := trio.current_time()) < until:
             if counted < 0 and now >= counted_from:
-                counted, counted_from = answered, now
+                counted, counted_from, cpu_s = answered, now, group_cpu_seconds(group)
             if sent - answered - refused > WINDOW - FRAME:
                 room = trio.Event()
                 await room.wait()
@@ -109,11 +111,12 @@ async def pipelined(group: LocalGroup, seconds: float) -> float:
             await lane.send([(sent + place, COMMAND) for place in range(FRAME)])
             sent += FRAME
         rate = (answered - counted) / (trio.current_time() - counted_from)
+        cpu_rate = (answered - counted) / (group_cpu_seconds(group) - cpu_s)
         nursery.cancel_scope.cancel()
     await lane.aclose()
     if refused:
         raise RuntimeError(f"{refused} commands were refused or lost from sight: a leader changed under load")
-    return rate
+    return rate, cpu_rate
 
 
 async def in_turn(group: LocalGroup, count: int = TURNS) -> list[float]:
@@ -164,6 +167,14 @@ def group_of(name: str) -> Iterator[LocalGroup]:
         yield group
 
 
+def pipelined_turn(name: str, seconds: float, figures: Rounds) -> float:
+    """Add one turn of a new group to `figures`. Returns its commits per second."""
+    with group_of(name) as group:
+        rate, cpu_rate = trio.run(pipelined, group, seconds)
+    figures.add_all(PREFIXES[name], {"commits_per_s": round(rate), "commits_per_cpu_s": round(cpu_rate)})
+    return rate
+
+
 def commits(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[str, Any]:
     """Measure ours, the release's and the peer's in turns. The rounds are added to `figures`."""
     figures = figures or Rounds()
@@ -172,10 +183,9 @@ def commits(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[
     for name in figures.turns([*PREFIXES, "pysyncobj"], rounds):
         if name == "pysyncobj":
             rate = pysyncobj(seconds, window)
+            figures.add("pysyncobj_commits_per_s", round(rate))
         else:
-            with group_of(name) as group:
-                rate = trio.run(pipelined, group, seconds)
-        figures.add(PREFIXES.get(name, "pysyncobj_") + "commits_per_s", round(rate))
+            rate = pipelined_turn(name, seconds, figures)
         best = max(best, rate if name == "ours" else 0)
         say(f"{name}: {rate:,.0f} commits/s")
     latencies = single_commits(figures, rounds * SHORT_ROUNDS)
@@ -270,6 +280,11 @@ def main() -> None:
     figures = Rounds()
     if "commits" in chosen:
         result |= commits(arguments.seconds, arguments.rounds, figures)
+    if "pipelined" in chosen:
+        for name in figures.turns(PREFIXES, arguments.rounds):
+            pipelined_turn(name, arguments.seconds, figures)
+        for path in ("commits_per_s", "commits_per_cpu_s"):
+            result[f"{path}_of_release"] = figures.ratio(path, f"release.{path}")
     if "etcd" in chosen:
         result |= beside_etcd(arguments.seconds, arguments.rounds, figures)
     if "failover" in chosen:

@@ -131,11 +131,11 @@ def _single_puts(ports: dict[str, int], seconds: float) -> dict[str, float]:
 def _many_puts(group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
     """Puts per second of processor time, and by the clock."""
     many_at_once(port, PUT, CLIENTS, WARM_UP_S, ACKNOWLEDGED, SERIAL)
-    before_s = _cpu_seconds(group)
+    before_s = group_cpu_seconds(group)
     puts, elapsed_s = many_at_once(port, PUT, CLIENTS, seconds, ACKNOWLEDGED, SERIAL)
-    used_s = _cpu_seconds(group) - before_s
+    used_s = group_cpu_seconds(group) - before_s
     return round(puts / used_s), round(puts / elapsed_s)
 
 
-def _cpu_seconds(group: LocalGroup) -> float:
+def group_cpu_seconds(group: LocalGroup) -> float:
     return sum(cpu_seconds(group.pid(number)) for number in group.running)

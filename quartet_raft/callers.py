@@ -85,7 +85,7 @@ class Callers:
 
     def applied(self, entries: tuple[Entry, ...], results: list[bytes], leader: int) -> None:
         """Give their results to those who wait for these entries."""
-        waiting = self._waiting
+        waiting, applied = self._waiting, Outcome.APPLIED
         if not waiting:
             return
         for entry, result in zip(entries, results, strict=True):
@@ -93,7 +93,7 @@ class Callers:
             if found is not None:
                 term, sink, tag = found
                 if term == entry.term:
-                    sink(tag, Outcome.APPLIED, entry.index, result, 0)
+                    sink(tag, applied, entry.index, result, 0)
                 else:
                     # Another entry stands there: this command has not happened and never will.
                     sink(tag, Outcome.REFUSED, 0, "stepped-down", leader)

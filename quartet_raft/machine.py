@@ -55,7 +55,7 @@ class CheckedSessions(Sessions):
         except Exception as error:
             hint = "Every node stops at this entry until the method is fixed; return errors as results"
             raise MachineError(f"{self._raised('apply', self.applied_index, error)}. {hint}") from error
-        if type(result) is bytes and not result.startswith(_MARK):
+        if type(result) is bytes and (result < _MARK or not result.startswith(_MARK)):  # `<` is far quicker
             return result
         if result is None:
             if not self._has_warned:

@@ -244,8 +244,10 @@ class NodeRunner:
 
     def submit_all(self, commands: Iterable[tuple[int, bytes]], sink: Sink) -> None:
         """`submit` for each pair of a tag and a command."""
+        queue, bytes_max = self._callers.queue, self.node.settings.entry_bytes_max
         for tag, command in commands:
-            self._queue(command, sink, tag)
+            if not (self.started and len(command) <= bytes_max and queue(command, sink, tag)):
+                self._queue(command, sink, tag)  # It says why not.
         self._wake()
 
     def _queue(self, command: bytes, sink: Sink, tag: int) -> None:

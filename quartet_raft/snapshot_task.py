@@ -15,6 +15,13 @@ from quartet_raft.core.node import Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.storage import Storage
 
+SNAPSHOT_EVERY: Final = 50_000
+STRETCH_BYTES: Final = 4 * 1024 * 1024
+STRETCH_MAX: Final = 5
+"""The default number of entries between snapshots counts once per `STRETCH_BYTES` of the last one, up to so many times.
+
+Each snapshot repeats the whole state with its history, which would otherwise cost a fifth of a busy node's time.
+"""
 WRITE_BYTES: Final = 1024 * 1024
 PAUSE_FACTOR: Final = 5
 """A pause between two parts lasts this many times as long as making the last part did.
@@ -76,7 +83,7 @@ class Snapshotter:
         if applied <= since or self._frozen is not None:
             return
         is_large = self._bytes_max > 0 and self._node.log.bytes_between(since, applied) >= self._due_bytes()
-        if not is_large and applied - since < self._entries_max:
+        if not is_large and applied - since < self._due_entries():
             return
         if self._in_background:
             self._asked = applied
@@ -101,6 +108,11 @@ class Snapshotter:
             taken = await store(self._frozen, self._storage, self._threads, lambda: self._backlog() >= 1 / 4)
             self._frozen = None
             self._taken(taken)
+
+    def _due_entries(self) -> int:
+        if self._entries_max != SNAPSHOT_EVERY:
+            return self._entries_max
+        return SNAPSHOT_EVERY * min(1 + len(self._node.snapshot.data) // STRETCH_BYTES, STRETCH_MAX)
 
     def _due_bytes(self) -> int:
         """A large state waits for a log of half its size, so that snapshots write about twice what the log does."""

@@ -48,6 +48,11 @@ class Blocks:
             if size >= self._block_max:
                 self._split(place)
 
+    def block_of(self, key: bytes) -> Block:
+        """The block in which a key belongs. The caller may replace a value in it, which saves a second search."""
+        place = bisect_right(self._firsts, key) - 1
+        return self._blocks[place] if self._epochs[place] == self._epoch else self._own(place)
+
     def pop(self, key: bytes) -> bytes | None:
         """Remove a key and return its value."""
         place = bisect_right(self._firsts, key) - 1

@@ -41,7 +41,7 @@ def encode_entries(entries: tuple[Entry, ...]) -> bytes:
 def decode_entries(data: bytes, at: int) -> tuple[tuple[Entry, ...], int]:
     """The entries at `at`, and where they end. Raises Malformed."""
     count, at = _count(data, at)
-    entries = []
+    entries, data = [], bytes(data)
     # A follower decodes every entry of the log here. `tuple.__new__` skips the Python function that `Entry(…)` calls.
     unpack, head_size, length, new = _ENTRY.unpack_from, _ENTRY.size, len(data), tuple.__new__
     for _ in range(count):
@@ -52,7 +52,7 @@ def decode_entries(data: bytes, at: int) -> tuple[tuple[Entry, ...], int]:
         at = start + size
         if at > length:
             raise Malformed("an entry is cut short")
-        entries.append(new(Entry, (index, term, kind, bytes(data[start:at]))))
+        entries.append(new(Entry, (index, term, kind, data[start:at])))
     return tuple(entries), at
 
 
@@ -75,7 +75,7 @@ def _encode_items(items: tuple[tuple[int, bytes], ...]) -> bytes:
 
 def _decode_items(data: bytes, at: int) -> tuple[tuple[tuple[int, bytes], ...], int]:
     count, at = _count(data, at)
-    items = []
+    items, data = [], bytes(data)
     unpack, head_size, length = _ITEM.unpack_from, _ITEM.size, len(data)
     for _ in range(count):
         start = at + head_size
@@ -85,7 +85,7 @@ def _decode_items(data: bytes, at: int) -> tuple[tuple[tuple[int, bytes], ...], 
         at = start + size
         if at > length:
             raise Malformed("an item is cut short")
-        items.append((request, bytes(data[start:at])))
+        items.append((request, data[start:at]))
     return tuple(items), at
 
 

@@ -1036,7 +1036,7 @@ class Node:
             return False
         before, self.commit_index = self.commit_index, index
         if self._uncommitted_bytes:
-            self._uncommitted_bytes -= sum(len(e.data) for e in self.log.between(before + 1, index))
+            self._uncommitted_bytes -= sum([len(e.data) for e in self.log.between(before + 1, index)])
             self._uncommitted_bytes = max(0, self._uncommitted_bytes)
         self._reads_may_start(before)
         self._send_commit()

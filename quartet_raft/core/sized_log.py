@@ -29,6 +29,13 @@ class SizedLog(Log):
         place = last - self.start_index
         return self.start_index + bisect_left(self._totals, self._totals[place] - bytes_max, 0, place)
 
+    def batch(self, first: int, entries_max: int, bytes_max: int) -> tuple[Entry, ...]:
+        """As `Log.batch`, without a look at each entry if all fit."""
+        last = first + entries_max - 1
+        if self.bytes_between(first - 1, last) <= bytes_max:
+            return self.between(first, last)
+        return super().batch(first, entries_max, bytes_max)
+
     def append(self, entry: Entry) -> None:
         """Append one entry."""
         Log.append(self, entry)

@@ -8,6 +8,7 @@ from typing import Final
 
 from quartet_raft.core.settings import Settings
 from quartet_raft.network.directory import Address
+from quartet_raft.snapshot_task import SNAPSHOT_EVERY
 
 VALUE_BYTES_MAX: Final = 1024 * 1024
 ENTRY_BYTES_MAX: Final = 1792 * 1024
@@ -29,7 +30,7 @@ class NodeOptions:
     joins: bool = False
     """The group exists already and will add this node."""
     settings: Settings = PROCESS_SETTINGS
-    snapshot_every: int = 50_000
+    snapshot_every: int = SNAPSHOT_EVERY
     timeout_s: float = 5.0
     group: str = ""
     """The group's name, the same on all nodes. An empty node founds or joins only a group of this name."""

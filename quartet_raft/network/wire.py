@@ -136,6 +136,9 @@ def encode_answers(answers: list[Told]) -> bytes:
 
 def frame_answers(answers: list[Told]) -> Iterator[bytes]:
     """Answers of any size to a client, in frames that it accepts."""
+    if _ANSWER.size * len(answers) + sum([len(told.value) for told in answers]) <= CONTENT_BYTES_MAX:
+        yield framed(encode_answers(answers))
+        return
     batch: list[Told] = []
     size = 0
     for told in answers:

@@ -72,36 +72,26 @@ class History:
     def trim(self, bytes_max: int) -> None:
         """Forget the oldest changes beyond a size. The latest revision stays whole, for the watchers that wait."""
         changes, first, size_bytes = self._changes, self._first, self.size_bytes
-        while size_bytes > bytes_max:
+        # A full history runs this for every write, so it calls no method.
+        while size_bytes > bytes_max or (first < len(changes) and 0 < changes[first][0] < self.compacted):
+            revision, index, key, after, before = changes[first]
             # Changes from before the upgrade have no revision, and go one by one.
-            revision = changes[first][0]
-            if revision:
+            if revision and revision >= self.compacted:
                 if revision >= changes[-1][0]:
                     break
                 self.compacted = revision + 1
-            while True:
-                size_bytes -= _size_of(changes[first])
-                first += 1
-                if not revision or changes[first][0] != revision:
-                    break
-        self._forget_before(first, size_bytes)
+            size_bytes -= CHANGE_OVERHEAD_BYTES + len(key) + len(after) + len(before)
+            self.forgotten_index, changes[first] = index, _FORGOTTEN
+            first += 1
+        if 2 * first > len(changes):
+            del changes[:first]
+            first = 0
+        self._first, self.size_bytes = first, size_bytes
 
     def compact(self, revision: int) -> None:
         """Forget the changes before a revision."""
-        first = self._place_of(revision)
-        self._forget_before(first, self.size_bytes - sum(map(_size_of, self._changes[self._first : first])))
         self.compacted = revision
-
-    def _forget_before(self, first: int, size_bytes: int) -> None:
-        """Forget the changes before a place in the list. The others have `size_bytes`."""
-        changes = self._changes
-        if first > self._first:
-            self.forgotten_index = changes[first - 1][1]
-            changes[self._first : first] = [_FORGOTTEN] * (first - self._first)
-            self._first, self.size_bytes = first, size_bytes
-            if 2 * first > len(changes):
-                del changes[:first]
-                self._first = 0
+        self.trim(self.size_bytes)
 
     def _place_of(self, revision: int) -> int:
         return bisect_left(self._changes, revision, self._first, key=lambda change: change[0])

@@ -22,6 +22,8 @@ KEY_OWNER: Final = b"k"
 LEASE_OWNER: Final = b"l"
 """The name of a timer's owner is one of these, followed by a key or by the id of a lease."""
 
+_pack_stamp, _unpack_stamp = STAMP.pack, STAMP.unpack_from
+
 
 class Listener(Protocol):
     """Hears of each change as it is applied."""
@@ -176,21 +178,26 @@ class Keyspace:
 
     def put(self, key: bytes, value: bytes, lease: int = 0) -> None:
         """Set a key. It loses the lease or lifetime that it had."""
-        before = self.values.get(key) or b""
+        block = self.values.block_of(key)
+        before = block.get(key, b"")
         revision = self.revision and self.revision + 1
         if not revision:
             after = OLD_STAMP + value
         elif before:
-            created, _, version, _ = STAMP.unpack_from(before)
-            after = STAMP.pack(created, revision, version + 1, lease) + value
+            created, _, version, _ = _unpack_stamp(before)
+            after = _pack_stamp(created, revision, version + 1, lease) + value
         else:
-            after = STAMP.pack(revision, revision, 1, lease) + value
+            after = _pack_stamp(revision, revision, 1, lease) + value
         if before and self.timers.size_bytes:
             self._detach(key, before)
         if lease:
             self._attached.put(lease_owner(lease) + key, b"")
-        self.values.put(key, after)
-        self._key_bytes += len(after) - len(before) if before else _key_bytes(key, after)
+        if before:
+            block[key] = after
+            self._key_bytes += len(after) - len(before)
+        else:
+            self.values.put(key, after)
+            self._key_bytes += _key_bytes(key, after)
         self._is_dirty = revision > 0
         self.history.add((revision, self.index(), key, after, before))
         if self.listener is not None:

@@ -19,6 +19,7 @@ REFUSED: Final = b"~"
 """Results beside those of `kv`: the store is at its quota, or it refused a request for another reason."""
 PUT: Final = KINDS.index("put")
 _HEAD_BYTES: Final = HEAD.size
+_unpack_head: Final = HEAD.unpack_from
 
 
 class Store(Keyspace):
@@ -63,7 +64,7 @@ class Store(Keyspace):
         kind = command[0] if command else -1
         if kind == PUT and len(command) >= _HEAD_BYTES:
             # Most commands are puts that fit. They skip the records of the general way below.
-            _, key_size, value_size = HEAD.unpack_from(command)
+            _, key_size, value_size = _unpack_head(command)
             middle = _HEAD_BYTES + key_size
             end = middle + value_size
             if end <= len(command) and self.has_room_for(end - _HEAD_BYTES):
