@@ -21,6 +21,8 @@ SECRET_BYTES_MIN: Final = 16
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
 """Python's full garbage collection scans every log entry; 200,000 entries stall all clients for 60 ms."""
 GC_INTERVAL_S: Final = 10.0
+GC_ENTRIES: Final = 50_000
+"""The time between full collections grows by one interval per so many entries in the log."""
 STOP_TIMEOUT_S: Final = 5.0
 """How long a node waits for its disk after a signal. It has acknowledged only what is durable, so it may leave."""
 
@@ -123,7 +125,9 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long a login lasts; default 3600")
     parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
     parser.add_argument("--heartbeat-ms", type=int, default=50, help="time between heartbeats; default 50")
-    parser.add_argument("--snapshot-every", type=int, default=50_000, help="log entries; default 50,000")
+    parser.add_argument(
+        "--snapshot-every", type=int, default=50_000, help="log entries; default 50,000, more for a large store"
+    )
     for name, text in (
         ("snapshot", "a log of this size starts a snapshot; default 64 MiB"),
         ("quota", "the store refuses to grow beyond this; default 2 GiB"),
@@ -227,7 +231,7 @@ async def run_node(
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as helpers:
             helpers.start_soon(_stop_at_signal, signals, process, running)
-            helpers.start_soon(_collect_garbage)
+            helpers.start_soon(_collect_garbage, process)
             try:
                 with running:
                     async with trio.open_nursery() as nursery:
@@ -262,10 +266,11 @@ async def _stop_at_signal(signals: AsyncIterator[int], process: "NodeProcess", r
             timer.cancel()
 
 
-async def _collect_garbage() -> None:
+async def _collect_garbage(process: "NodeProcess") -> None:
     """Look through all objects now and then, if any have reached the oldest generation since the last time."""
     while True:
-        await trio.sleep(GC_INTERVAL_S)
+        entries = len(process.runner.node.log) if process.runner is not None else 0
+        await trio.sleep(GC_INTERVAL_S * (1 + entries // GC_ENTRIES))
         if gc.get_count()[2]:
             gc.collect()
 

@@ -1,12 +1,13 @@
 """The node of `quartet raft node`: a replica whose state machine is the store, with HTTP around it."""
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final
 
 import trio
 
-from host.api import ASGIApp, Receive, Scope, Send, serve
+from host.api import ASGIApp, ClientDisconnected, Receive, Scope, Send, serve
 from plugins.raft.process.client_port import ClientPort, behind_login
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
 from plugins.raft.process.etcd.member import Member
@@ -65,7 +66,8 @@ class NodeProcess(Replica):
         return where | {"http": self.http_url}
 
     async def _serve_http(self, scope: Scope, receive: Receive, send: Send) -> None:
-        await (self._gateway if is_for_gateway(scope) else self._app)(scope, receive, send)
+        with suppress(ClientDisconnected):
+            await (self._gateway if is_for_gateway(scope) else self._app)(scope, receive, send)
 
     def _on_started(self, nursery: trio.Nursery, runner: NodeRunner, members: Members) -> None:
         assert self.directory is not None
