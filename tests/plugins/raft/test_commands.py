@@ -39,7 +39,7 @@ def test_sim_prints_what_came_of_the_run() -> None:
     result = quartet_process("sim", "--seed", "7")
     assert result.returncode == 0, result.stderr
     document = json.loads(result.stdout)
-    assert (document["link"], document["violation"]) == ("v2w7", "")
+    assert (document["link"], document["violation"]) == ("v2x7", "")
 
 
 def test_sim_traces_each_step_with_its_actions() -> None:

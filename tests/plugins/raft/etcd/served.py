@@ -109,6 +109,17 @@ class Messages:
         return message and message.get("result", message)
 
 
+async def first_of(url: str, request: str, body: Any, *words: str) -> str:
+    """The first line of a stream that has one of these words."""
+    text = json.dumps(body) if body else ""
+    async with await trio.open_tcp_stream("127.0.0.1", httpx.URL(url).port or 0) as stream:
+        await stream.send_all(f"{request} HTTP/1.1\r\nHost: a\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+        messages, line = Messages(stream), ""
+        while not any(word in line for word in words):
+            line = (await messages.line()).decode()
+        return line
+
+
 @asynccontextmanager
 async def served(
     folder: Path,

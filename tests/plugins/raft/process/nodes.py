@@ -29,7 +29,7 @@ class Nodes:
         self.processes: dict[int, NodeProcess] = {}
         self.ended: dict[int, HostError] = {}
         self.log: list[str] = []
-        self._client = client
+        self.client = client
         self._nursery = nursery
         self._scopes: dict[int, tuple[trio.CancelScope, trio.Event]] = {}
 
@@ -79,10 +79,10 @@ class Nodes:
 
     async def ask(self, number: int, method: str, path: str, body: Any = None, **more: Any) -> tuple[int, Any]:
         """Send one request and follow redirects with its headers. A redirect to a dead leader counts as a 503."""
-        answer = await self._client.request(method, self.processes[number].http_url + path, json=body, **more)
+        answer = await self.client.request(method, self.processes[number].http_url + path, json=body, **more)
         while answer.status_code == 307:
             try:
-                answer = await self._client.request(method, answer.headers["location"], json=body, **more)
+                answer = await self.client.request(method, answer.headers["location"], json=body, **more)
             except httpx.TransportError:
                 return 503, {}
         return answer.status_code, answer.json()

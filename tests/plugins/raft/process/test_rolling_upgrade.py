@@ -1,4 +1,4 @@
-"""A group of release 0.1.1 is upgraded node by node under load. The release's own code comes from git's history."""
+"""A group of a release is upgraded node by node. The release's own code comes from git's history."""
 
 import json
 import shutil
@@ -89,6 +89,25 @@ def keys_by_etcd_api(url: str) -> dict[str, Any]:
     """All keys with their revisions."""
     answer = httpx.post(f"{url}/v3/kv/range", json={"key": "AA==", "range_end": "AA=="}, timeout=WAIT_S)
     return {b64decode(one["key"]).decode(): one for one in answer.raise_for_status().json()["kvs"]}
+
+
+def test_revisions_leases_and_watches_go_on_through_an_upgrade_from_0_1_2(tmp_path: Path) -> None:
+    with MixedGroup(tmp_path, code_of("0.1.2")) as group:
+
+        def call(number: int, name: str, body: Any) -> Any:
+            url = f"{group.urls[number]}/v3/{name}"
+            return wait_until(lambda: (got := httpx.post(url, json=body, timeout=WAIT_S)).is_success and got.json())
+
+        lease = call(1, "lease/grant", {"TTL": LONG_TTL_S})["ID"]
+        revision = int(call(1, "kv/put", {"key": "YQ==", "lease": lease})["header"]["revision"])
+        for number in (1, 2, 3):
+            short = call(number, "lease/grant", {"TTL": 2})["ID"]
+            group.restart(number)
+            watch = {"create_request": {"key": "YQ==", "start_revision": revision + 1}}
+            revision = int(call(number, "kv/put", {"key": "YQ==", "lease": lease})["header"]["revision"])
+            with httpx.stream("POST", f"{group.urls[number]}/v3/watch", json=watch, timeout=WAIT_S) as stream:
+                assert any(f'"mod_revision":"{revision}"' in line for line in stream.iter_lines())
+            wait_until(lambda short=short: call(3, "lease/timetolive", {"ID": short}).get("TTL") == "-1")
 
 
 def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path) -> None:

@@ -6,13 +6,25 @@ from plugins.raft.sim.link import decode_link, encode_link
 from plugins.raft.sim.plan import MS, WALL_RIGHT, Fault, FaultKind, Plan
 from plugins.raft.sim.shrink import shrink
 from plugins.raft.sim.soak import Total, soak
-from plugins.raft.sim.wide.days import wide_plan_of
+from plugins.raft.sim.wide.days import slow_plan_of, wide_plan_of
 from plugins.raft.sim.wide.world import WideWorld
 from plugins.raft.sim.world import World
 from tests.plugins.raft.sim import without_repairs as without
 
 K = FaultKind
-CALM = Plan(0, 3, 3, duration_ms=1000, clients=2, holders=3, watchers=4, snapshot_every=6, trailing=0, is_wide=True)
+CALM = Plan(
+    0,
+    3,
+    3,
+    duration_ms=1000,
+    clients=2,
+    holders=3,
+    watchers=4,
+    snapshot_every=6,
+    trailing=0,
+    is_wide=True,
+    lease_clock=2,
+)
 
 
 def on_all(at_ms: int, kind: FaultKind, b: int = 0) -> tuple[Fault, ...]:
@@ -29,6 +41,9 @@ DAYS = {
     without.CountsOutages: day(*on_all(700, K.PAUSE, 1000), duration_ms=1800, holders=8, check_quorum=False),
     without.WallClockLeases: day(*on_all(700, K.WALL_CLOCK, WALL_RIGHT + 3600)),
     without.LeasesNeverEnd: day(),
+    without.LosesCommitTime: day(*on_all(500, K.SLOW_DISK, 120), duration_ms=6000, snapshot_every=0, think_ms=400),
+    without.LateReads: day(snapshot_every=0, duration_ms=2000),
+    without.LateFollower: day(snapshot_every=0),
     without.WatchSkipsSnapshot: day(*CUT_OFF),
     without.IndexWatchSkipsSnapshot: day(*CUT_OFF, upgrade_ms=2000),
     without.SnapshotNotFrozen: day(),
@@ -61,6 +76,10 @@ def test_no_seed_breaks_a_promise_and_every_fault_happens() -> None:
         "leases that ran out",
         "messages of another group refused",
         "older copies that became new members",
+        "reads answered in time",
+        "slow disks",
+        "slow links",
+        "starved processors",
         "snapshots read after further commands",
         "upgrades of a store with keys",
         "watches across an installed snapshot",
@@ -94,12 +113,20 @@ def test_same_seed_gives_the_same_run() -> None:
     assert WideWorld(wide_plan_of(3)).run() == WideWorld(wide_plan_of(3), spec=False).run()
 
 
-def test_wide_plans_come_back_from_their_links() -> None:
+@pytest.mark.parametrize(("draw", "prefix"), [(wide_plan_of, "v2w"), (slow_plan_of, "v2x")])
+def test_wide_plans_come_back_from_their_links(draw, prefix: str) -> None:
     for seed in range(200):
-        plan = wide_plan_of(seed)
-        assert encode_link(plan) == f"v2w{seed}"
+        plan = draw(seed)
+        assert encode_link(plan) == f"{prefix}{seed}"
         changed = plan._replace(holders=9)
-        assert (decode_link(f"v2w{seed}"), decode_link(encode_link(changed))) == (plan, changed)
+        assert (decode_link(f"{prefix}{seed}"), decode_link(encode_link(changed))) == (plan, changed)
+
+
+@pytest.mark.parametrize(
+    ("link", "released"), [("v2w2", "71acf6907da7b817"), ("v2w20", "f1083b2302f68d28"), ("w3", "8b1bef64f5ddd6e1")]
+)
+def test_link_has_the_hash_that_release_0_1_2_gave_it(link: str, released: str) -> None:
+    assert WideWorld(decode_link(link), spec=False).run()[7].startswith(released)
 
 
 def test_wide_run_shrinks_to_the_fault_that_matters() -> None:

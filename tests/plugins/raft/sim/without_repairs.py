@@ -7,6 +7,7 @@ from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS
 from plugins.raft.sim.wide.days import slow_plan_of
 from plugins.raft.sim.wide.world import WideWorld
+from quartet_raft.core.messages import Message, ReadIndexResponse
 from quartet_raft.core.node import Node
 from quartet_raft.core.settings import NEVER_US
 from quartet_raft.core.store import Store, Timekeeper, Watcher
@@ -45,6 +46,31 @@ class LeasesNeverEnd(WideWorld):
 
     def keeper_clock_us(self, machine: Machine) -> int:
         return 0
+
+
+class LosesCommitTime(WideWorld):
+    """A leader does not look at its clock while an advance is under way, as in release 0.1.2."""
+
+    class keeper_class(Timekeeper):
+        def _is_serving(self, *arguments: object) -> bool:
+            return not self._command and super()._is_serving(*arguments)
+
+
+class LateReads(WideWorld):
+    """Followers get no answer to their reads."""
+
+    def _deliver(self, target: int, message: Message) -> None:
+        if not isinstance(message, ReadIndexResponse):
+            super()._deliver(target, message)
+
+
+class LateFollower(WideWorld):
+    """After a while, a follower's disk is far slower than the plan says."""
+
+    def _sync(self, machine: Machine) -> None:
+        if self.now > 500 * MS and machine.id == self.leader() % self.plan.nodes + 1:
+            machine.disk.slow_us = 400 * MS
+        super()._sync(machine)
 
 
 class WatchSkipsSnapshot(WideWorld):
@@ -111,6 +137,9 @@ CAUGHT_BY = {
     CountsOutages: "LeaseEarly",
     WallClockLeases: "LeaseEarly",
     LeasesNeverEnd: "LeaseLate",
+    LosesCommitTime: "LeaseLate",
+    LateReads: "ReadLate",
+    LateFollower: "WatchLate",
     WatchSkipsSnapshot: "Watch",
     IndexWatchSkipsSnapshot: "Watch",
     SnapshotNotFrozen: "StoreEqual",
