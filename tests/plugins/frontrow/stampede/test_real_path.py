@@ -64,3 +64,12 @@ async def test_every_demo_sells_with_the_statement_of_a_purchase(site):
 async def test_visitors_fault_ends_the_claim_of_a_single_seat(site):
     run = (await client_of(site, 1).post("/stampede", json={"buyers": 6, "seats": 1, "fault": "claims-end"})).json()
     assert (run["verdict"], run["booked"], run["faults"][0]["sessions_ended"]) == ("holds", 1, 2)
+
+
+async def test_administrators_fault_ends_claims_of_the_stampede_and_no_other_session(site):
+    async with site.ctx.postgres.transaction() as real:
+        answer = await client_of(site).post("/chaos", json={"buyers": 100, "seats": 50, "fault": "claims-end"})
+        await real.execute("SELECT 1")
+    assert answer.json()["verdict"] == "holds"
+    assert answer.json()["struck"]["sessions_ended"] > 0
+    assert (await client_of(site).post("/stampede", json=CROWD)).json()["booked"] == 2
