@@ -30,7 +30,7 @@ PATIENCE_MS = 90_000
 SITES = [("nginx", ""), ("caddy", "/quartet")]
 if os.environ.get("QUARTET_TEST_PROXIES") == "all":
     SITES += [("nginx", "/quartet"), ("caddy", "")]
-# A worker writes the cache once it has all files. The one of 0.1.2 writes the first visitor's script last.
+# A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
 HAS_COPY = """async (url) => {
   const copy = await (await (await import(`${url}/liveboard/client/offline_copy.js`)).openCopy("plan ")).read();
