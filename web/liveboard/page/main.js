@@ -157,7 +157,8 @@ function trouble(words) {
 function showMessage(words) {
   byId("say").textContent = words;
   clearTimeout(sayTimer);
-  sayTimer = setTimeout(() => (byId("say").textContent = ""), SAID_MS + SAID_MS_A_LETTER * words.length);
+  // A long export or upload may end while the person is in another tab.
+  sayTimer = setTimeout(() => (document.hidden ? showMessage(words) : (byId("say").textContent = "")), SAID_MS + SAID_MS_A_LETTER * words.length);
 }
 
 /** The menu's entries say what they save. @param {boolean} isSelection */
