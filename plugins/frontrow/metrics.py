@@ -54,7 +54,7 @@ async def export_totals(ctx: PluginContext, office: Office, outbox: Outbox) -> N
             "webhooks_failed_total": outbox.webhooks.failed_total,
             "outbox_backlog": outbox.relay.backlog,
             "map_watchers": office.sale.maps.watchers,
-            "claims_waiting": box_office.line.waiting,
+            "claims_waiting": box_office.line.waiting + office.sale.box_office.line.waiting,
             "layer_one_open": box_office.holds.breaker.state != "closed",
         }
 

@@ -105,7 +105,7 @@ class Settings(BaseModel):
     breaker_pause_max: Duration = Field(2.0, gt=0, description="The longest pause before Redis is tried again.")
 
     claims_max: int = Field(
-        8, ge=1, le=100, description="Concurrent claims in Postgres. Further claims wait in a queue."
+        8, ge=1, le=100, description="Concurrent claims of stampedes and comparisons. Further claims wait in a queue."
     )
     claims_waiting_max: int = Field(100_000, ge=1, description="The length of that queue. Further claims get 503.")
     claim_timeout: Duration = Field(3.0, gt=0, description="The timeout of one claim, including waits for locks.")
