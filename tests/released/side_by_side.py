@@ -13,10 +13,12 @@ from typing import Any, Final
 import httpx
 import psycopg
 import trio
+from aiosmtpd.controller import Controller
 from trio.to_thread import run_sync
 
 from host.api import TrioTransport
 from plugins.raft.sim.history import Seen
+from tests.plugins.frontrow.mail_server import MailServer, free_port
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
 from tests.plugins.gateway.budgets.meter import PRICE, Meter, running_meter
 from tests.plugins.liveboard.conftest import Client
@@ -206,6 +208,7 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
         async with trio.open_nursery() as nursery:
             await nursery.start(stripe.run)
             settings = {"postgres.url": postgres_url, "redis.url": redis_url} | _settings(folder, meter, stripe)
+            settings |= _serve_mail(stack)
             hosts = [Installation(folder, name, settings) for name in ("first", "second")]
             operator = _Upgrade(site, hosts, stack)
             for host in hosts:
@@ -241,6 +244,15 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
     return tally
 
 
+def _serve_mail(stack: ExitStack) -> dict[str, Any]:
+    """Start a mail server, and return the settings for it."""
+    server = Controller(MailServer(), "127.0.0.1", free_port(), ready_timeout=60)
+    server.start()
+    stack.callback(server.stop)
+    settings = {"server": f"127.0.0.1:{server.port}", "security": "none", "from": "tickets@example.org"}
+    return {f"plugins.frontrow.mail_{name}": value for name, value in settings.items()}
+
+
 def _settings(folder: Path, meter: Meter, stripe: StripeMock) -> dict[str, Any]:
     (folder / "stripe-key").write_text(KEY)
     (folder / "stripe-webhook-secret").write_text(WEBHOOK_SECRET)
@@ -268,7 +280,7 @@ def _settings(folder: Path, meter: Meter, stripe: StripeMock) -> dict[str, Any]:
 
 
 def _unsettled(conninfo: str, records: recounts.Records) -> list[str]:
-    return [*recounts.unsettled_money(conninfo, records), *_invoices(conninfo)]
+    return [*recounts.unsettled_money(conninfo, records), *_invoices(conninfo), *_mails(conninfo)]
 
 
 def _invoices(conninfo: str) -> list[str]:
@@ -277,10 +289,17 @@ def _invoices(conninfo: str) -> list[str]:
     return [f"invoices: {len(wrong)} orders have other documents than their price, such as {wrong[0]}"] if wrong else []
 
 
+def _mails(conninfo: str) -> list[str]:
+    with psycopg.connect(conninfo) as connection:
+        states = {row[0] for row in connection.execute("SELECT state FROM frontrow.mails")}
+    return [] if "sent" in states and "due" not in states else [f"e-mails: their states are {states}"]
+
+
 def _losses(conninfo: str, records: recounts.Records) -> Iterator[str]:
     for name, found in recounts.recount(conninfo, records).items():
         yield from (f"{name}: {line}" for line in found[:5])
     yield from _invoices(conninfo)
+    yield from _mails(conninfo)
 
 
 def _defects(folder: Path) -> Iterator[str]:

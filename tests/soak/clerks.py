@@ -63,7 +63,7 @@ class Clerk(Visitor):
         method = self.lot.choice(("cash", "terminal", "free"))
         await self._send(
             f"/performances/{event_id}/sell",
-            places | {"method": method, "language": "en", "voucher": self.lot.choice(CODES)},
+            places | {"method": method, "language": "en", "voucher": self.lot.choice(CODES), "email": "a@example.org"},
         )
 
     async def _change(self, event_id: int, seats: dict[int, str]) -> None:

@@ -49,6 +49,7 @@ CHANGES: Tour = (
     ("correct_the_invoice", {}, AT_ONCE),
     ("write_to_buyers", {}, TWICE),
     ("refund_in_the_dashboard", {}, TWICE),
+    ("correct_the_tax", {}, AT_ONCE),
     ("return_a_refund", {}, AT_ONCE),
     ("dispute", {"percent": 100}, CALM),
     ("close_a_dispute", {"status": "lost"}, TWICE),
