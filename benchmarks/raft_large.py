@@ -220,7 +220,7 @@ def measure(given: argparse.Namespace, keys: int, snapshots: int, seconds: float
         backup = write_backup(folder, keys, given.value_bytes)
         group = LocalGroup(folder, 3, options)
         for number in group.peers:
-            restore(backup, folder / f"n{number}", number, group.peers)
+            restore(backup, folder / f"n{number}", number, group.peers, bump=0)
         say(f"{keys:,} keys are on three disks")
         started = time.monotonic()
         try:

@@ -224,7 +224,6 @@ async def run_node(
 
     process = NodeProcess(options, ctx.log.warning, port, limits)
     gc.set_threshold(*GC_THRESHOLDS)
-    gc.collect()
     gc.freeze()  # Later collections skip the program's own objects, which are most of all.
     failure: BaseException | None = None
     running = trio.CancelScope()

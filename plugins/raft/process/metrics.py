@@ -29,7 +29,7 @@ class _Node(Collector):
     def collect(self) -> Iterable[Metric]:
         """Provide the metrics for the registry."""
         node, storage = self._runner.node, self._runner.storage
-        gauges = {
+        gauges: dict[str, tuple[str, float]] = {
             "term": ("The term of the node", node.term),
             "is_leader": ("1 while the node leads", int(node.role is Role.LEADER)),
             "has_leader": ("1 while the node knows a leader", int(node.leader != 0)),

@@ -163,3 +163,18 @@ async def test_request_in_a_cancelled_scope_has_no_effect(tmp_path: Path, reques
         assert not runner.inbox.events
         runner.resume()
         assert (await runner.propose(KIB, 30)).index == last + 1
+
+
+@pytest.mark.parametrize(("every", "snapshots"), [(10, 2), (11, 3)], ids=["default", "chosen"])
+async def test_large_state_waits_for_more_entries_only_by_default(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, every: int, snapshots: int
+) -> None:
+    monkeypatch.setattr(snapshot_task, "SNAPSHOT_EVERY", 10)
+    monkeypatch.setattr(snapshot_task, "STRETCH_BYTES", 1000)
+    machine = Blob(1000)
+    async with running(tmp_path, machine, snapshot_every=every) as runner:
+        for index in (10, 30) if every == 10 else (11, 22, 33):
+            while runner.node.last_applied < index:
+                await runner.propose(KIB, 30)
+            await eventually(lambda: runner.node.snapshot.index == index)  # noqa: B023
+        assert machine.snapshots == snapshots

@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from unittest.mock import AsyncMock
 
 import pytest
 import trio
@@ -79,3 +80,21 @@ async def test_last_notice_leaves_after_the_pause(monkeypatch: pytest.MonkeyPatc
     async with linked(monkeypatch) as link:
         await link.send(append(1, 1), append(2), append(3))
         assert await link.receive(3) == [append(1, 1), append(2), append(3)]
+
+
+async def test_peer_that_reads_slowly_keeps_its_connection(monkeypatch: pytest.MonkeyPatch, autojump_clock) -> None:
+    near, far = trio.testing.lockstep_stream_pair()
+    monkeypatch.setattr(module, "connect", AsyncMock(return_value=near))
+    monkeypatch.setattr(module, "call", AsyncMock(return_value=Welcome(member=2)))
+    transport = TcpTransport(lambda to: Greeting(kind="peer", to=to, nonce=new_nonce()), lambda peer: None, print)
+    async with trio.open_nursery() as nursery:
+        await nursery.start(transport.run)
+        transport.keep(2, "127.0.0.1:1")
+        await trio.sleep(1)
+        transport.send(AppendEntries(1, 1, 2, 0, 0, 0, 1, (Entry(1, 1, COMMAND, bytes(1_000_000)),)))
+        transport.flush()
+        frames = Frames()
+        while not frames.feed(data := bytes(await far.receive_some(100_000))):
+            assert data, "the transport closed the connection"
+            await trio.sleep(1)
+        nursery.cancel_scope.cancel(reason="the test is over")
