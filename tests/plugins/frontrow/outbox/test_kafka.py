@@ -1,6 +1,6 @@
 """The relay to Kafka, by its real protocol: librdkafka brings a cluster of its own for tests.
 
-`QUARTET_TEST_KAFKA=host:port` takes a real broker without TLS instead. Each test makes and deletes its own topic there.
+`QUARTET_TEST_KAFKA=host:port` takes a real broker without TLS instead. It must create topics at their first use.
 """
 
 import json
@@ -21,7 +21,6 @@ from tests.closed_port import CLOSED
 from tests.plugins.frontrow.outbox.kit import WRITE, outbox  # noqa: F401
 
 kafka = pytest.importorskip("confluent_kafka")
-admin = pytest.importorskip("confluent_kafka.admin")
 LOG = structlog.get_logger("test")
 TOPIC = "frontrow.events"
 WITHIN_S = 60
@@ -42,13 +41,7 @@ def brokers():
 
 @pytest.fixture
 def topic():
-    name = f"quartet-test-{uuid.uuid4()}"
-    if REAL:
-        client = admin.AdminClient({"bootstrap.servers": REAL})
-        client.create_topics([admin.NewTopic(name, 4)])[name].result(WITHIN_S)
-    yield name
-    if REAL:
-        client.delete_topics([name])[name].result(WITHIN_S)
+    return f"quartet-test-{uuid.uuid4()}"
 
 
 def read(brokers, topic, count):
