@@ -216,6 +216,12 @@ def test_last_week_is_like_the_first(team: Team) -> None:
     until(wall, lambda: 0.4 * week_bytes < wall.evaluate(STORED_BYTES) < 2 * week_bytes)
     until(wall, lambda: heap_bytes(wall) < 1.5 * figures[SETTLED_WEEK]["heap"])
 
+    # The last clearing is a week old. Its undo brings the originals back beside the restored copies.
+    owner.locator("#undo").click()
+    expect(owner.locator(BOARD)).not_to_have_attribute("data-rev", str(revision))
+    team.agree(owner, viewer)
+    assert shown(viewer)[0] == sorted(2 * work_of(WEEKS)[0])
+
     restore(owner, revisions[1])
     team.agree(owner, wall, viewer)
     assert shown(viewer) == work_of(1)

@@ -37,6 +37,8 @@ export async function saveAs({ editor, images, frame, place }, format, isSelecti
       : "the whole board";
   const notes = [`Saved ${what}: ${marks.length === 1 ? "one object" : `${marks.length} objects`}.`];
   if (!board.replica.isSynced) notes.push("This page is not up to date, so the latest changes may be missing.");
+  const hasComments = marks.some(({ features }) => features?.said.some(({ key }) => key === "comment"));
+  if (hasComments && format !== "json") notes.push("Only JSON keeps the comments.");
   const progress = setInterval(() => editor.say(`Saving ${what} …`), 1000);
   try {
     const files = await imageFiles(marks, images);
