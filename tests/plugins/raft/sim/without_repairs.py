@@ -27,18 +27,21 @@ class CountsOutages(WideWorld):
 class WallClockLeases(WideWorld):
     """A leader measures leases by its wall clock."""
 
-    def keeper_clock_us(self, machine: Machine) -> int:
-        return self.wall_ms(machine.id) * MS
+    def keeper_class(self, store: Store, timeout_us: int) -> Timekeeper:
+        def wall_us() -> int:
+            return self.wall_ms(store.listener.machine.id) * MS
 
-    class keeper_class(Timekeeper):
-        _before_us = _jumps_us = 0
+        class Keeper(Timekeeper):
+            _before_us = 0
 
-        def confirmed(self, term: int, now_us: int) -> bytes | None:
-            # Only jumps get past the limit on gaps, so that outages are not what the run finds.
-            if self._before_us and now_us - self._before_us > 60_000 * MS:
-                self._elapsed_us += now_us - self._before_us
-            self._before_us = now_us
-            return super().confirmed(term, now_us)
+            def confirmed(self, term: int, now_us: int) -> bytes | None:
+                # Only jumps get past the limit on gaps, so that outages are not what the run finds.
+                if self._before_us and wall_us() - self._before_us > 60_000 * MS:
+                    self._elapsed_us += wall_us() - self._before_us
+                self._before_us = wall_us()
+                return super().confirmed(term, now_us)
+
+        return Keeper(store, timeout_us)
 
 
 class LeasesNeverEnd(WideWorld):
