@@ -94,7 +94,7 @@ async def test_peer_that_reads_slowly_keeps_its_connection(monkeypatch: pytest.M
         transport.send(AppendEntries(1, 1, 2, 0, 0, 0, 1, (Entry(1, 1, COMMAND, bytes(1_000_000)),)))
         transport.flush()
         frames = Frames()
-        while not frames.feed(data := bytes(await far.receive_some(100_000))):
-            assert data, "the transport closed the connection"
+        while not frames.feed(bytes(await far.receive_some(100_000))):
+            assert module.connect.call_count == 1
             await trio.sleep(1)
         nursery.cancel_scope.cancel(reason="the test is over")
