@@ -13,7 +13,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from plugins.frontrow.door.pictures import code_in
 from plugins.frontrow.tickets.qr import runs
-from tests.browser.conftest import TIMEOUT_MS, Open
+from tests.browser.conftest import KEEPING, TIMEOUT_MS, Open
 from tests.browser.frontrow_kit import FRAME, with_camera
 from tests.browser.liveboard import wait_until
 from tests.browser.tour import ACCOUNT
@@ -176,3 +176,16 @@ def test_page_reads_tickets_that_are_held_badly(open_page: Open) -> None:
         code = base64.urlsafe_b64encode(random.randbytes(36)).decode()
         assert page.evaluate(READ, base64.b64encode(photograph(code, random).tobytes()).decode()) == code
     assert page.evaluate(READ, base64.b64encode(random.randbytes(FRAME[0] * FRAME[1])).decode()) == ""
+
+
+def test_phone_without_space_for_the_page_says_that_it_must_stay_open(open_page: Open, host_url: str) -> None:
+    event, _ = buy(host_url, 1)
+    page = open_page("/frontrow/office/sign-in", allowed=("device not found",), **KEEPING).page
+    sign_in(page.context, host_url)
+    page.context.new_cdp_session(page).send("Storage.overrideQuotaForOrigin", {"origin": host_url, "quotaSize": 1})
+
+    page.goto("/frontrow/door")
+    page.get_by_label("Performance").select_option(str(event))
+    page.get_by_role("button", name="Start scanning").click()
+
+    expect(page.locator("#keeper")).to_contain_text("only while this page stays open")

@@ -22,6 +22,7 @@ const keeper = one("#keeper", HTMLElement);
 const takeOver = one("#take-over", HTMLButtonElement);
 const choice = new Choice(localStorage, JSON.parse(start.dataset["slots"] ?? "[]"));
 let isPageKept = true;
+let showDoor = () => {};
 /** The request with earlier scans. It writes to their list, so a door opens after it. */
 let sending = Promise.resolve();
 
@@ -177,7 +178,8 @@ async function open(event) {
   start.hidden = true;
   scan.hidden = false;
   const door = new Door(event, choice.doorName);
-  door.show();
+  showDoor = () => door.show();
+  showDoor();
   setInterval(() => choice.holds || door.close(), LOOK_MS);
   takeOver.addEventListener("click", () => {
     const text = say("Continue only if the other phone is off. Tickets that it scanned offline could be used again.");
@@ -268,12 +270,17 @@ async function begin() {
   void sendEarlierScans();
   await keepPage().catch((error) => {
     isPageKept = Boolean(navigator.serviceWorker?.controller);
+    showDoor();
     console.warn(error);
   });
 }
 
 /** Lets the browser open this page without a network. */
 async function keepPage() {
+  navigator.serviceWorker.onmessage = () => {
+    isPageKept = false;
+    showDoor();
+  };
   await navigator.serviceWorker.register("/frontrow/door/service-worker.js", { scope: "/frontrow/door" });
   const parts = performance.getEntriesByType("resource").map(({ name }) => name).filter((name) => /\.(js|css|woff2|svg)$/.test(name));
   (await navigator.serviceWorker.ready).active?.postMessage([location.pathname, ...new Set(parts)]);

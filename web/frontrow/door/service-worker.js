@@ -7,15 +7,17 @@ const PAGE = "/frontrow/door";
 const ANSWER_MS = 5000;
 
 const worker = /** @type {any} */ (globalThis);
+/** Pages that came from the cache. Their files come from there too, at once and of the same version. @type {Set<string>} */
+const offlineClients = new Set();
 
 worker.addEventListener("install", () => worker.skipWaiting());
 worker.addEventListener("activate", (/** @type {any} */ event) => event.waitUntil(worker.clients.claim()));
 // The page says what it was made of, each time it was loaded.
-worker.addEventListener("message", (/** @type {any} */ event) => event.waitUntil(keep(event.data)));
+worker.addEventListener("message", (/** @type {any} */ event) => event.waitUntil(keep(event.data).catch(() => warn(event.source))));
 worker.addEventListener("fetch", (/** @type {any} */ event) => {
   const { request } = event;
   if (request.method !== "GET" || new URL(request.url).pathname.startsWith(`${PAGE}/api/`)) return;
-  event.respondWith(answer(request));
+  event.respondWith(answer(event));
 });
 
 /** @param {string[]} urls */
@@ -23,15 +25,24 @@ async function keep(urls) {
   await (await caches.open(KEPT)).addAll(urls.map((url) => new Request(url, { cache: "no-cache" })));
 }
 
-/** @param {Request} request */
-async function answer(request) {
-  const isOtherPage = request.mode === "navigate" && new URL(request.url).pathname.replace(/\/$/, "") !== PAGE;
-  const key = request.mode === "navigate" ? PAGE : request;
-  const kept = isOtherPage ? undefined : await caches.match(key, { ignoreSearch: true, ignoreVary: true });
+/** Tells a page that it will not open without a network. @param {{postMessage(text: string): void}} client */
+async function warn(client) {
+  if (!(await find(PAGE))) client.postMessage("not kept");
+}
+
+/** @param {Request | string} key */
+const find = (key) => caches.match(key, { cacheName: KEPT, ignoreSearch: true, ignoreVary: true });
+
+/** @param {{request: Request, clientId: string, resultingClientId: string}} event */
+async function answer({ request, clientId, resultingClientId }) {
+  const isPage = request.mode === "navigate";
+  const isOtherPage = isPage && new URL(request.url).pathname.replace(/\/$/, "") !== PAGE;
+  const kept = isOtherPage ? undefined : await find(isPage ? PAGE : request);
   if (kept === undefined) return fetch(request);
-  const fresh = fetch(request).then(
-    (response) => (response.status >= 500 ? kept : response),
-    () => kept,
-  );
-  return Promise.race([fresh, new Promise((resolve) => setTimeout(resolve, ANSWER_MS, kept))]);
+  if (isPage || !offlineClients.has(clientId)) {
+    const fresh = await Promise.race([fetch(request).catch(() => null), new Promise((resolve) => setTimeout(resolve, ANSWER_MS))]);
+    if (fresh && fresh.status < 500) return fresh;
+  }
+  if (resultingClientId) offlineClients.add(resultingClientId);
+  return kept;
 }
