@@ -59,6 +59,7 @@ def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_p
     page.get_by_role("button", name="Save").click()
     page.get_by_role("link", name="Details").click()
     page.get_by_label("Included tax").fill("7")
+    details = page.url
     page.get_by_role("button", name="Publish and start the sale").click()
     expect(page.get_by_text("On sale", exact=True)).to_be_visible()
 
@@ -68,6 +69,14 @@ def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_p
     page.get_by_role("button", name="Sell", exact=True).click()
     expect(page.get_by_text("Sold. Take 12.50 EUR.")).to_be_visible()
     expect(page.get_by_role("cell", name="Main A 1")).to_be_visible()
+
+    page.goto(details)
+    page.get_by_role("link", name="Prices").click()
+    page.get_by_label("Tax of Standard").fill("13")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_text("Invoices with an earlier tax rate: 1.")).to_be_visible()
+    page.get_by_role("button", name="Correct these invoices").click()
+    expect(page.get_by_text("Invoices with an earlier tax rate")).to_be_hidden()
 
 
 @pytest.mark.parametrize(
