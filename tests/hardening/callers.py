@@ -175,6 +175,7 @@ GET /api/frontrow/orders/{order_id}/invoices/{file}
 GET /api/frontrow/orders/{order_id}/tickets
 GET /api/frontrow/orders/{order_id}/tickets.pdf
 DELETE /api/liveboard/rooms/{room}
+DELETE /api/liveboard/rooms/{room}/history
 DELETE /api/liveboard/rooms/{room}/kept
 GET /api/liveboard/rooms/{room}
 GET /api/liveboard/rooms/{room}/archive/{rev}
@@ -204,6 +205,7 @@ GET /frontrow/door/api/events/{event_id}/tickets
 GET /frontrow/door/lists/{event_id}
 POST /frontrow/door/api/codes
 POST /frontrow/door/api/events/{event_id}/admissions
+POST /frontrow/door/api/events/{event_id}/search
 POST /frontrow/door/api/events/{event_id}/sync
 """
 """For whoever is signed in with an account of FrontRow's office."""
