@@ -130,8 +130,8 @@ async def test_what_is_an_owners_is_for_whoever_knows_its_secret(host: RunningHo
     wrong = []
     for method, path in callers.routes(callers.OWNER):
         for who, token in SHOWN.items() if method != "WEBSOCKET" else ():
-            if who == "administrator" and (method, path) == ("DELETE", "/api/liveboard/rooms/{room}"):
-                # An administrator may delete any board, without seeing it.
+            if who == "administrator" and method == "DELETE" and path.endswith(("/{room}", "/{room}/history")):
+                # An administrator may delete any board or its history, without seeing it.
                 continue
             body = b"{}" if path.endswith("/payment") else UNISSUED
             status = await asked(host.http, method, path.replace("{room}", board["room"]), token, body)
