@@ -43,7 +43,7 @@ def unharmed(host: HostProcess) -> Iterator[HostProcess]:
     """The host; after the test, it and its plugins have neither crashed nor failed nor been restarted."""
     before, lines_before = _plugins(host), len(host.output)
     yield host
-    assert _plugins(host) == before
+    assert _plugins(host) == before, httpx.get(f"{host.url}/readyz?verbose", timeout=60).text
     failed = [line for line in host.output[lines_before:] if any(mark in line for mark in FAILURES)]
     assert failed == []
 
