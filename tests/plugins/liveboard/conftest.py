@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 import trio
 from trio_websocket import ConnectionClosed, WebSocketConnection, wrap_client_stream
+from wsproto.utilities import LocalProtocolError
 
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.core import operations as o
@@ -68,6 +69,7 @@ class Client:
         assert address.hostname is not None
         assert address.port is not None
         stream = await trio.open_tcp_stream(address.hostname, address.port)
+        is_leaving = False
         try:
             async with trio.open_nursery() as nursery:
                 self.socket = await wrap_client_stream(
@@ -81,9 +83,14 @@ class Client:
                     message_queue_size=1000,
                 )
                 yield self.socket
+                is_leaving = True
                 with trio.move_on_after(CLOSE_PATIENCE_S):
                     await self.socket.aclose()
                 nursery.cancel_scope.cancel()
+        except* LocalProtocolError:
+            # trio-websocket answers a ping that crosses its own close, which wsproto forbids.
+            if not is_leaving:
+                raise
         finally:
             await trio.aclose_forcefully(stream)
 

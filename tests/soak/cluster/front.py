@@ -11,6 +11,7 @@ from typing import Final
 import httpx
 import trio
 from trio_websocket import WebSocketConnection, wrap_client_stream
+from wsproto.utilities import LocalProtocolError
 
 from host.api import TrioTransport
 from tests.plugins.liveboard.conftest import Client
@@ -87,6 +88,7 @@ class Drawer(Client):
         stream: trio.abc.Stream = await route.dial()
         if route.tls is not None:
             stream = trio.SSLStream(stream, route.tls, server_hostname="127.0.0.1", https_compatible=True)
+        is_leaving = False
         try:
             async with trio.open_nursery() as nursery:
                 self.socket = await wrap_client_stream(
@@ -99,9 +101,14 @@ class Drawer(Client):
                     message_queue_size=1000,
                 )
                 yield self.socket
+                is_leaving = True
                 with trio.move_on_after(_CLOSE_PATIENCE_S):
                     await self.socket.aclose()
                 nursery.cancel_scope.cancel()
+        except* LocalProtocolError:
+            # trio-websocket answers a ping that crosses its own close, which wsproto forbids.
+            if not is_leaving:
+                raise
         finally:
             await trio.aclose_forcefully(stream)
 
