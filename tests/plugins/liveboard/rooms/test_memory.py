@@ -43,6 +43,7 @@ class Store:
 
     def __init__(self, boards: dict[str, list[bytes]]) -> None:
         self.boards = boards
+        self.history = self
 
     async def room(self, name: str) -> RoomRow:
         board = self.boards[name]
@@ -56,6 +57,15 @@ class Store:
 
     async def operations_after(self, name: str, rev: int) -> list[bytes]:
         return [Data(data) for data in self.boards[name][rev:]]
+
+    async def touch_sites(self, name, sites):
+        pass
+
+    async def retire_sites(self, name, life_s):
+        return set()
+
+    async def aged_sites(self, name, sites, life_s, interval_s):
+        return set()
 
 
 @asynccontextmanager
@@ -103,8 +113,10 @@ async def test_board_that_is_closed_is_freed_without_the_collector(
     store = Store({"one": LARGE})
     async with running(store, room_idle=5) as rooms:
         await rooms.get("one", SCOPE)
+        await trio.sleep(4)
+        assert set(rooms.open) == {"one"}, "it has been compacted, and is not idle for long enough yet"
         assert Data.alive == len(LARGE)
-        await trio.sleep(10)
+        await trio.sleep(6)
         assert rooms.open == {}
         assert Data.alive == 0
 
