@@ -158,12 +158,18 @@ SELECT claim.booking::text,
 
 _SOLD_AMONG: Final = "SELECT id FROM frontrow.seats WHERE id = ANY(%s) AND booking_id IS NOT NULL"
 _ONE_LIVE_SALE: Final = "booking_seats_one_live_sale"
-_BOOKING_STATE: Final = "SELECT state FROM frontrow.bookings WHERE id = %s"
+_BOOKING_STATES: Final = """
+SELECT (SELECT state FROM frontrow.bookings WHERE id = asked.id)
+  FROM unnest(%s::uuid[]) WITH ORDINALITY AS asked (id, place) ORDER BY place
+"""
 # The primary key makes this wait for a claim of the same id that is under way, and either finds what it committed or
 # keeps it from ever committing. The event of an abandoned run may have been deleted.
 _SETTLE: Final = """
 INSERT INTO frontrow.bookings (id, event_id, buyer, state)
-SELECT %s, id, %s, 'void' FROM frontrow.events WHERE id = %s FOR KEY SHARE
+SELECT claim.booking, event.id, claim.buyer, 'void'
+  FROM json_to_recordset(%s::json) AS claim (booking uuid, event bigint, buyer text)
+  JOIN frontrow.events AS event ON event.id = claim.event
+   FOR KEY SHARE OF event
 ON CONFLICT (id) DO NOTHING
 """
 
@@ -171,6 +177,7 @@ RETRYABLE: Final = (sql_error.SerializationFailure, sql_error.DeadlockDetected, 
 """Errors after which the database has certainly undone the statement, and the same claim may be made again."""
 
 Claimed = Literal["won", "lost", "void", "limit"]
+_VERDICT_OF_STATE: Final[dict[str | None, Claimed]] = {None: "lost", "confirmed": "won", "claimed": "won"}
 
 
 class DoubleSalePrevented(HostError):
@@ -302,11 +309,12 @@ class BatchedClaims:
 
     async def state_of(self, booking_id: str) -> Claimed:
         """The committed state of this booking id. May change while its claim is in flight: see `settle`."""
+        return (await self._states_of([booking_id]))[0]
+
+    async def _states_of(self, booking_ids: list[str]) -> list[Claimed]:
         self.statements_total += 1
-        state = await self._postgres.fetch_value(_BOOKING_STATE, [booking_id])
-        if state is None:
-            return "lost"
-        return "won" if state in ("confirmed", "claimed") else "void"
+        rows = await self._postgres.fetch_all(_BOOKING_STATES, [booking_ids])
+        return [_VERDICT_OF_STATE.get(state, "void") for (state,) in rows]
 
     async def settle(self, claim: Claim) -> Claimed:
         """Decide an unanswered claim for good without making it: "won" if it was committed, else "void" for ever.
@@ -314,8 +322,15 @@ class BatchedClaims:
         Raises:
             ServiceUnavailable, OutcomeUnknown: nothing is settled yet; try again.
         """
-        await self._postgres.execute(_SETTLE, [claim.booking_id, claim.buyer, claim.event_id])
-        return await self.state_of(claim.booking_id)
+        return (await self.settle_all([claim]))[0]
+
+    async def settle_all(self, claims: Sequence[Claim]) -> list[Claimed]:
+        """Like `settle`, for many claims in two statements."""
+        try:
+            await self._postgres.execute(_SETTLE, [records(map(_columns_of, claims))])
+        except RETRYABLE as error:
+            raise ServiceUnavailable("some of these claims are still under way") from error
+        return await self._states_of([claim.booking_id for claim in claims])
 
 
 def is_retryable(error: psycopg.Error) -> bool:

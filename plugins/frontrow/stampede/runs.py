@@ -26,7 +26,7 @@ from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.core.history import History, to_lines
 from plugins.frontrow.core.invariants import Expectation, judge, verdict
 from plugins.frontrow.seats.box_office import BoxOffice
-from plugins.frontrow.seats.claims import Claim
+from plugins.frontrow.seats.claims import BATCH_MAX, Claim
 from plugins.frontrow.seats.wall_clock import WallClock
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.check_run import verdict_hash
@@ -260,13 +260,19 @@ class RunService:
     async def _settle(self, live: LiveRun) -> None:
         """Decide every claim that got no answer, so that none of them can still be committed later."""
         history, new_run = live.stampede.history, live.stampede.new_run
-        for buyer in history.buyers_at(outcome.UNKNOWN):
+
+        def claim_of(buyer: int) -> Claim:
             seat_id = new_run.seat_ids[history.seat[buyer]]
-            claim = Claim(history.bookings[buyer], new_run.event_id, (seat_id,), f"buyer-{buyer}")
-            is_booked = await live.office.claims.settle(claim) == "won"
-            history.outcomes[buyer] = outcome.BOOKED if is_booked else outcome.UNAVAILABLE
-            history.settled.add(buyer)
-            live.office.tally.unknowns_resolved += 1
+            return Claim(history.bookings[buyer], new_run.event_id, (seat_id,), f"buyer-{buyer}")
+
+        unknown = list(history.buyers_at(outcome.UNKNOWN))
+        for start in range(0, len(unknown), BATCH_MAX):
+            buyers = unknown[start : start + BATCH_MAX]
+            results = await live.office.claims.settle_all([claim_of(buyer) for buyer in buyers])
+            for buyer, result in zip(buyers, results, strict=True):
+                history.outcomes[buyer] = outcome.BOOKED if result == "won" else outcome.UNAVAILABLE
+            history.settled.update(buyers)
+            live.office.tally.unknowns_resolved += len(buyers)
 
     async def _gather_evidence(self, live: LiveRun) -> None:
         history, order = live.stampede.history, live.stampede.order

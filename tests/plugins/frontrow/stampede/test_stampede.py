@@ -208,6 +208,20 @@ async def test_run_cut_short_tells_apart_who_asked_and_who_did_not(front_row, mo
     assert live.document["verdict"] == "holds"
 
 
+async def test_run_cut_short_settles_a_crowd_of_open_claims_together(front_row, monkeypatch):
+    """With a statement for each, a host that was too busy for the run would be too busy for its verdict too."""
+
+    async def book(office, *args, **named):
+        return "unknown"
+
+    office = front_row.seats.box_office
+    monkeypatch.setattr(type(office), "book", book)
+    before = office.claims.statements_total
+    result = await run_stampede(front_row, 300, 300)
+    assert (result["verdict"], result["unknown"], result["unknowns_resolved"]) == ("holds", 0, 300)
+    assert office.claims.statements_total - before < 30
+
+
 async def test_gate_lets_go_in_the_order_of_arrival_and_skips_those_who_left():
     gate, passed = Gate(), []
 
