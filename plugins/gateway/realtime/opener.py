@@ -8,6 +8,7 @@ from urllib.parse import urlencode, urlsplit
 import httpx
 import trio
 from trio_websocket import ConnectionRejected, HandshakeError, WebSocketConnection, wrap_client_stream
+from wsproto.utilities import LocalProtocolError
 
 from host.api import first_error
 from plugins.gateway.core.dialects.openai import error_of
@@ -91,7 +92,8 @@ class SessionOpener:
         socket = await self._connect(base.scheme, host, port)
         stream = trio.SSLStream(socket, self._tls(), server_hostname=host) if is_tls else socket
         own = [(name, value) for name, value in provider.auth_headers() if name not in _NOT_SENT]
-        with socket.socket:
+        session = None
+        try:
             async with trio.open_nursery() as tasks:
                 session = await wrap_client_stream(
                     tasks,
@@ -104,6 +106,12 @@ class SessionOpener:
                     max_message_size=MESSAGE_BYTES_MAX,
                 )
                 task_status.started(session)
+        except* LocalProtocolError:
+            # trio-websocket tries to answer a ping that arrives after our close frame, which wsproto refuses.
+            if session is None or not session.closed:
+                raise
+        finally:
+            socket.socket.close()
 
     def _tls(self) -> ssl.SSLContext:
         if self._context is None:

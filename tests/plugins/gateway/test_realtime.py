@@ -3,6 +3,7 @@
 import json
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -10,9 +11,12 @@ import httpx
 import pytest
 import trio
 from openai import OpenAI
+from structlog.testing import capture_logs
 from trio_websocket import ConnectionClosed, WebSocketConnection, open_websocket_url, wrap_client_stream
 from websockets.exceptions import ConnectionClosed as WebsocketClosed
 from websockets.sync.client import connect
+from wsproto import ConnectionType, WSConnection
+from wsproto.events import AcceptConnection, Ping
 
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import House, open_house
@@ -68,6 +72,30 @@ async def test_a_provider_that_refuses_the_session_is_followed_by_the_next(tmp_p
             assert (len(away.requests), len(there.requests)) == (1, 1)
         async with open_house(tmp_path, **section(tmp_path, first)) as house:
             assert (await refused_handshake(house, "model=voice")).status_code == 503
+
+
+async def test_a_providers_ping_that_crosses_the_close_is_no_error(tmp_path):
+    async def serve(stream):
+        server = WSConnection(ConnectionType.SERVER)
+        while not list(server.events()):
+            server.receive_data(await stream.receive_some())
+        await stream.send_all(server.send(AcceptConnection()))
+        await stream.receive_some()
+        await stream.send_all(server.send(Ping()))
+        with suppress(trio.BrokenResourceError):
+            await stream.receive_some()
+
+    async with trio.open_nursery() as nursery:
+        (listener,) = await nursery.start(partial(trio.serve_tcp, serve, 0, host="127.0.0.1"))
+        url = f"http://127.0.0.1:{listener.socket.getsockname()[1]}/v1"
+        async with open_house(tmp_path, **section(tmp_path, url)) as house:
+            with capture_logs() as logs, trio.fail_after(30):
+                async with open_websocket_url(address(house)):
+                    pass
+                while not (await house.http.get("/api/gateway/requests")).json()["requests"]:
+                    await house.settled()
+        nursery.cancel_scope.cancel()
+    assert [line for line in logs if line["log_level"] == "error"] == []
 
 
 async def test_a_browser_shows_its_key_in_a_subprotocol(tmp_path: Path) -> None:
