@@ -4,7 +4,7 @@ from tests.plugins.frontrow.shop import ORDERS
 
 DATE = """
 INSERT INTO frontrow.performances (event_id, starts_at, time_zone, place, address)
-VALUES (%s, '2027-01-15T19:00Z', 'Europe/Paris', 'Grande salle', E'1 rue du Port\n44000 Nantes')
+VALUES (%s, '2083-01-15T19:00Z', 'Europe/Paris', 'Grande salle', E'1 rue du Port\n44000 Nantes')
 """
 
 

@@ -57,7 +57,7 @@ async def test_buyer_gets_the_tickets_and_hears_of_the_refund(shop, mail_server)
     assert (mail["to"], mail["subject"]) == ("Zoë Ångström <zoe@example.org>", "Ihre Tickets: Gala")
     text = mail.get_body(("plain",)).get_content()
     assert "Reihe A, Platz 1" in text
-    assert "Freitag, 15. Januar 2027, 20:00" in text
+    assert "Freitag, 15. Januar 2083, 20:00" in text
     assert f"https://tickets.example.org/frontrow/orders/{order['id']}" in text
     files = {part.get_content_type(): part.get_content() for part in mail.iter_attachments()}
     assert files["application/pdf"].startswith(b"%PDF-")

@@ -88,7 +88,7 @@ async def test_calendar_file_has_the_time_of_the_place(shop):
     order = await buy(shop, 0)
     answer = await shop.client.get(f"{order['url']}/calendar.ics")
     (event,) = icalendar.Calendar.from_ical(answer.content).walk("VEVENT")
-    assert event["DTSTART"].dt.astimezone(UTC) == datetime(2027, 1, 15, 19, tzinfo=UTC)
+    assert event["DTSTART"].dt.astimezone(UTC) == datetime(2083, 1, 15, 19, tzinfo=UTC)
     assert event["DTSTART"].params["TZID"] == "Europe/Paris"
     assert event["LOCATION"] == "Grande salle, 1 rue du Port, 44000 Nantes"
 

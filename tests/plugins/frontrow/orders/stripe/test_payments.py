@@ -302,7 +302,7 @@ async def test_buyer_corrects_an_address_and_pays_on_a_page_that_names_the_date(
     old, new = stripe.sessions.values()
     assert (old["status"], new["form"]["customer_email"]) == ("expired", "zoe@example.org")
     for name in ("line_items[0][price_data][product_data][name]", "payment_intent_data[description]"):
-        assert new["form"][name] == "Gala · Freitag, 15. Januar 2027, 20:00"
+        assert new["form"][name] == "Gala · Freitag, 15. Januar 2083, 20:00"
     stripe.pay(new["id"])
     await shop.until_resumed(order, "confirmed")
     await pay_as("late@example.org")
