@@ -1,6 +1,7 @@
 // The admin token: asked for when the host wants it, and kept until the tab closes.
 
 import { html } from "./dom.js";
+import { session } from "./storage.js";
 
 const KEPT = "quartet-admin-token";
 
@@ -9,7 +10,7 @@ const KEPT = "quartet-admin-token";
  * @returns {Record<string, string>}
  */
 export function adminHeaders() {
-  const token = typeof sessionStorage === "undefined" ? null : sessionStorage.getItem(KEPT);
+  const token = session.getItem(KEPT);
   return token === null ? {} : { authorization: `Bearer ${token}` };
 }
 
@@ -27,8 +28,8 @@ export function wantsAdmin(response) {
  */
 export function askForToken() {
   if (typeof document === "undefined") return Promise.resolve(false);
-  const note = sessionStorage.getItem(KEPT) === null ? "" : "Wrong token.";
-  sessionStorage.removeItem(KEPT);
+  const note = session.getItem(KEPT) === null ? "" : "Wrong token.";
+  session.removeItem(KEPT);
   const field = html("input", { id: "admin-token", type: "password", autocomplete: "current-password", required: true });
   const form = html(
     "form",
@@ -45,7 +46,7 @@ export function askForToken() {
   dialog.showModal();
   return new Promise((resolve) => {
     dialog.addEventListener("close", () => {
-      if (dialog.returnValue === "use") sessionStorage.setItem(KEPT, field.value.trim());
+      if (dialog.returnValue === "use") session.setItem(KEPT, field.value.trim());
       dialog.remove();
       resolve(dialog.returnValue === "use");
     });

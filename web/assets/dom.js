@@ -69,6 +69,23 @@ export function writeIn(place, selector, text) {
 }
 
 /**
+ * Switches a button off or on. Unlike `disabled`, this keeps the keyboard's focus on it.
+ * @param {HTMLButtonElement} button
+ * @param {boolean} isDisabled
+ */
+export function setDisabled(button, isDisabled) {
+  button.disabled = false;
+  button.ariaDisabled = isDisabled ? "true" : null;
+  button[isDisabled ? "addEventListener" : "removeEventListener"]("click", ignore, true);
+}
+
+/** @param {Event} event */
+function ignore(event) {
+  event.preventDefault();
+  event.stopImmediatePropagation();
+}
+
+/**
  * @param {Element} element
  * @param {Record<string, string | number | boolean | undefined>} attributes
  */

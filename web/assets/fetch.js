@@ -74,28 +74,45 @@ export async function requestJson(url, options = {}) {
  */
 async function requestOnce(url, { method = "GET", body, headers = {}, signal, timeout_ms = 15_000 }) {
   const timeout = AbortSignal.timeout(timeout_ms);
+  const options = {
+    method,
+    body: body === undefined ? undefined : JSON.stringify(body),
+    headers: {
+      accept: "application/json, application/problem+json",
+      ...(body === undefined ? {} : { "content-type": "application/json" }),
+      ...adminHeaders(),
+      ...headers,
+    },
+    signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+  };
   try {
-    const response = await fetch(url, {
-      method,
-      body: body === undefined ? undefined : JSON.stringify(body),
-      headers: {
-        accept: "application/json, application/problem+json",
-        ...(body === undefined ? {} : { "content-type": "application/json" }),
-        ...adminHeaders(),
-        ...headers,
-      },
-      signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
-    });
-    const text = await response.text();
+    const response = await reach(url, options);
+    const text = await response.text().catch(connectionFailed);
     if (!response.ok) throw problemFrom(response, text);
-    if (response.status === 204 || text === "") return { status: response.status, headers: response.headers, data: null };
-    return { status: response.status, headers: response.headers, data: JSON.parse(text) };
+    return { status: response.status, headers: response.headers, data: text === "" ? null : JSON.parse(text) };
   } catch (error) {
-    if (error instanceof Problem || signal?.aborted) throw error;
+    signal?.throwIfAborted();
     if (timeout.aborted) throw new Problem({ kind: "timeout", detail: `No answer within ${timeout_ms / 1000} s.` });
     if (error instanceof SyntaxError) throw new Problem({ kind: "garbled", detail: "The answer is not valid JSON." });
-    throw new Problem({ kind: "offline", detail: "The connection failed." });
+    throw error;
   }
+}
+
+/**
+ * Like `fetch`, but a failure of the network is a Problem. A mistake of the page stays what it is.
+ * @param {string} url
+ * @param {RequestInit} [options]
+ */
+export async function reach(url, options = {}) {
+  // `fetch` would reject a bad header with the same error as a dead host.
+  new Headers(options.headers);
+  return fetch(url, options).catch(connectionFailed);
+}
+
+/** Handles the rejection of a fetch, or of reading its body. @param {Error} error @returns {never} */
+export function connectionFailed(error) {
+  if (error?.name === "AbortError") throw error;
+  throw new Problem({ kind: error?.name === "TimeoutError" ? "timeout" : "offline", detail: "The connection failed." });
 }
 
 /**

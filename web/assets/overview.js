@@ -1,6 +1,6 @@
 // The host's own state, followed once per page and shared by all who show a part of it.
 
-import { Stream } from "./stream.js";
+import { notify, Stream } from "./stream.js";
 
 /** @typedef {import("./stream.js").StreamState} StreamState */
 
@@ -91,12 +91,12 @@ function received(event) {
   if (event.type !== "overview") return;
   const overview = normal(JSON.parse(event.data));
   latest = overview;
-  for (const listener of [...listeners]) listener.onOverview?.(overview);
+  for (const listener of [...listeners]) notify(listener.onOverview, overview);
 }
 
 /** @param {StreamState} state */
 function changed(state) {
-  for (const listener of [...listeners]) listener.onState?.(state);
+  for (const listener of [...listeners]) notify(listener.onState, state);
 }
 
 /**

@@ -100,7 +100,7 @@ export class Stream {
       const { value, done } = await reader.read();
       if (done) return;
       this.#heard();
-      for (const event of this.#parser.push(value)) this.#options.onEvent(event);
+      for (const event of this.#parser.push(value)) notify(this.#options.onEvent, event);
     }
   }
 
@@ -164,6 +164,20 @@ export class Stream {
   /** @param {Partial<StreamState>} change */
   #become(change) {
     this.state = { ...this.state, ...change };
-    this.#options.onState?.(this.state);
+    notify(this.#options.onState, this.state);
+  }
+}
+
+/**
+ * Calls a listener. Its failure is reported as an error of the page, and the connection goes on.
+ * @template T
+ * @param {((news: T) => void) | undefined} listener
+ * @param {T} news
+ */
+export function notify(listener, news) {
+  try {
+    listener?.(news);
+  } catch (error) {
+    reportError(error);
   }
 }

@@ -1,6 +1,6 @@
 // <fault-bar>: the buttons that break things, what each does and for how long, and the one that heals them all.
 
-import { html } from "../dom.js";
+import { html, setDisabled } from "../dom.js";
 import { explain, requestJson } from "../fetch.js";
 
 /**
@@ -43,7 +43,7 @@ export class FaultBar extends HTMLElement {
    * @param {HTMLButtonElement} button
    */
   async #send(fault, button) {
-    button.disabled = true;
+    setDisabled(button, true);
     this.#note.textContent = `${fault.label} …`;
     try {
       const { data } = await requestJson(fault.url, { method: "POST", body: fault.body ?? {} });
@@ -53,8 +53,7 @@ export class FaultBar extends HTMLElement {
       const { headline, detail, next } = explain(error);
       this.#note.textContent = `${headline}. ${detail} ${next}`;
     } finally {
-      button.disabled = false;
-      button.focus();
+      setDisabled(button, false);
     }
   }
 }
