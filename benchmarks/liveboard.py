@@ -3,8 +3,8 @@
     python -m benchmarks.liveboard [--clients 100,1000] [--seconds N] [--rounds N]
 
 A host as users run it, with Liveboard alone, on embedded Postgres and Redis (fsync on), pinned to one core; the clients
-are raw sockets in this process (`liveboard_load`), on the other. Node's `ws` relays the same operations, one message
-each, and stores nothing. For each number of clients:
+are raw sockets in this process (`liveboard_load`), on the other. Node's `ws` relays the same operations with the
+same batching, and checks and stores nothing. For each number of clients:
 
 - `ops_per_s`, `deliveries_per_s`: ten clients draw as fast as is taken, a bounded number of operations ahead of the
   slowest screen; a delivery is an operation on somebody else's screen. `ratio` is over Node's, `cpu_us_per_op` the

@@ -12,7 +12,8 @@
   the leader's process, with the window that was the best in a trial.
 - `puts_per_cpu_s`, `etcd_puts_per_cpu_s`: durable puts of 64 bytes to new keys, per second of processor time of all
   three nodes. 64 clients send `/v3/kv/put` to the leader, each after its last answer. `puts_per_s` is by the clock.
-- `put_p50_ms`, `etcd_put_p50_ms`: the same request, one at a time. Both groups run and take short turns; the median.
+- `put_p50_ms`, `etcd_put_p50_ms`: the same request, one at a time. All groups run and take short turns; the median.
+- `etcd_grpc_...`: the same three figures of etcd over gRPC.
 - `failover_p50_ms`, `failover_p99_ms`: the lab's five nodes in this process, time-outs of 150–300 ms; from the end of
   the leader to the moment when another leads a majority. Their floor is `election_timeout_ms`.
 - `sim_events_per_s`: simulated events per second of processor time, with invariants and the specification checked.

@@ -1,4 +1,7 @@
-"""Real etcd as a peer of `benchmarks.raft`: three nodes of each store get the same puts over the same JSON API."""
+"""Real etcd as a peer of `benchmarks.raft`: three nodes of each store get the same puts.
+
+Ours gets them over JSON. etcd gets them over gRPC, as most of its users send them, and over the same JSON API.
+"""
 
 import base64
 import json
@@ -11,12 +14,14 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from benchmarks import grpc_load
 from benchmarks.http_load import ask, connect, many_at_once, one_at_a_time, post
 from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds
 from plugins.raft.process.local import START_TIMEOUT_S, LocalGroup
 from tests.plugins.raft.clients.installed import ETCD
 
+GRPC: Final = "etcd_grpc"
 CLIENTS: Final = 64
 TURNS: Final = 20
 TURN_PUTS: Final = 40
@@ -79,14 +84,14 @@ class Round(NamedTuple):
 
 
 def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[str, Any]:
-    """Measure both stores in turns, each round on fresh folders. The rounds are added to `figures`."""
-    stores = ["ours", "etcd"]
+    """Measure the stores in turns, each round on fresh folders. The rounds are added to `figures`."""
+    stores = ["ours", "etcd", GRPC]
     if not ETCD.exists():
         print(
             "etcd is not measured. Install it: python -m tests.plugins.raft.clients.installed --only-etcd",
             file=sys.stderr,
         )
-        stores.remove("etcd")
+        stores = ["ours"]
     figures = figures or Rounds()
     for number in range(rounds):
         with ExitStack() as stack:
@@ -94,9 +99,9 @@ def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> d
             ports = {name: _ready_port(group) for name, group in groups.items()}
             latencies_ms = _single_puts(ports, seconds)
             for name in stores:
-                found = Round(*_many_puts(groups[name], ports[name], seconds), latencies_ms[name])
+                found = Round(*_many_puts(name, groups[name], ports[name], seconds), latencies_ms[name])
                 for field, value in found._asdict().items():
-                    figures.add(f"{'etcd_' if name == 'etcd' else ''}{field}", value)
+                    figures.add(field if name == "ours" else f"{name}_{field}", value)
                 print(f"round {number + 1}, {name}: {found}", file=sys.stderr, flush=True)
         stores.reverse()
     return figures.output()
@@ -104,7 +109,7 @@ def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> d
 
 def _start(name: str, stack: ExitStack) -> LocalGroup:
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quartet-raft-")))
-    return stack.enter_context(EtcdGroup(folder, 3) if name == "etcd" else LocalGroup(folder, 3, ETCD_TIMING))
+    return stack.enter_context(LocalGroup(folder, 3, ETCD_TIMING) if name == "ours" else EtcdGroup(folder, 3))
 
 
 def _ready_port(group: LocalGroup) -> int:
@@ -124,15 +129,24 @@ def _single_puts(ports: dict[str, int], seconds: float) -> dict[str, float]:
     ends_us: dict[str, list[float]] = {name: [] for name in ports}
     for _ in range(TURNS):
         for name, port in ports.items():
-            ends_us[name] += one_at_a_time(port, PUT, TURN_PUTS, seconds, ACKNOWLEDGED)[1]
+            if name == GRPC:
+                ends_us[name] += grpc_load.single_puts_us(port, TURN_PUTS)
+            else:
+                ends_us[name] += one_at_a_time(port, PUT, TURN_PUTS, seconds, ACKNOWLEDGED)[1]
     return {name: round(statistics.median(found) / 1000, 2) for name, found in ends_us.items()}
 
 
-def _many_puts(group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
+def _many_puts(name: str, group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
     """Puts per second of processor time, and by the clock."""
-    many_at_once(port, PUT, CLIENTS, WARM_UP_S, ACKNOWLEDGED, SERIAL)
+
+    def load(for_s: float) -> tuple[int, float]:
+        if name == GRPC:
+            return grpc_load.many_puts(port, CLIENTS, for_s)
+        return many_at_once(port, PUT, CLIENTS, for_s, ACKNOWLEDGED, SERIAL)
+
+    load(WARM_UP_S)
     before_s = group_cpu_seconds(group)
-    puts, elapsed_s = many_at_once(port, PUT, CLIENTS, seconds, ACKNOWLEDGED, SERIAL)
+    puts, elapsed_s = load(seconds)
     used_s = group_cpu_seconds(group) - before_s
     return round(puts / used_s), round(puts / elapsed_s)
 
