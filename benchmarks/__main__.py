@@ -13,9 +13,9 @@ import time
 from pathlib import Path
 
 from benchmarks.catalogue import CATALOGUE, Entry
-from benchmarks.machine import REPORTS, ROOT, machine, versions
+from benchmarks.machine import README, REPORTS, ROOT, machine, versions
 from benchmarks.reading import results_of
-from benchmarks.report import markdown
+from benchmarks.report import markdown, with_standings
 from benchmarks.running import LOGS, run
 from host.base.errors import HostError
 from host.site.measurements import Benchmark, Measurements, figure_text, parse_measurements
@@ -71,11 +71,13 @@ def line_of(benchmark: Benchmark) -> str:
 
 
 def write(found: Measurements, folder: Path) -> None:
-    """Both files."""
+    """Write both files, and the table in the folder's README."""
     for name, text in zip(REPORTS, (markdown(found), found.model_dump_json(indent=1) + "\n"), strict=True):
         path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
+    if (readme := folder / README).exists():
+        readme.write_text(with_standings(readme.read_text(encoding="utf-8"), found), encoding="utf-8")
 
 
 def last_run(path: Path) -> Measurements | None:

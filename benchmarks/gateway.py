@@ -276,9 +276,8 @@ class Meter:
             before = cpu_s(self._pid)
             count, _ = many_at_once(self._port, request, AT_ONCE, self._seconds / 2, end if stream else b'"hi"')
             rounds.add(name, (cpu_s(self._pid) - before) / count * 1e6)
-        cpu_us = {name: round(rounds.median(name)) for name in TRANSLATIONS}
         ratios = [rounds.ratio(name, "passed") or 0.0 for name in TRANSLATIONS if name != "passed"]
-        return {"cpu_us": cpu_us, "ratio": round(max(ratios), 2)}
+        return {"cpu_us": rounds.output(), "ratio": round(max(ratios), 2)}
 
     def misses(self) -> dict[str, int]:
         """What it costs to fill the cache."""

@@ -26,8 +26,9 @@ PACKAGES: Final = (
 )
 """Ours first, then the peers that come with the development environment."""
 PROGRAMS: Final = ("wrk", "node", "chromium")
+README: Final = "README.md"
 REPORTS: Final = ("docs/reports/benchmarks.md", "web/benchmarks/latest.json")
-"""What a run writes itself: they do not make the tree a changed one."""
+"""A run writes these and a table of the README, so their changes do not mark the commit as changed."""
 _WATCH_S: Final = 1.0
 
 
@@ -44,8 +45,8 @@ def machine() -> Machine:
 
 
 def versions() -> dict[str, str]:
-    """Of everything that is measured or measures; what is not there is left out."""
-    found = {"Python": platform.python_version(), "Quartet": importlib.metadata.version("quartet-host")}
+    """The versions of the installed libraries, servers and peers. Each benchmark names our own commit."""
+    found = {"Python": platform.python_version()}
     found |= {name: _distribution(name) for name in PACKAGES}
     owner = server_user()
     try:
@@ -69,7 +70,7 @@ def commit() -> str:
         changed = _git("status", "--porcelain", "--untracked-files=no").splitlines()
     except (OSError, subprocess.CalledProcessError):
         return ""
-    return head + ("+" if [line for line in changed if line[3:] not in REPORTS] else "")
+    return head + ("+" if [line for line in changed if line[3:] not in (*REPORTS, README)] else "")
 
 
 def busy_share() -> float:

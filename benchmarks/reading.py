@@ -5,7 +5,7 @@ from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
 from benchmarks.rounds import paired_ratio, rounds_at
-from host.site.measurements import Against, Result, Target, figure_text, ratio_text
+from host.site.measurements import TOO_NOISY, Against, Result, Target, figure_text, ratio_text
 
 
 def results_of(entry: Entry, output: Mapping[str, Any]) -> tuple[list[Result], list[str]]:
@@ -73,32 +73,34 @@ def _targets(measure: Measure, result: Result) -> Iterator[Target]:
     if measure.exactly is not None:
         text = f"exactly {figure_text(measure.exactly)}{unit}"
         yield Target(text=text, reached=result.text, is_met=value == measure.exactly)
-    ratios = {each.name: each.ratio for each in result.against}
     for beside in measure.beside:
-        if beside.times is None:
-            continue
-        ratio = ratios.get(beside.name)
-        if not beside.is_floor:
-            yield _ratio_target("at least", beside.times, ratio, f"as good as {beside.name}")
-        elif measure.is_less_better:
-            yield _ratio_target("at most", beside.times, ratio, f"the floor ({beside.name})")
-        else:
-            # A rate is the inverse of a cost.
-            yield _ratio_target("at least", 1 / beside.times, ratio, f"the floor ({beside.name})")
+        if beside.times is not None and beside.is_floor:
+            yield _ratio_target(result, [beside], 1 / beside.times, f"the floor ({beside.name})")
+        elif beside.times is not None:
+            yield _ratio_target(result, [beside], beside.times, beside.name)
     if measure.times is not None:
-        worst = min(_ratios(measure, result, is_floor=False), default=None)
-        yield _ratio_target("at least", measure.times, worst, "the best peer")
+        peers = [each for each in measure.beside if not each.is_floor]
+        yield _ratio_target(result, peers, measure.times, "the best peer")
     if measure.floor_times is not None:
-        worst = max(_ratios(measure, result, is_floor=True), default=None)
-        yield _ratio_target("at most", measure.floor_times, worst, "the floor")
+        floors = [each for each in measure.beside if each.is_floor]
+        yield _ratio_target(result, floors, 1 / measure.floor_times, "the floor")
 
 
-def _ratio_target(words: str, bound: float, ratio: float | None, baseline: str) -> Target:
-    reached = ratio_text(ratio)
-    if reached == ratio_text(bound) and ratio != bound:
+def _ratio_target(result: Result, others: Sequence[Beside], bound: float, baseline: str) -> Target:
+    """Judge the lowest ratio to `others`. A noisy one meets no target, but misses one that its figures miss too."""
+    names = {each.name for each in others}
+    ratios = {each: times for each in result.against if each.name in names and (times := result.times_as_good(each))}
+    goal = f"{ratio_text(bound)} as good as {baseline}"
+    if not ratios or len(ratios) < len(names):
+        return _target("at least", bound, None, goal, "")
+    strongest, ratio = min(ratios.items(), key=lambda pair: pair[1])
+    if result.is_too_noisy(strongest):
+        best = max(ratio, result.quotient(strongest) or 0)
+        return Target(text=f"at least {goal}", reached=TOO_NOISY, is_met=None if best >= bound else False)
+    if ratio_text(ratio) == ratio_text(bound) and ratio != bound:
         # Rounding would hide on which side of the bound the ratio is.
-        return _target(words, bound, ratio, f"{bound:.3f}× {baseline}", f"{ratio:.3f}×")
-    return _target(words, bound, ratio, f"{ratio_text(bound)} {baseline}", reached)
+        return _target("at least", bound, ratio, f"{bound:.3f}× as good as {baseline}", f"{ratio:.3f}×")
+    return _target("at least", bound, ratio, goal, ratio_text(ratio))
 
 
 def _target(words: str, bound: float, value: float | None, bound_text: str, reached: str) -> Target:
@@ -109,9 +111,3 @@ def _target(words: str, bound: float, value: float | None, bound_text: str, reac
     larger, smaller = (value, bound) if words == "at least" else (bound, value)
     margin = round(larger / smaller, 3) if larger > 0 and smaller > 0 else None
     return Target(text=text, reached=reached, is_met=larger >= smaller, margin=margin)
-
-
-def _ratios(measure: Measure, result: Result, *, is_floor: bool) -> list[float]:
-    """All of that kind; none when one of them is missing."""
-    found = [each.ratio for each in result.against if each.is_floor is is_floor and each.ratio is not None]
-    return found if len(found) == sum(each.is_floor is is_floor for each in measure.beside) else []

@@ -17,6 +17,7 @@ from unittest import mock
 
 from host import testing
 
+VERSION: Final = "0.1.1"
 COMMIT: Final = "b5ba134"
 _ROOT: Final = Path(__file__).parents[1]
 _FOLDERS: Final = _ROOT / ".cache" / "release"

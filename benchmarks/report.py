@@ -3,40 +3,79 @@
 from collections.abc import Iterator
 from typing import Final
 
-from host.site.measurements import SYSTEMS, Against, Benchmark, Measurements, Result, figure_text, ratio_text
+from host.site.measurements import (
+    DISAGREEMENT_MAX,
+    SYSTEMS,
+    TOO_NOISY,
+    Against,
+    Benchmark,
+    Measurements,
+    Result,
+    figure_text,
+)
+from host.site.standings import Comparison, standings
 
 _HEAD: Final = """# Benchmarks
 
-Written by `make bench`, which runs every benchmark in turn, each as a process of its own, and writes this page and
-[latest.json](../../web/benchmarks/latest.json), with all that each has printed; `/benchmarks` on a running host shows
-the same. `make bench-peers` installs the other gateways (LiteLLM, Portkey), each in a folder of its own, and measures
-beside them. `python -m benchmarks --only NAME` measures one again, and leaves the others as they were.
+This report compares the speed of each system with other software in the same run. `make bench` writes it, and
+[latest.json](../../web/benchmarks/latest.json) with the raw output. `/benchmarks` on a running host shows the same.
 
-- A peer is another program that does the same work, or our last release. The ratio says how many times better ours is,
-  so that below 1× the peer is better. A floor is the bare minimum for the same work, such as the raw commands in one
-  pipeline. The ratio is our figure divided by the floor's.
-- Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the ratios
-  of the rounds. A ratio can therefore differ a little from the quotient of the two figures. A ratio without a number of
-  rounds compares two single figures of the same run.
-- A shared machine changes its speed within seconds. Here, the same code on both sides has given ratios as far from 1 as
-  0.87, so measure a narrow miss again before you look for its cause.
-- Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
-- The first lines of each module in `benchmarks/` say what it does.
+**Every ratio reads one way: above 1× Quartet is better, and below 1× it is worse.** 0.25× is a quarter of the rate, or
+four times the cost.
 """
+_METHOD: Final = f"""## Method
+
+- A *peer* is another program that does the same work, or an earlier release. A *floor* is the bare minimum for that
+  work, such as the raw commands in one pipeline, so 1× is the best that one can expect.
+- We choose each system's best fair comparison. Its weakest result is its lowest ratio in this report.
+- Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the rounds'
+  ratios. A ratio without a number of rounds compares two single figures of the same run.
+- A comparison is *{TOO_NOISY}* if its ratio and its figures name different winners, or differ by more than
+  {DISAGREEMENT_MAX - 1:.0%}. It then shows no ratio and meets no target. A target that both readings miss stays missed.
+- A shared machine changes its speed within seconds. The same code on both sides has given ratios as low as 0.87, so
+  measure a narrow miss again before you look for its cause.
+- Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
+- In `latest.json`, the `ratio` of a cost to a floor is our cost divided by the floor's: the inverse of the ratio here.
+
+| command | what it does |
+| --- | --- |
+| `make bench` | runs every benchmark, each in a process of its own |
+| `make bench-peers` | installs LiteLLM and Portkey, and measures the gateway beside them |
+| `python -m benchmarks --only NAME` | measures one benchmark again, and keeps the others |
+| `python -m benchmarks.NAME` | prints one benchmark's figures; the first lines of its module explain them |
+| `python -m benchmarks.gateway_versions FOLDER` | measures the gateway of this checkout and of another one, in turns |
+| `python -m tests.browser.first_load` | measures how long each page takes to load |
+
+## This run
+"""
+_STANDINGS_HEAD: Final = "| system | best fair comparison | weakest result | targets missed |"
 
 
 def markdown(found: Measurements) -> str:
     """The page."""
-    return "\n".join([_HEAD, *_headlines(found), *_summary(found), *_tables(found), *_versions(found)])
+    return "\n".join([_HEAD, _standings(found), _METHOD, *_summary(found), *_tables(found), *_versions(found)])
 
 
-def _headlines(found: Measurements) -> Iterator[str]:
-    yield "| system | work | measured | ratio |\n| --- | --- | ---: | --- |"
-    for benchmark, result in found.headlines:
-        first = result.against[0]
-        work, ratio = f"{benchmark.title}: {result.label}", f"**{ratio_text(first.ratio)}** {first.words}"
-        yield f"| {SYSTEMS[benchmark.system]} | {_cell(work)} | {result.text} | {_cell(ratio)} |"
-    yield ""
+def with_standings(readme: str, found: Measurements) -> str:
+    """The README with the report's first table in place of its own. Raises ValueError if it has none."""
+    start = readme.index(_STANDINGS_HEAD)
+    return readme[:start] + _standings(found) + readme[readme.index("\n\n", start) + 1 :]
+
+
+def _standings(found: Measurements) -> str:
+    rows = [
+        f"| {SYSTEMS[best.benchmark.system]} | {_sentence(best)} | {_sentence(weakest)} | {missed} of {targets} |"
+        for best, weakest, targets, missed in standings(found)
+    ]
+    missed = sum(target.is_met is False for _, _, target in found.targets)
+    total = f"| all | | | **{missed} of {len(found.targets)}** |"
+    return "\n".join([_STANDINGS_HEAD, "| --- | --- | --- | ---: |", *rows, total, ""])
+
+
+def _sentence(comparison: Comparison) -> str:
+    benchmark, result, against = comparison
+    other = f"the floor ({against.name})" if against.is_floor else against.name
+    return _cell(f"**{result.ratio_to(against)}** beside {other}<br>{benchmark.title}: {result.label}")
 
 
 def _summary(found: Measurements) -> Iterator[str]:
@@ -73,9 +112,9 @@ def _busy(found: Measurements) -> str:
 
 
 def _verdict(found: Measurements) -> str:
-    states = [target.is_met for _, _, target in found.targets]
-    words = f"{states.count(True)} of {len(states)} met, **{states.count(False)} missed**"
-    return f"{words}, {states.count(None)} not measured" if None in states else words
+    states = [target.state for _, _, target in found.targets]
+    undecided = [f"{states.count(state)} {state}" for state in (TOO_NOISY, "not measured") if state in states]
+    return ", ".join([f"{states.count('met')} of {len(states)} met, **{states.count('missed')} missed**", *undecided])
 
 
 def _tables(found: Measurements) -> Iterator[str]:
@@ -105,24 +144,22 @@ def _table(benchmark: Benchmark) -> Iterator[str]:
 
 
 def _row(result: Result) -> str:
-    beside = [f"{each.name}: {figure_text(each.value)}" for each in result.against]
+    beside = [f"{each.name}{' (floor)' * each.is_floor}: {figure_text(each.value)}" for each in result.against]
     beside += [f"{name}: not measured" for name in result.not_measured]
-    ratios = [_ratio(each) for each in result.against] + ["–"] * len(result.not_measured)
-    marks = {True: "met", False: "**MISSED**", None: "not measured"}
+    ratios = [_ratio(result, each) for each in result.against] + ["–"] * len(result.not_measured)
     columns = (
         result.label,
         f"**{result.text}**",
         "<br>".join(beside),
         "<br>".join(ratios),
         "<br>".join(target.text for target in result.targets),
-        "<br>".join(marks[target.is_met] for target in result.targets),
+        "<br>".join("**MISSED**" if target.is_met is False else target.state for target in result.targets),
     )
     return f"| {' | '.join(_cell(column) for column in columns)} |"
 
 
-def _ratio(against: Against) -> str:
-    floor = " the floor" if against.is_floor and against.ratio else ""
-    return ratio_text(against.ratio) + floor + (f" ({against.rounds} rounds)" if against.rounds > 1 else "")
+def _ratio(result: Result, against: Against) -> str:
+    return result.ratio_to(against) + (f" ({against.rounds} rounds)" if against.rounds > 1 else "")
 
 
 def _cell(text: str) -> str:

@@ -9,7 +9,7 @@ itself, and are for figures that are ratios already.
 from dataclasses import dataclass
 from typing import Final, Literal
 
-from benchmarks.release import COMMIT
+from benchmarks.release import VERSION
 
 System = Literal["host", "frontrow", "raft", "liveboard", "gateway"]
 
@@ -73,4 +73,4 @@ def count(label: str, path: str, exactly: float) -> Measure:
 
 def release(path: str, times: float | None = NO_WORSE) -> Beside:
     """The last release as a peer."""
-    return Beside(f"commit {COMMIT}", path, times=times)
+    return Beside(f"Quartet {VERSION}", path, times=times)

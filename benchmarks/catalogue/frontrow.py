@@ -12,11 +12,11 @@ FRONTROW: Final = (
         "1,000 buyers, from the start to the last verdict, in 50 turns with their SET NX in one raw pipeline.",
         (
             Measure(
-                "median",
+                "median time to 1,000 verdicts",
                 "median_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("1,000 SET NX, raw", "redis_floor_ms", is_floor=True, times=4),),
+                beside=(Beside("1,000 raw Redis commands", "redis_floor_ms", is_floor=True, times=4),),
                 is_headline=True,
             ),
             Measure("p99", "p99_ms", "ms", is_less_better=True),
@@ -53,11 +53,11 @@ FRONTROW: Final = (
         "20,000 seats, 100,000 buyers with three tries each, all in flight, through holds and claims.",
         (
             Measure(
-                "until it is sold out",
+                "time for 100,000 buyers",
                 "seconds",
                 "s",
                 is_less_better=True,
-                beside=(Beside("as many SET NX, raw", "redis_floor_s", is_floor=True, times=15),),
+                beside=(Beside("as many raw Redis commands", "redis_floor_s", is_floor=True, times=15),),
             ),
             Measure("attempts", "attempts_per_s", "per second", beside=(release("release.attempts_per_s"),)),
             Measure(

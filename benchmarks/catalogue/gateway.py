@@ -131,14 +131,15 @@ GATEWAY: Final = (
         "Translations and rates",
         "One gateway with a key, limits, a budget, prices and Postgres, in front of an upstream that answers at once.",
         (
-            Measure(
-                "cost of a translated request, in forwarded ones", "translated.ratio", is_less_better=True, most=1.5
-            ),
-            Measure(
-                "cost of a translated stream, in forwarded ones",
-                "translated_stream.ratio",
-                is_less_better=True,
-                most=1.5,
+            *(
+                Measure(
+                    f"a {what} from Responses to Messages, the costliest translation",
+                    f"{path}.cpu_us.responses_to_messages",
+                    "µs",
+                    is_less_better=True,
+                    beside=(Beside(f"a forwarded {what}", f"{path}.cpu_us.passed", is_floor=True, times=1.5),),
+                )
+                for what, path in (("request", "translated"), ("stream", "translated_stream"))
             ),
             Measure("requests forwarded, 32 at once", "pass_rps", "per second"),
             Measure("cache hits", "hit_rps", "per second"),

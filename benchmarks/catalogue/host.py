@@ -205,7 +205,7 @@ HOST: Final = (
                 beside=(
                     Beside("redis-py on asyncio", "clients.redis_py.calls_per_s"),
                     Beside("redis-py on uvloop", "clients.redis_py_uvloop.calls_per_s"),
-                    Beside("raw", "clients.raw.calls_per_s", is_floor=True),
+                    Beside("one prepared buffer", "clients.raw.calls_per_s", is_floor=True),
                 ),
                 times=3,
             ),

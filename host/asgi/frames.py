@@ -1,8 +1,7 @@
 """WebSocket frames (RFC 6455 §5) to messages and back. Pure: no socket, no clock.
 
-Framing is our own: the parser of `websockets` costs several times as much for each frame
-(docs/development/measuring.md has the figures). Masking and compression (RFC 7692) come from `websockets`, which masks
-in C where its wheel has that.
+Framing is our own: the parser of `websockets` costs three times as much (2.0 against 0.64 µs for a masked frame of 200
+bytes, on Python 3.11). Masking and compression (RFC 7692) come from `websockets`, which masks in C where its wheel can.
 """
 
 import struct

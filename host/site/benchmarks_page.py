@@ -15,15 +15,17 @@ from host.descriptors import Page
 from host.site.measurements import (
     PLACE,
     SYSTEMS,
+    TOO_NOISY,
+    Against,
     Benchmark,
     Measurements,
     Result,
     figure_text,
-    ratio_text,
     read_measurements,
 )
+from host.site.standings import Standing, standings
 
-_STATES: Final = {True: "met", False: "missed", None: "not measured"}
+_STATES: Final = ("met", "missed", TOO_NOISY, "not measured")
 _CHART_DOUBLINGS: Final = 3
 """The chart reaches from an eighth of the target to eight times the target. A result beyond that is at its edge."""
 
@@ -43,7 +45,7 @@ def benchmarks_page(web: Path) -> Page:
 
 def view(found: Measurements) -> dict[str, Any]:
     """Build the template context."""
-    states = [target.is_met for _, _, target in found.targets]
+    states = [target.state for _, _, target in found.targets]
     days = sorted({each.at.date() for each in found.benchmarks})
     return {
         "from_day": f"{days[0].day} {days[0]:%B %Y}",
@@ -52,11 +54,11 @@ def view(found: Measurements) -> dict[str, Any]:
         "machine": found.machine.model_dump(),
         "versions": found.versions,
         "commits": sorted({each.commit for each in found.benchmarks if each.commit}),
-        "targets": {word: states.count(state) for state, word in _STATES.items()} | {"all": len(states)},
+        "targets": {state: states.count(state) for state in _STATES} | {"all": len(states)},
         "missed": list(_missed(found)),
         "failed": [{"title": each.title, "anchor": each.name} for each in found.benchmarks if each.error],
         "noisy": [each.title for each in found.benchmarks if each.is_noisy],
-        "headlines": [_headline(*each) for each in found.headlines],
+        "headlines": [_card(each) for each in standings(found)],
         "chart": list(_chart(found)),
         "comparisons": list(_comparisons(found)),
         "systems": list(_systems(found)),
@@ -75,9 +77,11 @@ def _missed(found: Measurements) -> Iterator[dict[str, str]]:
             }
 
 
-def _headline(benchmark: Benchmark, result: Result) -> dict[str, Any]:
-    first = result.against[0]
-    return _comparison(benchmark, result, first.ratio, first.name) | {"words": first.words}
+def _card(standing: Standing) -> dict[str, Any]:
+    benchmark, result, against = standing.headline
+    headline = _comparison(benchmark, result.model_copy(update={"against": (against,)}), against)
+    counts = {"targets": standing.targets, "missed": standing.missed}
+    return headline | counts | {"weakest": _comparison(*standing.weakest)}
 
 
 def _chart(found: Measurements) -> Iterator[dict[str, Any]]:
@@ -86,7 +90,7 @@ def _chart(found: Measurements) -> Iterator[dict[str, Any]]:
         dots = [
             {
                 "x": round(50 + 50 * max(-1, min(1, math.log2(target.margin) / _CHART_DOUBLINGS)), 1),
-                "state": _STATES[target.is_met],
+                "state": target.state,
                 "text": f"{benchmark.title}, {result.label}: {target.reached} (target: {target.text})",
             }
             for benchmark, result, target in found.targets
@@ -100,11 +104,11 @@ def _comparisons(found: Measurements) -> Iterator[dict[str, Any]]:
     """The results that have peers, with the nearest of them in front."""
     for benchmark in found.benchmarks:
         for result in benchmark.results:
-            if peers := [(each.ratio, each.name) for each in result.against if not each.is_floor and each.ratio]:
-                yield _comparison(benchmark, result, *min(peers))
+            if peers := [each for each in result.against if not each.is_floor and each.ratio]:
+                yield _comparison(benchmark, result, min(peers, key=lambda each: each.ratio or 0))
 
 
-def _comparison(benchmark: Benchmark, result: Result, ratio: float | None, nearest: str) -> dict[str, Any]:
+def _comparison(benchmark: Benchmark, result: Result, nearest: Against) -> dict[str, Any]:
     return {
         "system": benchmark.system,
         "system_title": SYSTEMS[benchmark.system],
@@ -112,8 +116,9 @@ def _comparison(benchmark: Benchmark, result: Result, ratio: float | None, neare
         "label": result.label,
         "unit": result.unit,
         "is_less_better": result.is_less_better,
-        "ratio": ratio_text(ratio),
-        "nearest": nearest,
+        "ratio": result.ratio_to(nearest),
+        "words": f"beside {nearest.name}" if result.is_too_noisy(nearest) else nearest.words,
+        "nearest": nearest.name,
         "anchor": _anchor(benchmark, result),
         "bars": _bars(result),
     }
@@ -158,12 +163,12 @@ def _row(benchmark: Benchmark, result: Result) -> dict[str, Any]:
         "label": result.label,
         "value": result.text,
         "anchor": _anchor(benchmark, result),
-        "targets": [{"text": target.text, "state": _STATES[target.is_met]} for target in result.targets],
+        "targets": [{"text": target.text, "state": target.state} for target in result.targets],
         "beside": [
             {
                 "name": each.name,
                 "value": figure_text(each.value),
-                "ratio": ratio_text(each.ratio),
+                "ratio": result.ratio_to(each),
                 "is_floor": each.is_floor,
                 "rounds": each.rounds,
             }

@@ -1,7 +1,7 @@
 """The results file that `python -m benchmarks` writes and the `/benchmarks` page reads.
 
-A figure stands beside its peers and floors of the same run. `ratio` says how many times better than a peer it is,
-above 1 better, whichever way better is; of a floor it says how many times that it is, which nothing can beat.
+A figure stands beside its peers and floors of the same run. People see every ratio in one direction, that of
+`Result.times_as_good`. The file's `ratio` is the same, except for a cost beside a floor, where it is the inverse.
 """
 
 from pathlib import Path
@@ -25,6 +25,9 @@ SYSTEMS: Final = {
 """The measured systems and their titles, in display order."""
 BUSY_SHARE_MAX: Final = 0.1
 """Results count as noisy if other processes used more than this share of all cores beforehand."""
+DISAGREEMENT_MAX: Final = 1.15
+"""A ratio may differ by this factor from the quotient of its two figures. Two runs of the same code differ as much."""
+TOO_NOISY: Final = "too noisy"
 
 
 class _Record(BaseModel):
@@ -47,11 +50,11 @@ class Against(_Record):
     @property
     def words(self) -> str:
         """The words that follow the ratio in a sentence."""
-        return f"the floor ({self.name})" if self.is_floor else f"as good as {self.name}"
+        return f"as good as the floor ({self.name})" if self.is_floor else f"as good as {self.name}"
 
 
 class Target(_Record):
-    """A target and the measured result. `is_met` is None if the baseline was not measured.
+    """A target and the measured result. `is_met` is None if the baseline was not measured, or is too noisy.
 
     `margin` says how many times better than the target the result is, so it is below 1 for a miss. A count has none.
     """
@@ -60,6 +63,13 @@ class Target(_Record):
     reached: str
     is_met: bool | None
     margin: float | None = None
+
+    @property
+    def state(self) -> str:
+        """The verdict in words."""
+        if self.is_met is None:
+            return TOO_NOISY if self.reached == TOO_NOISY else "not measured"
+        return "met" if self.is_met else "missed"
 
 
 class Result(_Record):
@@ -78,6 +88,28 @@ class Result(_Record):
     def text(self) -> str:
         """The figure with its unit, for people."""
         return f"{figure_text(self.value)} {self.unit}".strip()
+
+    def times_as_good(self, against: Against) -> float | None:
+        """The ratio to a peer or a floor. Above 1 ours is better."""
+        return 1 / against.ratio if against.ratio and against.is_floor and self.is_less_better else against.ratio
+
+    def quotient(self, against: Against) -> float | None:
+        """What a reader gets from the two figures. Above 1 ours is better."""
+        if not self.value or not against.value:
+            return None
+        return against.value / self.value if self.is_less_better else self.value / against.value
+
+    def is_too_noisy(self, against: Against) -> bool:
+        """Whether the ratio and the figures name different winners, or differ by more than `DISAGREEMENT_MAX`."""
+        times, quotient = self.times_as_good(against), self.quotient(against)
+        if times is None or quotient is None or not against.rounds:
+            return False
+        low, high = sorted((times, quotient))
+        return high > low * DISAGREEMENT_MAX or round(low, 2) < 1 < round(high, 2)
+
+    def ratio_to(self, against: Against) -> str:
+        """The ratio for people."""
+        return TOO_NOISY if self.is_too_noisy(against) else ratio_text(self.times_as_good(against))
 
 
 class Benchmark(_Record):
@@ -178,4 +210,5 @@ def ratio_text(ratio: float | None) -> str:
     """A ratio for people: "1.32×"."""
     if ratio is None:
         return "–"
-    return f"{ratio:,.0f}×" if ratio >= 100 else f"{ratio:.1f}×" if ratio >= 10 else f"{ratio:.2f}×"
+    digits = 0 if ratio >= 100 else 1 if ratio >= 10 else 2 if ratio >= 0.1 else 3
+    return f"{ratio:,.{digits}f}×"

@@ -7,7 +7,7 @@ import pytest
 
 from benchmarks.catalogue import CATALOGUE
 from benchmarks.machine import REPORTS
-from benchmarks.report import markdown
+from benchmarks.report import markdown, with_standings
 from host.site.measurements import parse_measurements
 from tests.benchmarks.cases import measured, printed
 
@@ -44,12 +44,30 @@ def test_an_entry_names_a_module_and_measures_something(entry: object) -> None:
 
 def test_report_has_figures_peers_targets_and_the_command() -> None:
     text = markdown(measured(printed()))
-    assert "| deliveries | **1,000 a second** | a peer: 400<br>raw: 4,000 | 2.50×<br>0.25× the floor |" in text
-    assert "- A relay, p99: 2.50× (target: at most 2.00× the floor)" in text
+    assert "| deliveries | **1,000 a second** | a peer: 400<br>raw (floor): 4,000 | 2.50×<br>0.25× |" in text
+    assert "| p99 | **4 ms** | a peer: 6<br>alone (floor): 1.60 | 1.50×<br>0.40× |" in text
+    assert "- A relay, p99: 0.40× (target: at least 0.50× as good as the floor)" in text
     assert "| targets | 4 of 5 met, **1 missed** |" in text
     assert "    python -m benchmarks.fanout\n" in text
     assert "A processor, 2 cores, 23.5 GiB" in text
-    assert "noisy" not in text
+    assert "noisy" not in text.partition("## This run")[2]
+
+
+def test_a_row_whose_figures_contradict_its_ratio_shows_no_ratio():
+    rounds = {"ours.p99_ms": [4, 4, 1], "theirs.p99_ms": [5, 2, 2]}
+    text = markdown(measured(printed() | {"theirs": {"rate": 400, "p99_ms": 2}, "rounds_of": rounds}))
+    assert "| p99 | **4 ms** | a peer: 2<br>alone (floor): 1.60 | too noisy (3 rounds)<br>0.40× |" in text
+
+
+def test_the_weakest_result_is_the_lowest_ratio_of_rates_and_costs_alike():
+    assert "| **0.25×** beside the floor (raw)<br>A relay: deliveries | 1 of 5 |" in markdown(measured(printed()))
+    assert "| **0.10×** beside the floor (alone)<br>A relay: p99 |" in markdown(measured(printed() | {"alone_ms": 0.4}))
+
+
+def test_the_readme_has_the_first_table_of_the_report():
+    readme, data = (ROOT / "README.md").read_text(encoding="utf-8"), ROOT / REPORTS[1]
+    assert with_standings(readme, parse_measurements(data.read_text(encoding="utf-8"), data)) == readme
+    assert with_standings(readme, measured(printed())) != readme
 
 
 def test_report_says_when_others_were_at_work_and_what_failed_or_was_not_measured() -> None:
@@ -67,11 +85,11 @@ def test_the_report_in_the_repository_is_made_of_the_measurements_beside_it() ->
     assert page.read_text(encoding="utf-8") == markdown(parse_measurements(data.read_text(encoding="utf-8"), data))
 
 
-def test_the_run_in_the_repository_is_whole_and_has_judged_every_target() -> None:
+def test_the_run_in_the_repository_is_whole_and_has_measured_every_target() -> None:
     data = ROOT / REPORTS[1]
     found = parse_measurements(data.read_text(encoding="utf-8"), data)
     assert [(each.name, each.error) for each in found.benchmarks] == [(entry.name, "") for entry in CATALOGUE]
-    assert [result.label for _, result, target in found.targets if target.is_met is None] == []
+    assert [result.label for _, result, target in found.targets if target.state == "not measured"] == []
 
 
 def test_a_run_whose_load_was_not_kept_says_so() -> None:

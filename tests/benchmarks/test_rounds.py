@@ -36,7 +36,23 @@ def test_a_change_of_speed_between_two_turns_does_not_move_the_ratio():
     result = result_of(measure, rounds.output())
     assert (result.value, result.against[0].value) == (2, 4)
     assert (result.against[0].ratio, result.against[0].rounds) == (2, 3)
-    assert [(each.text, each.is_met) for each in result.targets] == [("at most 1.50× the floor (raw)", False)]
+
+
+@pytest.mark.parametrize(
+    ("ours", "peer", "times", "shown", "state"),
+    [
+        ([20, 21, 40], [10, 10, 20], 1.5, "2.00×", "met"),
+        ([1001, 1001, 2000], [1000, 1002, 1990], 0.9, "1.00×", "met"),
+        ([102, 97, 50], [100, 100, 49], 0.9, "too noisy", "too noisy"),
+        ([20, 30, 30], [10, 10, 15], 1.5, "too noisy", "too noisy"),
+        ([20, 30, 30], [10, 10, 15], 2.5, "too noisy", "too noisy"),
+        ([20, 30, 30], [10, 10, 15], 3.5, "too noisy", "missed"),
+    ],
+)
+def test_noise_meets_no_target_and_hides_no_clear_miss(ours, peer, times, shown, state):
+    measure = Measure("rate", "ours", beside=(Beside("peer", "peer", times=times),))
+    result = result_of(measure, rounds_of(ours=ours, peer=peer).output())
+    assert (result.ratio_to(result.against[0]), result.targets[0].state) == (shown, state)
 
 
 def test_the_rounds_of_a_part_of_the_output_are_paired_too():
@@ -58,10 +74,10 @@ def test_figures_with_different_numbers_of_rounds_are_not_called_paired():
         (True, False, 6, "at least 2.00× as good as other", False),
         (False, False, 20, "at least 2.00× as good as other", True),
         (False, False, 19, "at least 2.00× as good as other", False),
-        (True, True, 20, "at most 2.00× the floor (other)", True),
-        (True, True, 21, "at most 2.00× the floor (other)", False),
-        (False, True, 5, "at least 0.50× the floor (other)", True),
-        (False, True, 4, "at least 0.50× the floor (other)", False),
+        (True, True, 20, "at least 0.50× as good as the floor (other)", True),
+        (True, True, 21, "at least 0.50× as good as the floor (other)", False),
+        (False, True, 5, "at least 0.50× as good as the floor (other)", True),
+        (False, True, 4, "at least 0.50× as good as the floor (other)", False),
     ],
 )
 def test_a_target_beside_one_contestant_is_judged_in_the_right_direction(is_less_better, is_floor, ours, text, is_met):

@@ -158,4 +158,4 @@ def test_the_machine_and_the_versions_are_known() -> None:
     assert here.cores == os.cpu_count()
     assert here.cpu
     assert here.kernel.split()[0] == os.uname().sysname
-    assert {"Python", "Quartet", "trio", "PostgreSQL", "Redis", "uvicorn"} <= set(versions())
+    assert {"Python", "trio", "PostgreSQL", "Redis", "uvicorn"} <= set(versions())

@@ -31,6 +31,8 @@ def test_benchmarks_are_dated_and_whole_and_load_little(open_page: Open) -> None
 @pytest.mark.parametrize("scheme", ["light", "dark"])
 def test_benchmarks_fit_every_window_with_every_bar_in_its_card(open_page: Open, scheme: str) -> None:
     page = open_page("/benchmarks", color_scheme=scheme).page
+    for summary in page.locator("main summary").all():
+        summary.click()
     for width in (360, 768, 1280, 1920, 3840):
         page.set_viewport_size({"width": width, "height": 800})
         assert page.evaluate("document.documentElement.scrollWidth") <= width
@@ -47,5 +49,7 @@ def test_a_figure_beside_its_peers_leads_to_its_row(open_page: Open) -> None:
     page = open_page("/benchmarks").page
     link = page.locator(".comparison h2 a").first
     row = page.locator(f"tr{link.get_attribute('href')}")
+    expect(page.locator(".comparison:visible")).to_have_count(5)
+    expect(page.locator(".results:visible")).to_have_count(0)
     link.click()
     expect(row).to_be_in_viewport()

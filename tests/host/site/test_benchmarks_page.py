@@ -55,7 +55,7 @@ async def test_figures_stand_beside_their_peers_dated_with_what_was_missed(web: 
     page = await shown(web, measured(printed()))
     assert "Measured 22 November 2026, not live" in page
     assert "Every number here comes from the running host." not in page
-    missed = '<b class="figure">2.50×</b> <span class="soft">Target: at most 2.00× the floor'
+    missed = '<b class="figure">0.40×</b> <span class="soft">Target: at least 0.50× as good as the floor'
     assert f"A relay: p99</a> <span>{missed}" in page
     assert 'href="#fanout-p99"' in page
     assert 'id="fanout-p99"' in page
@@ -106,7 +106,7 @@ def test_the_page_opens_with_the_headline_of_a_system_beside_its_first_contestan
     headline = p99.model_copy(update={"is_headline": True, "against": p99.against[::-1]})
     benchmark = benchmark.model_copy(update={"results": (first, headline, *rest)})
     (shown,) = view(found.model_copy(update={"benchmarks": (benchmark,)}))["headlines"]
-    assert (shown["label"], shown["ratio"], shown["words"]) == ("p99", "2.50×", "the floor (alone)")
+    assert (shown["label"], shown["ratio"], shown["words"]) == ("p99", "0.40×", "as good as the floor (alone)")
 
 
 def test_the_chart_has_met_targets_right_of_its_middle_and_missed_ones_left() -> None:
