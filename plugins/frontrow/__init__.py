@@ -156,7 +156,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         problem_context=pages.problem,
     )
     yield Page("/frontrow/shop/{name}", "FrontRow shop", WEB, "shop_document.html", request_context=pages.shop_text)
-    yield Page("/frontrow/runs/{run_id}", "FrontRow run", WEB, "run.html", context=pages.run)
+    yield Page("/frontrow/runs/{run_id}", "FrontRow run", WEB, "run.html", request_context=pages.run_for_reader)
     yield Page(
         "/frontrow/events/{event_id}",
         "FrontRow box office",

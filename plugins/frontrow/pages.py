@@ -1,10 +1,12 @@
 """Builds the template contexts of FrontRow's pages."""
 
+import json
 import re
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import asdict
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
@@ -25,6 +27,7 @@ from plugins.frontrow.sale.shop import DOCUMENTS, Shop, read_settings
 from plugins.frontrow.sale.shop_routes import SHOP, shop_document
 from plugins.frontrow.sale.venues import SeatMap
 from plugins.frontrow.stampede.demo.limits import COMPARISON_MAX, STAMPEDE_MAX
+from plugins.frontrow.stampede.run_store import VISITORS_RUNS_KEPT
 from plugins.frontrow.texts import (
     Language,
     date_and_time,
@@ -53,6 +56,7 @@ CONTEXTS_MAX: Final = 64
 """The contexts of events' pages that are kept. When there are more, the least recently used is dropped."""
 
 _ID_DIGITS_MAX: Final = 18
+_RECORDING: Final = Path(__file__).parents[2] / "web" / "writing" / "recordings" / "frontrow-strategies.json"
 
 
 class SalePages:
@@ -61,6 +65,7 @@ class SalePages:
     def __init__(self, plugin: "Plugin") -> None:
         self._plugin = plugin
         self._last_shop = Shop()
+        self._recorded_comparison = json.loads(_RECORDING.read_bytes())
         self._event_contexts: LRUCache[object, tuple[object, dict[str, Any]]] = LRUCache(CONTEXTS_MAX)
 
     @property
@@ -84,13 +89,20 @@ class SalePages:
         }
 
     async def _demo(self, request: Request) -> dict[str, Any]:
-        """The runs, the newest comparison, and the faults and sizes that this reader may choose."""
+        """The runs and a comparison. A visitor starts with the recorded one: another's may have any size."""
+        stampede, offer = self._front_row.stampede, self._offer(request)
+        newest = await stampede.comparison_routes.newest() if offer["is_admin"] else None
+        comparison = {"comparison": newest or self._recorded_comparison, "is_recorded": newest is None}
+        return await stampede.run_routes.page_of_runs(request.params) | comparison | offer
+
+    def _offer(self, request: Request) -> dict[str, Any]:
+        """The faults and sizes that this reader may choose, and how many runs are kept."""
         stampede, settings = self._front_row.stampede, self._plugin.settings
         is_admin = self._plugin.ctx.is_admin(request.scope)
         host_max = {"buyers": settings.buyers_max, "seats": settings.seats_max}
         visitor_max = {name: min(most, STAMPEDE_MAX[name]) for name, most in host_max.items()}
-        return await stampede.run_routes.page_of_runs(request.params) | {
-            "comparison": await stampede.comparison_routes.newest(),
+        return {
+            "runs_kept": {"all": settings.runs_kept, "each": min(settings.runs_kept, VISITORS_RUNS_KEPT)},
             "faults": stampede.demos.fault_documents() if stampede.demos else [],
             "is_admin": is_admin,
             "stampede_max": host_max if is_admin else visitor_max,
@@ -163,6 +175,16 @@ class SalePages:
         if not self._plugin.settings.demo:
             raise problems.no_demo()
         return await self._front_row.stampede.run_routes.page_of_run(params)
+
+    async def run_for_reader(self, request: Request) -> dict[str, Any]:
+        """`run`, with the nearest stampede that this reader may start."""
+        run, offer = (await self.run(request.params))["run"], self._offer(request)
+        again = {name: min(run[name], most) for name, most in offer["stampede_max"].items()} | {"seed": run["seed"]}
+        offered = {fault["name"] for fault in offer["faults"]}
+        for fault in run.get("faults", ()):
+            if fault["name"] in offered:
+                again["fault"] = fault["name"]
+        return {"run": run, "again": again, "runs_kept": offer["runs_kept"]}
 
     async def door(self, request: Request) -> dict[str, Any]:
         """The page that scans tickets."""

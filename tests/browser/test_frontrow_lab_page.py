@@ -87,7 +87,7 @@ def test_fault_strikes_a_live_stampede_and_everything_is_counted_after(open_page
     figures = dict(zip(result.locator("dt").all_text_contents(), result.locator("dd").all_text_contents(), strict=True))
     assert (figures["sold twice"], figures["left over"]) == ("0", "0")
     expect(page.locator("#chaos-timeline .course-label")).to_contain_text("clients-leave at")
-    result.get_by_role("link", name="its page").click()
+    result.get_by_role("link", name="see where its buyers stopped").click()
     page.wait_for_url("**/frontrow/runs/*")
     expect(page.locator("run-timeline .course-label")).to_contain_text("clients-leave at")
     expect(page.locator(".struck figcaption")).to_contain_text("clients-leave struck")
@@ -102,7 +102,7 @@ def test_redis_is_killed_in_the_chosen_stampede_and_the_result_stays_in_view(
     page.get_by_role("button", name="With Redis killed").click()
     phase = page.locator("#phase")
     expect(phase).to_contain_text("5 booked, 495 rejected, 0 oversold", timeout=LONG_MS)
-    expect(phase).to_contain_text("SIGKILL to a Redis that was started for this run alone")
+    expect(phase).to_contain_text("SIGKILL to this run’s own Redis")
     expect(phase).to_be_in_viewport(ratio=0.9)
     expect(page.locator("stampede-picture")).to_be_in_viewport(ratio=0.9)
 

@@ -1,4 +1,4 @@
-"""The stampede as a visitor sees it: the button, the verdict, the permanent page, and what is shown when it fails."""
+"""The stampede as a visitor sees it: the button, the verdict, the run's page, and what is shown when it fails."""
 
 import json
 import re
@@ -54,7 +54,7 @@ def test_replay_says_how_much_slower_it_is_and_ends_where_the_run_ended(open_pag
     page = open_page("/frontrow", **MOVING).page
     fire(page)
     expect(page.locator(".pace")).to_have_text(re.compile(r"shown [\d,]+× slower|as fast as it happened"))
-    clock = page.locator("[data-moment=rejected]")
+    clock = page.locator("[data-moment=stopped_at_redis]")
     expect(clock).to_have_text("999")
     page.get_by_label("Moment of the run").fill("0")
     expect(clock).to_have_text("0")
@@ -72,12 +72,12 @@ def test_five_seats_go_to_five_of_five_hundred(open_page: Open) -> None:
     expect_result(page, booked=5, rejected=495)
 
 
-def test_the_page_of_a_run_is_permanent(open_page: Open) -> None:
+def test_the_page_of_a_run_shows_its_result_again(open_page: Open) -> None:
     page = open_page("/frontrow").page
     fire(page)
     expect(main_verdict(page)).to_have_text("Passed")
     took = page.locator("run-result [data-span]").text_content()
-    page.get_by_role("link", name="Permanent page of this run").click()
+    page.get_by_role("link", name="Page of this run").click()
     page.wait_for_url("**/frontrow/runs/*")
     for _ in range(2):
         expect(main_verdict(page)).to_have_text("Passed")
@@ -151,7 +151,7 @@ def test_reduced_motion_shows_the_end_at_once(open_page: Open) -> None:
     page = open_page("/frontrow", reduced_motion="reduce").page
     fire(page)
     expect(main_verdict(page)).to_have_text("Passed")
-    expect(page.locator("[data-moment=rejected]")).to_have_text("999", timeout=500)
+    expect(page.locator("[data-moment=stopped_at_redis]")).to_have_text("999", timeout=500)
 
 
 def answer_stampede(page: Page, status: int, body: dict[str, Any], headers: dict[str, str] | None = None) -> None:
@@ -197,6 +197,34 @@ def test_verdict_wears_the_colour_that_is_its_own(open_page: Open, verdict: str,
     assert colours[0] == colours[1]
 
 
+def test_without_redis_the_buyers_stop_at_postgres(open_page: Open) -> None:
+    page = open_page("/frontrow", reduced_motion="reduce").page
+    button = page.get_by_role("button", name="With Redis killed")
+    button.press("Enter")
+    expect(page.locator("[data-moment]")).to_have_text(["0", "0", "999", "1"])
+    expect(button).to_be_focused()
+    page.get_by_role("link", name="Page of this run").click()
+    expect(page.locator("#layers")).to_contain_text("Postgres stopped 999 and booked 1.")
+    expect(page.locator(".layers dt")).to_have_text(["Buyers", "Redis killed", "Postgres", "Seat"])
+    expect(page.locator("copy-text").last).to_contain_text('"fault": "redis-dead"')
+
+
+def test_run_of_an_earlier_release_is_drawn_without_guessing_its_layers(open_page: Open) -> None:
+    page = open_page("/frontrow", reduced_motion="reduce").page
+    answer_stampede(page, 200, canned("holds", timeline=[{"t_ms": 1, "waiting": 0, "booked": 1, "rejected": 9}]))
+    fire(page)
+    expect(page.locator(".layers dt")).to_have_text(["Buyers", "Both layers", "", "Seat"])
+    expect(page.locator("[data-moment]")).to_have_text(["0", "9", "", "1"])
+
+
+def test_run_that_waits_for_its_turn_says_so(open_page: Open) -> None:
+    page = open_page("/frontrow").page
+    page.route("**/api/frontrow/stampede", lambda route: None)
+    fire(page)
+    expect(page.locator("#phase")).to_contain_text("Visitors take turns")
+    expect(page.get_by_role("button", name="Running")).to_be_focused()
+
+
 def test_largest_result_fits_a_phone(open_page: Open) -> None:
     page = open_page("/frontrow", width=360, height=740).page
     slow = dict.fromkeys(("p50_ms", "p90_ms", "p99_ms", "max_ms"), 99_999.9)
@@ -215,6 +243,7 @@ def test_run_whose_host_died_is_told_without_made_up_figures(open_page: Open) ->
     expect(main_verdict(page)).to_have_text("Unknown")
     expect(page.locator("run-result [data-count=booked]")).to_have_text("–")
     expect(page.locator("run-result [data-count=unknown]")).to_have_text("10")
+    expect(page.locator("[data-moment]")).to_have_text(["–"] * 4)
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { entry, gather, hearVerdicts, lottery, reach, seatPlaces } from "../../web/frontrow/crowd.js";
+import { fatesOf, lottery, REDIS, START, seatPlaces, standingRoom } from "../../web/frontrow/crowd.js";
 import { cleaned, sampleAt, slowdown, slowdownWords, verdictTimes } from "../../web/frontrow/timeline.js";
 
 const RUN = [
@@ -12,7 +12,7 @@ const RUN = [
 ];
 
 test("a timeline begins at the gun with everybody waiting, whatever was recorded", () => {
-  assert.deepEqual(cleaned(undefined, 7), [{ t_ms: 0, waiting: 7, holding: 0, booked: 0, rejected: 0 }]);
+  assert.deepEqual(cleaned(undefined, 7), [{ t_ms: 0, waiting: 7, holding: 0, booked: 0, rejected: 0, passed_redis: 0, stopped_at_redis: 0, stopped_at_postgres: 0 }]);
   const points = cleaned([{ t_ms: 5, booked: 1, rejected: 6 }, null, { t_ms: "x" }, { t_ms: 3, waiting: 7 }], 7);
   assert.deepEqual(points.map(({ t_ms }) => t_ms), [0, 3, 5]);
 });
@@ -48,7 +48,7 @@ test("what is drawn agrees with the counts at every moment", () => {
 });
 
 test("a run is slowed down to be seen, and said to be", () => {
-  assert.equal(slowdown(7.1), 600);
+  assert.equal(slowdown(5), 600);
   assert.equal(slowdown(4000), 1);
   assert.equal(slowdown(60_000), 1);
   assert.equal(slowdown(0), 1);
@@ -56,47 +56,29 @@ test("a run is slowed down to be seen, and said to be", () => {
   assert.equal(slowdownWords(1), "shown as fast as it happened");
 });
 
-for (const [buyers, seats] of [[1, 1], [3, 7], [1000, 1], [500, 5], [20_000, 1000]]) {
-  test(`${buyers} buyers before ${seats} seats all stand inside the half circle, each once`, () => {
-    const crowd = gather(buyers, seats, 42);
-    for (let dot = 0; dot < buyers; dot += 1) {
-      const distance = Math.hypot(crowd.x[dot], crowd.y[dot]);
-      assert.ok(distance > 0.05 && distance <= 1 && crowd.y[dot] >= 0, `dot ${dot} at ${distance}`);
+test("every buyer has room at the start and between two walls, on any canvas", () => {
+  for (const buyers of [1, 3, 40, 150, 500, 1000, 20_000]) {
+    for (const [width, height] of [[1248, 380], [290, 140], [330, 260], [560, 140]]) {
+      const { start, heap } = standingRoom(buyers, width, height, lottery(1));
+      assert.deepEqual([start.length, heap.length], [buyers, buyers], `${buyers} on ${width}`);
+      assert.ok(heap.every(({ x, y }) => x < 0 && x > (START - REDIS) * width - 5 && Math.abs(y) < height / 2));
     }
-    assert.equal(new Set(crowd.order).size, buyers);
-  });
-}
-
-test("the same seed gathers the same crowd", () => {
-  assert.deepEqual(gather(300, 2, 9), gather(300, 2, 9));
-  assert.notDeepEqual(gather(300, 2, 9).x, gather(300, 2, 10).x);
-  const [one, other] = [lottery(2 ** 53 - 1), lottery(2 ** 53 - 1)];
-  assert.equal(one(), other());
+  }
 });
 
-test("as many dots win and lose as the run says, also when seats stay free", () => {
-  const crowd = gather(10, 3, 1);
-  const points = cleaned(RUN, 10);
-  const { heard, winners } = hearVerdicts(crowd, { booked: verdictTimes(points, "booked"), rejected: verdictTimes(points, "rejected") });
-  assert.equal(winners, 1);
-  assert.equal(heard.filter((at) => Number.isFinite(at)).length, 10);
-  const half = cleaned(RUN.slice(0, 3), 10);
-  const sofar = hearVerdicts(crowd, { booked: verdictTimes(half, "booked"), rejected: verdictTimes(half, "rejected") });
-  assert.equal(sofar.heard.filter((at) => Number.isFinite(at)).length, 5);
-});
-
-test("the crowd presses on until it hears its verdict, then falls back", () => {
-  const at = (t_ms) => reach(0.5, 1, t_ms, 5, 10);
-  assert.equal(at(-1), 1);
-  assert.ok(at(3) < at(1) && at(1) < 1);
-  assert.ok(at(7) > at(5));
-  assert.ok(at(12) > 1, "outside of where it stood, so that the gate is free");
-});
-
-test("a winner is seated soon after the verdict, at once in a run without length", () => {
-  assert.equal(entry(4.9, 5, 10), 0);
-  assert.equal(entry(6.1, 5, 10), 1);
-  assert.equal(entry(0, 0, 0), 1);
+test("each dot stops at the layer that the run counted, and one without an answer gets none", () => {
+  const timeline = [
+    { t_ms: 2, booked: 0, passed_redis: 5, stopped_at_redis: 1, stopped_at_postgres: 0 },
+    { t_ms: 9, booked: 1, passed_redis: 6, stopped_at_redis: 3, stopped_at_postgres: 4 },
+  ];
+  const fates = fatesOf(cleaned(timeline, 10), 10);
+  const ends = {};
+  for (const { layer, seat, verdict_ms } of fates) {
+    const end = seat >= 0 ? "seated" : `${verdict_ms === Infinity ? "waits" : "stopped"} at ${layer}`;
+    ends[end] = (ends[end] ?? 0) + 1;
+  }
+  assert.deepEqual(ends, { seated: 1, "stopped at redis": 3, "stopped at postgres": 4, "waits at postgres": 1, "waits at start": 1 });
+  assert.ok(fates.every(({ redis_ms, verdict_ms }) => redis_ms <= verdict_ms));
 });
 
 test("all seats fit into their box", () => {

@@ -1,231 +1,175 @@
-// Draws a moment of a stampede on a canvas: the seats, the gate, the crowd.
+// Draws a moment of a stampede on a canvas: the crowd, the walls of Redis and Postgres, and the seats.
 
 import { resizeCanvas, themeColour } from "/assets/canvas.js";
-import { entry, GATE, gather, hearVerdicts, reach, seatPlaces } from "./crowd.js";
-import { verdictTimes } from "./timeline.js";
+import { between, lottery, POSTGRES, REDIS, seatPlaces, standingRoom } from "./crowd.js";
 
-/** @typedef {import("./timeline.js").Point} Point */
-/** @typedef {import("./crowd.js").Crowd} Crowd */
+/** @typedef {import("./crowd.js").Spot} Spot */
+/**
+ * @typedef {object} Scene
+ * @property {import("./crowd.js").Fate[]} fates
+ * @property {number} seats
+ * @property {number} walk_ms the longest way from one place to the next, in the run's time
+ * @property {number[]} struck_ms for each wall that is drawn, when a fault struck it; Infinity for never
+ */
 
-/** Beyond this many, dots are squares: the eye no longer sees a difference, the processor does. */
+/** Beyond this many, dots are squares, which are faster to draw. */
 const ROUND_DOTS_MAX = 6000;
-const TRACES_MAX = 40;
-/** The half circle becomes at most this much wider than it is deep; the corners below it are for the numbers. */
-const WIDEST = 1.45;
+const TRACES_MAX = 10;
+const GATE_PX = 9;
+const NOWHERE = { x: 0, y: 0 };
 
-/** Keeps what a frame needs, so that drawing one makes no garbage per dot. */
+/** All heights count from the middle of the canvas. */
 export class Painter {
-  #canvas;
   #context;
-  /** @type {Crowd} */
-  #crowd;
-  /** @type {Float64Array} */
-  #heard = new Float64Array(0);
-  /** Where each dot is in this frame: x and y in turn. */
-  #spots = new Float32Array(0);
-  #winners = 0;
-  #elapsed_ms = 0;
+  /** @type {Scene} */
+  #scene = { fates: [], seats: 0, walk_ms: 1, struck_ms: [] };
+  /** @type {ReturnType<typeof standingRoom>} */
+  #room = { start: [], heap: [], pitch: 0 };
+  /** @type {Spot[]} */
+  #seats = [];
+  #seatSize = 0;
   #width = 0;
   #height = 0;
-  #seatsHeight = 0;
-  /** @type {{x: Float32Array, y: Float32Array, size: number}} */
-  #seats = { x: new Float32Array(0), y: new Float32Array(0), size: 0 };
-  #colours = { waiting: "", away: "", winner: "", line: "", seat: "" };
+  #colours = { ink: "", stopped: "", left: "", winner: "" };
 
   /** @param {HTMLCanvasElement} canvas */
   constructor(canvas) {
     const context = canvas.getContext("2d");
     if (context === null) throw new Error("this browser has no canvas");
-    this.#canvas = canvas;
     this.#context = context;
-    this.#crowd = gather(1, 1, 0);
   }
 
-  /**
-   * Another crowd before the gate; nobody has heard anything.
-   * @param {number} buyers
-   * @param {number} seats
-   * @param {number} seed
-   */
-  gather(buyers, seats, seed) {
-    this.#crowd = gather(buyers, seats, seed);
-    this.#spots = new Float32Array(2 * buyers);
-    this.hear([], 0);
-    this.#placeSeats();
+  /** @param {Scene} scene */
+  set(scene) {
+    const isSameSize = scene.fates.length === this.#scene.fates.length && scene.seats === this.#scene.seats;
+    this.#scene = scene;
+    if (!isSameSize) this.measure();
   }
 
-  /**
-   * @param {readonly Point[]} points what is known of the run
-   * @param {number} elapsed_ms
-   */
-  hear(points, elapsed_ms) {
-    const times = { booked: verdictTimes(points, "booked"), rejected: verdictTimes(points, "rejected") };
-    const { heard, winners } = hearVerdicts(this.#crowd, times);
-    this.#heard = heard;
-    this.#winners = winners;
-    this.#elapsed_ms = elapsed_ms;
+  /** Takes on the canvas's size and the theme's colours. */
+  measure() {
+    const { canvas } = this.#context;
+    const { clientWidth: width, clientHeight: height } = canvas;
+    if (width === 0 || height === 0) return;
+    resizeCanvas(this.#context, width, height);
+    this.#context.translate(0, height / 2);
+    [this.#width, this.#height] = [width, height];
+    this.#room = standingRoom(this.#scene.fates.length, width, height, lottery(1));
+    const left = (POSTGRES + 0.025) * width;
+    const { x, y, size } = seatPlaces(this.#scene.seats, width - left, height * 0.9);
+    this.#seats = Array.from(x, (across, seat) => ({ x: left + across, y: (y[seat] ?? 0) - height * 0.45 }));
+    this.#seatSize = size;
+    const colour = (/** @type {string} */ name) => themeColour(canvas, name);
+    this.#colours = { ink: colour("--ink"), stopped: colour("--ink-faint"), left: colour("--hairline"), winner: colour("--voice") };
   }
 
-  /** Takes on the canvas' size and the theme's colours. */
-  resize() {
-    const { clientWidth, clientHeight } = this.#canvas;
-    if (clientWidth === 0) return;
-    resizeCanvas(this.#context, clientWidth, clientHeight);
-    this.#width = clientWidth;
-    this.#height = clientHeight;
-    this.#seatsHeight = clientHeight * 0.2;
-    this.#placeSeats();
-    this.recolour();
-  }
-
-  recolour() {
-    this.#colours = {
-      waiting: themeColour(this.#canvas, "--ink"),
-      away: themeColour(this.#canvas, "--hairline-strong"),
-      winner: themeColour(this.#canvas, "--voice"),
-      line: themeColour(this.#canvas, "--hairline-strong"),
-      seat: themeColour(this.#canvas, "--paper"),
-    };
-  }
-
-  /** @param {number} t_ms since the gun; negative before it */
+  /** @param {number} t_ms since the start; the first buyers set out before 0 */
   draw(t_ms) {
-    const context = this.#context;
-    context.clearRect(0, 0, this.#width, this.#height);
-    this.#drawGate(t_ms >= 0);
-    this.#drawSeats(t_ms);
-    this.#drawCrowd(t_ms);
-    this.#drawWinners(t_ms);
-  }
-
-  get #focus() {
-    return { x: this.#width / 2, y: this.#seatsHeight + 10 };
-  }
-
-  get #radius() {
-    const y = this.#height - this.#focus.y - 8;
-    return { x: Math.min(this.#width / 2 - 6, y * WIDEST), y };
-  }
-
-  /** @param {boolean} isOpen */
-  #drawGate(isOpen) {
-    const context = this.#context;
-    const { focus, radius } = { focus: this.#focus, radius: this.#radius };
-    context.strokeStyle = this.#colours.line;
-    context.lineWidth = isOpen ? 1 : 1.5;
-    context.globalAlpha = isOpen ? 0.35 : 1;
-    context.beginPath();
-    const inset = GATE - this.#crowd.spacing * 0.4 > 0.1 ? GATE - this.#crowd.spacing * 0.4 : 0.1;
-    context.ellipse(focus.x, focus.y, radius.x * inset, radius.y * inset, 0, 0, Math.PI);
-    context.stroke();
-    context.globalAlpha = 1;
-  }
-
-  /** @param {number} t_ms */
-  #drawSeats(t_ms) {
-    const context = this.#context;
-    const { x, y, size } = this.#seats;
-    context.lineWidth = size > 8 ? 1.5 : 1;
-    for (let seat = 0; seat < x.length; seat += 1) {
-      const dot = this.#crowd.order[seat] ?? 0;
-      const isTaken = seat < this.#winners && entry(t_ms, this.#heard[dot] ?? Infinity, this.#elapsed_ms) >= 0.98;
-      context.fillStyle = isTaken ? this.#colours.winner : this.#colours.seat;
-      context.strokeStyle = isTaken ? this.#colours.winner : this.#colours.line;
-      context.beginPath();
-      context.roundRect((x[seat] ?? 0) - size / 2, (y[seat] ?? 0) - size / 2, size, size, [size * 0.42, size * 0.42, size * 0.16, size * 0.16]);
-      context.fill();
-      context.stroke();
+    const { start, pitch } = this.#room;
+    /** @type {Record<"waiting" | "stopped" | "winners", Spot[]>} */
+    const { waiting, stopped, winners } = { waiting: [], stopped: [], winners: [] };
+    const taken = new Set();
+    this.#context.clearRect(0, -this.#height, this.#width, 2 * this.#height);
+    for (const [dot, fate] of this.#scene.fates.entries()) {
+      const spot = this.#spotOf(dot, fate, t_ms);
+      if (spot === this.#seats[fate.seat]) taken.add(spot);
+      else if (fate.seat >= 0 && t_ms >= fate.redis_ms) winners.push(spot);
+      else (t_ms >= fate.verdict_ms ? stopped : waiting).push(spot);
     }
-  }
-
-  /** @param {number} t_ms */
-  #drawCrowd(t_ms) {
-    const crowd = this.#crowd;
-    const { focus, radius } = { focus: this.#focus, radius: this.#radius };
-    const dotSize = Math.max(0.8, Math.min(5, Math.min(radius.x, radius.y) * crowd.spacing * 0.34));
-    let waiting = 0;
-    let away = 0;
-    for (let rank = this.#winners; rank < crowd.buyers; rank += 1) {
-      const dot = crowd.order[rank] ?? 0;
-      const cx = crowd.x[dot] ?? 0;
-      const cy = crowd.y[dot] ?? 0;
-      const heard_ms = this.#heard[dot] ?? Infinity;
-      const share = reach(Math.hypot(cx, cy), crowd.eagerness[dot] ?? 1, t_ms, heard_ms, this.#elapsed_ms);
-      // Those who wait fill the list from its start, those turned away from its end.
-      const at = t_ms >= heard_ms ? crowd.buyers - (away += 1) : (waiting += 1) - 1;
-      this.#spots[2 * at] = focus.x + cx * share * radius.x;
-      this.#spots[2 * at + 1] = focus.y + cy * share * radius.y;
-    }
-    this.#drawSpots(crowd.buyers - away, crowd.buyers, dotSize * 0.72, this.#colours.away);
-    this.#drawSpots(0, waiting, dotSize, this.#colours.waiting);
+    const radius = Math.max(0.4, pitch * 0.33);
+    this.#drawDots(start, radius * 0.6, this.#colours.left);
+    this.#drawDots(stopped, radius * 0.9, this.#colours.stopped);
+    this.#drawDots(waiting, radius, this.#colours.ink);
+    for (const [wall, struck_ms] of this.#scene.struck_ms.entries()) this.#drawWall(wall === 0 ? REDIS : POSTGRES, t_ms >= struck_ms);
+    const hasFewSeats = this.#seats.length <= TRACES_MAX;
+    if (hasFewSeats) for (const spot of [...winners, ...taken]) this.#drawTrace(spot);
+    for (const seat of this.#seats) this.#drawSeat(seat, taken.has(seat));
+    this.#drawDots(winners, radius + (hasFewSeats ? 2.5 : 0.5), this.#colours.winner);
   }
 
   /**
-   * @param {number} from
-   * @param {number} to
-   * @param {number} size half a dot's width
+   * @param {number} dot
+   * @param {import("./crowd.js").Fate} fate
+   * @param {number} t_ms
+   */
+  #spotOf(dot, { layer, place, seat, redis_ms, verdict_ms }, t_ms) {
+    const from = this.#room.start[dot] ?? NOWHERE;
+    if (layer === "start") return from;
+    // Each dot has its own pace, so that buyers with the same times do not move as a block.
+    const walk_ms = this.#scene.walk_ms * (1 - ((dot * 0.618) % 1) / 2);
+    const walks = (t_ms - redis_ms) / walk_ms;
+    const { x, y } = this.#room.heap[place] ?? NOWHERE;
+    const to = { x: x + (layer === "redis" ? REDIS : POSTGRES) * this.#width, y };
+    if (layer === "redis") return between(from, to, walks + 1);
+    if (seat < 0 && redis_ms >= (this.#scene.struck_ms[0] ?? Infinity)) return between(from, to, (walks + 1) / 2);
+    const gate = { x: REDIS * this.#width, y: 0 };
+    if (walks < 0) return between(from, gate, walks + 1);
+    if (walks < 1 || seat < 0) return between(gate, to, walks);
+    const last = Math.min(walks - 1, (t_ms - verdict_ms) / walk_ms) * 4;
+    return between(between(to, { x: POSTGRES * this.#width, y: 0 }, last), this.#seats[seat] ?? to, last / 2 - 0.5);
+  }
+
+  /**
+   * @param {number} share of the width
+   * @param {boolean} isStruck
+   */
+  #drawWall(share, isStruck) {
+    const context = this.#context;
+    context.strokeStyle = isStruck ? this.#colours.stopped : this.#colours.ink;
+    context.lineWidth = isStruck ? 1.5 : 4;
+    context.setLineDash(isStruck ? [6, 8] : []);
+    context.beginPath();
+    for (const side of [-1, 1]) {
+      context.moveTo(share * this.#width, side * GATE_PX);
+      context.lineTo(share * this.#width, side * this.#height);
+    }
+    context.stroke();
+    context.setLineDash([]);
+  }
+
+  /** @param {Spot} to a winner, whose way leads through both gates */
+  #drawTrace(to) {
+    const context = this.#context;
+    context.strokeStyle = this.#colours.winner;
+    context.lineWidth = 2;
+    context.beginPath();
+    context.moveTo(REDIS * this.#width, 0);
+    if (to.x > POSTGRES * this.#width) context.lineTo(POSTGRES * this.#width, 0);
+    context.lineTo(to.x, to.y);
+    context.stroke();
+  }
+
+  /**
+   * @param {Spot} seat
+   * @param {boolean} isTaken
+   */
+  #drawSeat({ x, y }, isTaken) {
+    const [context, size] = [this.#context, this.#seatSize];
+    context.lineWidth = Math.min(1.5, size / 8);
+    context.strokeStyle = context.fillStyle = isTaken ? this.#colours.winner : this.#colours.stopped;
+    context.beginPath();
+    context.roundRect(x - size / 2, y - size / 2, size, size, [size * 0.42, size * 0.42, size * 0.16, size * 0.16]);
+    if (isTaken) context.fill();
+    context.stroke();
+  }
+
+  /**
+   * @param {Spot[]} spots
+   * @param {number} radius
    * @param {string} colour
    */
-  #drawSpots(from, to, size, colour) {
+  #drawDots(spots, radius, colour) {
     const context = this.#context;
-    const spots = this.#spots;
     context.fillStyle = colour;
-    if (this.#crowd.buyers > ROUND_DOTS_MAX) {
-      for (let at = from; at < to; at += 1) {
-        context.fillRect((spots[2 * at] ?? 0) - size, (spots[2 * at + 1] ?? 0) - size, 2 * size, 2 * size);
-      }
+    if (this.#scene.fates.length > ROUND_DOTS_MAX) {
+      for (const { x, y } of spots) context.fillRect(x - radius, y - radius, 2 * radius, 2 * radius);
       return;
     }
     context.beginPath();
-    for (let at = from; at < to; at += 1) {
-      const [x, y] = [spots[2 * at] ?? 0, spots[2 * at + 1] ?? 0];
-      context.moveTo(x + size, y);
-      context.arc(x, y, size, 0, Math.PI * 2);
+    for (const { x, y } of spots) {
+      context.moveTo(x + radius, y);
+      context.arc(x, y, radius, 0, Math.PI * 2);
     }
     context.fill();
-  }
-
-  /** @param {number} t_ms */
-  #drawWinners(t_ms) {
-    const crowd = this.#crowd;
-    const context = this.#context;
-    const { focus, radius } = { focus: this.#focus, radius: this.#radius };
-    const size = Math.max(2.2, Math.min(7, Math.min(radius.x, radius.y) * crowd.spacing * 0.5));
-    for (let rank = 0; rank < this.#winners; rank += 1) {
-      const dot = crowd.order[rank] ?? 0;
-      const heard_ms = this.#heard[dot] ?? Infinity;
-      const cx = crowd.x[dot] ?? 0;
-      const cy = crowd.y[dot] ?? 0;
-      const share = reach(Math.hypot(cx, cy), crowd.eagerness[dot] ?? 1, Math.min(t_ms, heard_ms), heard_ms, this.#elapsed_ms);
-      const from = { x: focus.x + cx * share * radius.x, y: focus.y + cy * share * radius.y };
-      const to = { x: this.#seats.x[rank] ?? focus.x, y: this.#seats.y[rank] ?? 0 };
-      const come = entry(t_ms, heard_ms, this.#elapsed_ms);
-      const now = { x: from.x + (to.x - from.x) * come, y: from.y + (to.y - from.y) * come };
-      context.fillStyle = t_ms >= heard_ms ? this.#colours.winner : this.#colours.waiting;
-      if (t_ms >= heard_ms && this.#winners <= TRACES_MAX) {
-        context.strokeStyle = this.#colours.winner;
-        context.lineWidth = 1.5;
-        context.beginPath();
-        context.moveTo(from.x, from.y);
-        context.lineTo(now.x, now.y);
-        context.stroke();
-        context.beginPath();
-        context.arc(from.x, from.y, size * 0.6, 0, Math.PI * 2);
-        context.stroke();
-      }
-      if (come >= 0.98) continue;
-      context.beginPath();
-      context.arc(now.x, now.y, size, 0, Math.PI * 2);
-      context.fill();
-    }
-  }
-
-  #placeSeats() {
-    const places = seatPlaces(this.#crowd.seats, this.#width * 0.8, this.#seatsHeight - 8);
-    for (let seat = 0; seat < places.x.length; seat += 1) {
-      places.x[seat] = (places.x[seat] ?? 0) + this.#width * 0.1;
-      places.y[seat] = (places.y[seat] ?? 0) + 2;
-    }
-    this.#seats = places;
   }
 }

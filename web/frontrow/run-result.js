@@ -45,6 +45,7 @@ export class RunResult extends HTMLElement {
     }
     this.#showFacts(run);
     this.#showLinks(run.run_id);
+    this.querySelector('[data-link="history"]')?.toggleAttribute("hidden", !run.evidence_sha256);
     this.#showInvariants(run.invariants ?? [], ticking);
   }
 

@@ -31,7 +31,7 @@ export class StampedeForm {
       const struck = event.submitter?.getAttribute("value") ?? "";
       const wish = this.read();
       if (wish === null) this.#focusFirstError();
-      else if (!this.button.disabled) onFire(struck === "" ? wish : { ...wish, fault: struck });
+      else if (this.button.ariaDisabled !== "true") onFire(struck === "" ? wish : { ...wish, fault: struck });
     });
     this.#choosePreset();
   }

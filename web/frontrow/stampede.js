@@ -6,16 +6,15 @@ import "/assets/components/percentile-strip.js";
 import "/assets/components/tab-set.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { WORDS } from "/assets/components/verdict-mark.js";
-import { html } from "/assets/dom.js";
+import { html, setDisabled } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, counted, shortMoment, span } from "/assets/format.js";
 import { follow, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
-import { followPicture } from "./clock.js";
 import { RunResult, stamp } from "./run-result.js";
 import { runStampede } from "./runner.js";
 import { StampedeForm, wishWords } from "./stampede-form.js";
-import { StampedePicture } from "./stampede-picture.js";
+import { layerWords, StampedePicture } from "./stampede-picture.js";
 
 const RUNS_SHOWN_MAX = 50;
 
@@ -32,7 +31,6 @@ const form = new StampedeForm(/** @type {HTMLFormElement} */ (document.getElemen
 let isRunning = false;
 let pluginState = "ready";
 
-followPicture(stage);
 const lab = /** @type {HTMLElement} */ (document.getElementById("lab"));
 void wanted([lab]).then(() => retryImport(() => import("./lab/lab.js")));
 for (const time of document.querySelectorAll(".runs time")) stamp(time, when);
@@ -49,7 +47,7 @@ follow({
 function prepare(wish) {
   if (isRunning) return;
   setPhase("empty", `${wishWords(wish)}. Every dot is a buyer, every square a seat. Press the button to start.`);
-  picture.gather(wish.buyers, wish.seats, wish.seed ?? 1);
+  picture.gather(wish.buyers, wish.seats);
   showRequest(wish);
 }
 
@@ -64,7 +62,6 @@ function showRequest(wish) {
 
 /** @param {import("./stampede-form.js").Wish} wish */
 async function fire(wish) {
-  const pressed = document.activeElement;
   isRunning = true;
   problems.report(null);
   showRequest(wish);
@@ -72,7 +69,7 @@ async function fire(wish) {
   outcome.hidden = true;
   setPhase("running", `${wishWords(wish)}: starting …`);
   stage.scrollIntoView({ block: "nearest" });
-  picture.gather(wish.buyers, wish.seats, wish.seed ?? 1);
+  picture.gather(wish.buyers, wish.seats);
   /** @type {any[]} */
   const points = [];
   try {
@@ -92,7 +89,6 @@ async function fire(wish) {
   } finally {
     isRunning = false;
     enable();
-    if (document.activeElement === document.body && pressed instanceof HTMLElement) pressed.focus({ preventScroll: true });
   }
 }
 
@@ -100,7 +96,7 @@ async function fire(wish) {
 function showRun(run) {
   picture.show(run, { play: true });
   outcome.show(run, { ticking: true });
-  setPhase("done", `${WORDS[run.verdict ?? "unknown"]}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}.${faultWords(run)}`);
+  setPhase("done", `${WORDS[run.verdict ?? "unknown"]}. ${count(run.booked)} booked, ${count(run.rejected)} rejected, ${count(run.oversold)} oversold in ${span(run.elapsed_ms)}. ${layerWords(run)}${faultWords(run)}`);
   phase.parentElement?.scrollIntoView({ block: "nearest" });
   const list = /** @type {HTMLElement} */ (document.getElementById("run-list"));
   list.prepend(runRow(run));
@@ -112,9 +108,8 @@ function showRun(run) {
 function faultWords(run) {
   const [fault] = run.faults ?? [];
   if (fault === undefined) return "";
-  const unheld = run.holds_missing > 0 ? ` Postgres alone decided ${counted(run.holds_missing, "request")}.` : "";
   const settled = run.unknowns_resolved > 0 ? ` FrontRow looked up ${counted(run.unknowns_resolved, "lost answer")}.` : "";
-  return ` At ${span(fault.at_ms)}: ${fault.sentence}${unheld}${settled}`;
+  return ` ${fault.name === "redis-dead" ? "" : `At ${span(fault.at_ms)}: `}${fault.sentence}${settled}`;
 }
 
 /** @param {any} run */
@@ -160,7 +155,7 @@ function showPlugin(state, reason) {
 }
 
 function enable() {
-  for (const button of form.form.querySelectorAll("button")) button.disabled = isRunning || !RUNNING.has(pluginState);
+  for (const button of form.form.querySelectorAll("button")) setDisabled(button, isRunning || !RUNNING.has(pluginState));
   form.button.textContent = isRunning ? "Running …" : "Start the stampede";
 }
 

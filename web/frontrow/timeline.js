@@ -7,10 +7,13 @@
  * @property {number} [holding]
  * @property {number} booked so far
  * @property {number} rejected so far
+ * @property {number} passed_redis
+ * @property {number} stopped_at_redis
+ * @property {number} stopped_at_postgres
  */
 
 /** How long a replay should take; a run that took about as long is shown as it was. */
-const REPLAY_MS = 4000;
+const REPLAY_MS = 3000;
 const SLOWDOWNS = [1, 2, 5, 10, 20, 50, 100, 200, 300, 400, 500, 600, 800, 1000, 2000, 5000, 10_000];
 
 /**
@@ -28,10 +31,14 @@ export function cleaned(timeline, buyers) {
       holding: point.holding ?? 0,
       booked: point.booked ?? 0,
       rejected: point.rejected ?? 0,
+      // Earlier releases did not count the layers. The picture draws one wall for both.
+      passed_redis: point.passed_redis ?? point.booked ?? 0,
+      stopped_at_redis: point.stopped_at_redis ?? point.rejected ?? 0,
+      stopped_at_postgres: point.stopped_at_postgres ?? 0,
     }))
     .sort((a, b) => a.t_ms - b.t_ms);
   const first = points[0];
-  if (first === undefined || first.t_ms > 0) points.unshift({ t_ms: 0, waiting: buyers, holding: 0, booked: 0, rejected: 0 });
+  if (first === undefined || first.t_ms > 0) points.unshift({ t_ms: 0, waiting: buyers, holding: 0, booked: 0, rejected: 0, passed_redis: 0, stopped_at_redis: 0, stopped_at_postgres: 0 });
   return points;
 }
 
@@ -53,13 +60,18 @@ export function sampleAt(points, t_ms) {
   const rejected = between(a.rejected, b.rejected);
   const all = a.waiting + (a.holding ?? 0) + a.booked + a.rejected;
   const holding = between(a.holding ?? 0, b.holding ?? 0);
-  return { t_ms: Math.max(t_ms, 0), waiting: all - holding - booked - rejected, holding, booked, rejected };
+  const layers = {
+    passed_redis: between(a.passed_redis, b.passed_redis),
+    stopped_at_redis: between(a.stopped_at_redis, b.stopped_at_redis),
+    stopped_at_postgres: between(a.stopped_at_postgres, b.stopped_at_postgres),
+  };
+  return { t_ms: Math.max(t_ms, 0), waiting: all - holding - booked - rejected, holding, booked, rejected, ...layers };
 }
 
 /**
  * When each of the verdicts of one kind was given: entry k is the moment the count passed k.
  * @param {readonly Point[]} points
- * @param {"booked" | "rejected"} kind
+ * @param {Exclude<keyof Point, "t_ms" | "waiting" | "holding">} kind
  * @returns {Float64Array} milliseconds, ascending, as long as the last count
  */
 export function verdictTimes(points, kind) {

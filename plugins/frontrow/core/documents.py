@@ -5,12 +5,12 @@ from dataclasses import asdict
 from typing import Any
 
 from plugins.frontrow.core import outcome
-from plugins.frontrow.core.history import History, sample, spread, timeline
+from plugins.frontrow.core.history import History, layers, sample, spread, timeline
 from plugins.frontrow.core.invariants import Expectation
 
 
 def run_url(run_id: str) -> str:
-    """The permanent address of a run's page."""
+    """The address of a run's page."""
     return f"/frontrow/runs/{run_id}"
 
 
@@ -43,6 +43,7 @@ def figures(history: History) -> dict[str, Any]:
         "elapsed_ms": round(history.elapsed_ms(), 3),
         "winners": asdict(spread(history, outcome.BOOKED)),
         "losers": asdict(spread(history, *outcome.REJECTED)),
+        "layers": layers(history),
         "timeline": timeline(history),
     }
 
@@ -78,6 +79,7 @@ def progress(history: History, now_ns: int) -> dict[str, Any]:
         "holding": holding,
         "booked": history.count(outcome.BOOKED),
         "rejected": history.count(*outcome.REJECTED),
+        **layers(history),
         "sample": sample(history),
     }
 

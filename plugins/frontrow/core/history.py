@@ -1,13 +1,14 @@
 """Records each buyer's request and answer in flat arrays, so the hot path allocates nothing.
 
 A buyer's `invoked` is when the first command left, `decided` when the last answer came, both in nanoseconds of one
-monotonic clock. Figures, timeline and the JSON lines that a run keeps for ever are computed from it afterwards.
+monotonic clock. Figures, timeline and the JSON lines that a run keeps are computed from it afterwards.
 """
 
 import json
 from array import array
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Any, Final
 
 from plugins.frontrow.core import outcome
@@ -23,7 +24,18 @@ _NAMES: Final = outcome.NAMES
 class History:
     """One slot a buyer. `seat` is the position of the seat that the buyer's latest answer was about."""
 
-    __slots__ = ("bookings", "buyers", "decided_ns", "gun_ns", "invoked_ns", "outcomes", "retries", "seat", "settled")
+    __slots__ = (
+        "bookings",
+        "buyers",
+        "decided_ns",
+        "gun_ns",
+        "invoked_ns",
+        "outcomes",
+        "passed_ns",
+        "retries",
+        "seat",
+        "settled",
+    )
 
     def __init__(self, buyers: int) -> None:
         self.buyers = buyers
@@ -36,6 +48,8 @@ class History:
         self.retries = array("i", bytes(4 * buyers))
         # The id of the booking that a buyer asked Postgres for, by buyer: only those who got that far have one.
         self.bookings: dict[int, str] = {}
+        # When a buyer first went on to Postgres, with a hold or because Redis was away.
+        self.passed_ns: dict[int, int] = {}
         # The buyers who were told "unknown", and for whom the truth was found out later.
         self.settled: set[int] = set()
 
@@ -93,6 +107,16 @@ def spread_of(waits_ms: Iterable[float]) -> Spread:
     return Spread(*(round(percentile(waits, percent), 3) for percent in (50, 90, 99, 100)))
 
 
+def layers(history: History) -> dict[str, int]:
+    """How far the buyers came. A rejected buyer who tried several seats counts once, at the furthest layer."""
+    at_postgres = sum(history.outcomes[buyer] in outcome.REJECTED for buyer in history.passed_ns)
+    return {
+        "stopped_at_redis": history.count(*outcome.REJECTED) - at_postgres,
+        "passed_redis": len(history.passed_ns),
+        "stopped_at_postgres": at_postgres,
+    }
+
+
 def timeline(history: History) -> list[dict[str, float]]:
     """How the crowd melted away: counts at even steps from the gun (all waiting) to the last verdict (none)."""
     elapsed_ns = max(history.decided_ns, default=NOT_YET) - history.gun_ns
@@ -100,23 +124,28 @@ def timeline(history: History) -> list[dict[str, float]]:
         return []
     step_ns = max(elapsed_ns // TIMELINE_STEPS, 1)
     steps = -(-elapsed_ns // step_ns) + 1
-    booked, rejected = [0] * steps, [0] * steps
-    for value, decided_ns in zip(history.outcomes, history.decided_ns, strict=True):
+    new = {name: [0] * steps for name in ("booked", "rejected", *layers(history))}
+
+    def step_of(at_ns: int) -> int:
+        return min(-(-(at_ns - history.gun_ns) // step_ns), steps - 1)
+
+    for passed_ns in history.passed_ns.values():
+        new["passed_redis"][step_of(passed_ns)] += 1
+    for buyer, (value, decided_ns) in enumerate(zip(history.outcomes, history.decided_ns, strict=True)):
         if decided_ns:
-            step = min(-(-(decided_ns - history.gun_ns) // step_ns), steps - 1)
-            if value == outcome.BOOKED:
-                booked[step] += 1
-            else:
-                rejected[step] += 1
-    points: list[dict[str, float]] = []
-    booked_sum = rejected_sum = 0
-    for step in range(steps):
-        booked_sum += booked[step]
-        rejected_sum += rejected[step]
-        waiting = history.buyers - booked_sum - rejected_sum
-        t_ms = round(min(step * step_ns, elapsed_ns) / 1e6, 3)
-        points.append({"t_ms": t_ms, "waiting": waiting, "booked": booked_sum, "rejected": rejected_sum})
-    return points
+            step = step_of(decided_ns)
+            new["booked" if value == outcome.BOOKED else "rejected"][step] += 1
+            if value in outcome.REJECTED:
+                new["stopped_at_postgres" if buyer in history.passed_ns else "stopped_at_redis"][step] += 1
+    sums = {name: list(accumulate(counts)) for name, counts in new.items()}
+    return [
+        {
+            "t_ms": round(min(step * step_ns, elapsed_ns) / 1e6, 3),
+            "waiting": history.buyers - sums["booked"][step] - sums["rejected"][step],
+            **{name: counts[step] for name, counts in sums.items()},
+        }
+        for step in range(steps)
+    ]
 
 
 def sample(history: History) -> list[dict[str, Any]]:

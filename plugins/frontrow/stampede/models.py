@@ -164,5 +164,9 @@ class RunResult(BaseModel):
     started_at: float
     host: dict[str, Any]
     timeline: list[dict[str, float]]
+    layers: dict[str, int] | None = Field(
+        None,
+        description="Buyers who `stopped_at_redis`, `passed_redis` and `stopped_at_postgres`. Older runs have none.",
+    )
     faults: list[dict[str, Any]] = Field(default_factory=list)
     evidence_sha256: str | None = None

@@ -1,4 +1,4 @@
-"""Stampedes over HTTP: start one, follow it, and read it again at its permanent address."""
+"""Stampedes over HTTP: start one, follow it, and read it again at its address."""
 
 from collections.abc import Mapping
 from pathlib import Path

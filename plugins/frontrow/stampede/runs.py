@@ -55,6 +55,7 @@ class Apart:
     visitor: str
     timeout_s: float
     midway: Callable[[], Awaitable[None]] | None
+    strikes_first: bool = False
 
 
 @dataclass(slots=True, eq=False)
@@ -161,7 +162,8 @@ class RunService:
             )
             head = documents.head(new_run.run_id, new_run.seed, buyers, seats, new_run.started_at)
             office = apart.office if apart else self._office.with_own_tally()
-            stampede = Stampede(office, new_run, settings.wave_size, leaving, apart.midway if apart else None)
+            midway, strikes_first = (apart.midway, apart.strikes_first) if apart else (None, False)
+            stampede = Stampede(office, new_run, settings.wave_size, leaving, midway, strikes_first=strikes_first)
             live = LiveRun(head, stampede, office, apart=apart)
             if self._nursery is None:
                 raise ServiceUnavailable("the plugin is stopping")

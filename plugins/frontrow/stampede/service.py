@@ -46,11 +46,12 @@ class Stampedes:
             stored = await self.store.latest(1)
             run = document_of(stored[0]) if stored else {}
         at = run.get("started_at")
+        source = "The latest demo stampede on this site."
         return [
-            Figure("booked", run.get("booked"), "", at),
-            Figure("rejected", run.get("rejected"), "", at),
-            Figure("oversold", run.get("oversold"), "", at),
-            Figure("start to last verdict", run.get("elapsed_ms"), "ms", at),
+            Figure("booked", run.get("booked"), "", at, source=source),
+            Figure("rejected", run.get("rejected"), "", at, source=source),
+            Figure("oversold", run.get("oversold"), "", at, source=source),
+            Figure("start to last verdict", run.get("elapsed_ms"), "ms", at, source=source),
         ]
 
 

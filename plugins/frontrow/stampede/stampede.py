@@ -67,12 +67,16 @@ class Stampede:
         wave_size: int,
         leaving: int = 0,
         midway: Callable[[], Awaitable[None]] | None = None,
+        *,
+        strikes_first: bool = False,
     ) -> None:
         """The first `leaving` winners leave between the commit and the response, which they never receive.
 
-        `midway` is awaited after the first fifth of the buyers has started, and before the others do.
+        `midway` is awaited after the first fifth of the buyers has started, and before the others do. With
+        `strikes_first` it is awaited before any buyer starts.
         """
         self._midway = midway
+        self._strikes_first = strikes_first
         self.new_run = new_run
         self.history = History(new_run.buyers)
         self.order = arrival_order(new_run.seed, new_run.buyers)
@@ -124,7 +128,7 @@ class Stampede:
         for buyer in queue:
             self.history.outcomes[buyer] = outcome.WAITING
         is_interrupted = self._midway is not None and not self.history.gun_ns
-        cut = len(queue) // MIDWAY_AT if is_interrupted else 0
+        cut = len(queue) // MIDWAY_AT if is_interrupted and not self._strikes_first else 0
         early, late = self._groups(queue[:cut]), self._groups(queue[cut:])
         # A worker takes its buyers when it first runs, so they line up in the order of arrival however Trio starts it.
         arrivals, workers, gate = iter(early + late), len(early) + len(late), Gate()
@@ -206,10 +210,15 @@ class Stampede:
         self.holds_missing += not had_hold
         booking_id = str(uuid.uuid4())
         history.bookings[buyer] = booking_id
+        had_passed = buyer in history.passed_ns
+        history.passed_ns.setdefault(buyer, _now_ns())
         try:
             verdict = await self._office.book(hold, f"buyer-{buyer}", booking_id, had_hold=had_hold)
         except ServiceUnavailable:
             verdict = box_office.UNAVAILABLE
+        if verdict == box_office.GONE and not had_passed:
+            # Redis has given the hold to somebody else, so Postgres was never asked.
+            del history.passed_ns[buyer]
         if verdict == box_office.BOOKED and self._leaving:
             self._leaving -= 1
             verdict = box_office.UNKNOWN

@@ -1,7 +1,7 @@
 // The invariants of the venue, with when they were last counted; asked for anew while somebody looks.
 
 import { VerdictMark } from "/assets/components/verdict-mark.js";
-import { html, one } from "/assets/dom.js";
+import { html, one, setDisabled } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { ago, span, timeOfDay, toDate } from "/assets/format.js";
 
@@ -16,6 +16,7 @@ export class Audits {
   #list = one("#audit-list", HTMLOListElement);
   /** @type {any} */
   #audit = null;
+  #keepWordsUntil_ms = 0;
 
   constructor() {
     this.#button.addEventListener("click", () => void this.#count());
@@ -43,7 +44,7 @@ export class Audits {
   }
 
   #tell() {
-    if (this.#audit === null) return;
+    if (this.#audit === null || performance.now() < this.#keepWordsUntil_ms) return;
     const at = toDate(this.#audit.checked_at);
     this.#words.textContent = `Counted at ${timeOfDay(at)}, ${ago(at, new Date())} (${this.#audit.cause}), in ${span(this.#audit.elapsed_ms)} of SQL. Every minute, after every fault, and now if you like.`;
   }
@@ -58,15 +59,19 @@ export class Audits {
   }
 
   async #count() {
-    this.#button.disabled = true;
+    setDisabled(this.#button, true);
+    this.#words.textContent = "Counting …";
+    this.#keepWordsUntil_ms = Infinity;
     try {
       const { data } = await requestJson(URL, { method: "POST", body: {}, timeout_ms: 60_000 });
+      this.#keepWordsUntil_ms = 0;
       this.show(data);
     } catch (error) {
-      const { headline, detail } = explain(error);
-      this.#words.textContent = `${headline}. ${detail}`;
+      const { headline, detail, next } = explain(error);
+      this.#words.textContent = `${headline}. ${detail} ${next}`;
+      this.#keepWordsUntil_ms = performance.now() + ASK_EVERY_MS;
     } finally {
-      this.#button.disabled = false;
+      setDisabled(this.#button, false);
     }
   }
 }

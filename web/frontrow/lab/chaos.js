@@ -2,7 +2,7 @@
 
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { VerdictMark } from "/assets/components/verdict-mark.js";
-import { html, one, write } from "/assets/dom.js";
+import { html, one, setDisabled, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { ago, count, MISSING, toDate } from "/assets/format.js";
 import { followRun, runStampede } from "../runner.js";
@@ -38,7 +38,7 @@ export class Chaos {
     for (const button of this.#bar.querySelectorAll("button")) {
       const [title, sentence] = [...button.children].map((part) => part.textContent ?? "");
       const fault = { name: button.dataset.fault ?? "", title: title ?? "", sentence: sentence ?? "" };
-      button.addEventListener("click", () => void this.#break(button, fault, size, (strike) => this.#strikeRun(fault, size, strike)));
+      button.addEventListener("click", () => void this.#break(fault, size, (strike) => this.#strikeRun(fault, size, strike)));
     }
     this.#enable(true);
     const hostFaults = document.querySelector("#host-faults .chaos-faults");
@@ -58,17 +58,16 @@ export class Chaos {
   /** @param {Fault} fault */
   #button(fault) {
     const button = html("button", { type: "button", class: "button button-fault", "data-host-fault": fault.name }, html("span", {}, fault.title), html("small", {}, fault.sentence));
-    button.addEventListener("click", () => void this.#break(button, fault, SIZE, (strike) => this.#strikeHost(fault, strike)));
+    button.addEventListener("click", () => void this.#break(fault, SIZE, (strike) => this.#strikeHost(fault, strike)));
     return button;
   }
 
   /**
-   * @param {HTMLElement} button
    * @param {Fault} fault
    * @param {Size} size
    * @param {(strike: number) => Promise<any>} run resolves to an answer like that of POST /api/frontrow/chaos
    */
-  async #break(button, fault, size, run) {
+  async #break(fault, size, run) {
     this.#enable(false);
     this.#problem.show(null);
     this.#result.hidden = true;
@@ -83,7 +82,6 @@ export class Chaos {
     } finally {
       this.#strike += 1;
       this.#enable(true);
-      button.focus({ preventScroll: true });
     }
   }
 
@@ -146,7 +144,9 @@ export class Chaos {
         this.#timeline.show({ ...run, timeline, faults: point.faults, elapsed_ms: point.t_ms });
         write(this.#phase, `${count((point.booked ?? 0) + (point.rejected ?? 0))} of ${count(run.buyers)} have their verdict.`);
       },
-      onState: () => {},
+      onState: (/** @type {string} */ words) => {
+        if (strike === this.#strike) write(this.#phase, words);
+      },
     };
   }
 
@@ -159,7 +159,7 @@ export class Chaos {
     else this.#timeline.hidden = true;
     const known = figuresOf(answer).filter(([, value]) => value !== MISSING);
     const tally = html("dl", { class: "tally chaos-tally" }, ...known.map(([name, value]) => html("div", {}, html("dt", {}, name), html("dd", {}, value))));
-    const page = run === null ? "" : html("a", { href: `/frontrow/runs/${encodeURIComponent(run.run_id)}` }, "its page");
+    const page = run === null ? "" : html("a", { href: `/frontrow/runs/${encodeURIComponent(run.run_id)}` }, "see where its buyers stopped");
     const counted = !audit ? "the events could not be checked" : `all events, checked ${ago(toDate(audit.checked_at), new Date())}`;
     const judged = html(
       "ul",
@@ -185,7 +185,7 @@ export class Chaos {
 
   /** @param {boolean} isFree */
   #enable(isFree) {
-    for (const button of this.#part.querySelectorAll("button")) button.disabled = !isFree;
+    for (const button of this.#part.querySelectorAll("button")) setDisabled(button, !isFree);
   }
 }
 

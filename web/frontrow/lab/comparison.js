@@ -1,13 +1,12 @@
 // Strategies side by side: starts a comparison and fills the table as each strategy ends.
 
-import { html, one, write } from "/assets/dom.js";
+import { html, one, setDisabled, write } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { strategyRow } from "./rows.js";
 
 const URL = "/api/frontrow/comparisons";
-const RECORDING = "/writing/recordings/frontrow-strategies.json";
 const STRATEGIES = 8;
 /** One strategy may take so long before the next report. */
 const SILENCE_MS = 60_000;
@@ -25,30 +24,16 @@ export class Comparison {
   /** @param {() => void} [onLive] called when a comparison of this host begins to replace what the table shows */
   constructor(onLive = () => {}) {
     this.#onLive = onLive;
-    if (this.#body.rows.length === 0) void this.#showRecording();
     this.#form.addEventListener("submit", (event) => {
       event.preventDefault();
-      if (!this.#isRunning && this.#form.reportValidity()) void this.#run();
+      if (this.#form.reportValidity()) void this.#run();
     });
     this.#button.disabled = false;
   }
 
-  /** Fills the table of a host that has not compared yet. If the recording does not arrive, the table stays empty. */
-  async #showRecording() {
-    const answer = await requestJson(RECORDING).catch(() => null);
-    if (answer === null || this.#body.rows.length > 0 || this.#isRunning) return;
-    this.#body.append(...answer.data.strategies.map(strategyRow));
-    write(this.#words, `Recorded on another machine: ${termsOf(answer.data)}`);
-  }
-
-  get #isRunning() {
-    return this.#button.getAttribute("aria-disabled") === "true";
-  }
-
   async #run() {
-    // A disabled button would lose the keyboard's focus.
-    this.#button.setAttribute("aria-disabled", "true");
-    write(this.#words, "Waiting for the comparison to begin …");
+    setDisabled(this.#button, true);
+    write(this.#words, "Waiting for the comparison to begin. Visitors take turns …");
     const wish = Object.fromEntries([...new FormData(this.#form)].map(([name, value]) => [name, Number(value)]));
     try {
       const { data } = await requestJson(URL, { method: "POST", body: wish, timeout_ms: TURN_MS });
@@ -57,9 +42,9 @@ export class Comparison {
       await this.#follow(data.comparison_id);
     } catch (error) {
       const { headline, detail, next } = explain(error);
-      write(this.#words, `${headline}. ${detail} ${next}`);
+      write(this.#words, `${headline}. ${detail} ${next} The table still shows an earlier run.`);
     } finally {
-      this.#button.removeAttribute("aria-disabled");
+      setDisabled(this.#button, false);
     }
   }
 

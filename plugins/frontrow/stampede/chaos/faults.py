@@ -239,6 +239,8 @@ def _not_ours(what: str) -> HttpProblem:
     return HttpProblem(409, text, type="not-ours", title="Not ours to break")
 
 
+REDIS_DEAD: Final = "redis-dead"
+"""The only fault that strikes before the first buyer starts."""
 ALL_FAULTS: Final = (
     Fault(
         "redis-kill",
@@ -247,6 +249,14 @@ ALL_FAULTS: Final = (
         _kill,
         redis_process,
         demo_sentence="SIGKILL to a Redis that was started for this run alone.",
+    ),
+    Fault(
+        REDIS_DEAD,
+        "Kill Redis first",
+        "",
+        _kill,
+        redis_process,
+        demo_sentence="SIGKILL to this run’s own Redis, before the first buyer asks.",
     ),
     Fault(
         "redis-flush",

@@ -15,7 +15,7 @@ from host.api import HttpProblem, PluginContext, Scope, ServiceError, Turns, fir
 from plugins.frontrow.seats.box_office import BoxOffice
 from plugins.frontrow.seats.claims import BatchedClaims
 from plugins.frontrow.seats.holds import SeatHolds
-from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, EndSessions, Record
+from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, REDIS_DEAD, EndSessions, Record
 from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
 from plugins.frontrow.stampede.demo.faults import note_fault, strike_stand
 from plugins.frontrow.stampede.demo.limits import COMPARISON_MAX, STAMPEDE_MAX, check_size
@@ -107,7 +107,8 @@ class Demos:
                 spared = min(wanted.buyers, wanted.seats) // STRIKE_AT
                 claims.send = fault.strike.around(claims.send, stand.postgres, spared, note)
             timeout_s = min(RUN_TIMEOUT_S, settings.run_timeout) if visitor else settings.run_timeout
-            apart = Apart(BoxOffice(holds, claims, settings), visitor, timeout_s, midway if fault else None)
+            office, strikes_first = BoxOffice(holds, claims, settings), wanted.fault == REDIS_DEAD
+            apart = Apart(office, visitor, timeout_s, midway if fault else None, strikes_first)
             leaving = fault.leaving if fault else 0
             live = await self._runs.start(wanted.buyers, wanted.seats, wanted.seed, leaving=leaving, apart=apart)
             yield live

@@ -25,7 +25,7 @@ async def test_stampede_books_exactly_the_lesser_of_buyers_and_seats(front_row, 
     assert (result["state"], result["verdict"], result["redis"]) == ("done", "holds", "up")
     assert all(each["holds"] for each in result["invariants"])
     assert result["elapsed_ms"] > 0
-    assert result["timeline"][-1] == {
+    assert result["timeline"][-1] == result["layers"] | {
         "t_ms": result["elapsed_ms"],
         "waiting": 0,
         "booked": sold,

@@ -74,8 +74,10 @@ async def test_fault_strikes_its_run_and_nothing_else(site, fault):
         await real.execute("SELECT 1")
     run = answer.json()
     assert (run["verdict"], run["booked"], run["oversold"], run["undersold"]) == ("holds", 10, 0, 0)
+    assert run["layers"]["stopped_at_redis"] + run["layers"]["passed_redis"] == 200
+    assert run["layers"]["passed_redis"] - run["layers"]["stopped_at_postgres"] == 10
     (struck,) = run["faults"]
-    if fault in ("redis-kill", "redis-pause", "redis-cut"):
+    if fault in ("redis-kill", "redis-dead", "redis-pause", "redis-cut"):
         assert run["holds_missing"] > 0
     elif fault in ("postgres-cut", "claims-end"):
         assert struck["sessions_ended"] > 0

@@ -1,0 +1,54 @@
+"""A run says how many buyers each layer stopped. Redis and Postgres count for themselves, and must agree."""
+
+import pytest
+
+from tests.plugins.frontrow.conftest import open_front_row
+from tests.plugins.frontrow.visitors import client_of, only_loopback
+
+# The trigger also fires for a claim that sells nothing.
+WITNESS = """
+CREATE SEQUENCE claims;
+CREATE FUNCTION witness() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM nextval('claims'); RETURN NULL; END $$;
+CREATE TRIGGER witness BEFORE INSERT ON frontrow.booking_seats FOR EACH STATEMENT EXECUTE FUNCTION witness();
+"""
+BUYERS = 50
+
+
+@pytest.fixture
+async def site(postgres_url, redis_url, tmp_path):
+    """Claims go one at a time, so that each is a statement of its own."""
+    async with open_front_row(postgres_url, redis_url, tmp_path, authorize=only_loopback, claims_max=1) as front_row:
+        await front_row.ctx.postgres.execute(WITNESS)
+        yield front_row
+
+
+async def witnessed(site, **wanted):
+    """A run, the statements that Postgres got, and the SETs that the host's Redis refused."""
+
+    async def counts():
+        sets = (await site.ctx.redis.info("commandstats")).get("cmdstat_set", {"calls": 0})["calls"]
+        return await site.ctx.postgres.fetch_value("SELECT nextval('claims')"), sets - await site.ctx.redis.dbsize()
+
+    before = await counts()
+    run = (await client_of(site, 1).post("/stampede", json=wanted)).raise_for_status().json()
+    after = await counts()
+    return run, after[0] - before[0], after[1] - before[1]
+
+
+@pytest.mark.parametrize(
+    ("fault", "seats", "passed"),
+    [(None, 1, 1), (None, 5, 5), ("clients-leave", 1, 1), ("redis-cut", 1, 41), ("redis-dead", 1, BUYERS)],
+)
+async def test_layers_of_a_run_are_what_the_servers_counted(site, fault, seats, passed):
+    # A run of one buyer shows the statements that warm a connection up.
+    _, statements_of_one, _ = await witnessed(site, buyers=1)
+    run, statements, refused = await witnessed(site, buyers=BUYERS, seats=seats, fault=fault)
+    claims = statements - statements_of_one + 1
+    assert claims == passed
+    assert run["layers"] == {
+        "stopped_at_redis": refused - (run["attempts"] - BUYERS),
+        "passed_redis": claims,
+        "stopped_at_postgres": claims - seats,
+    }
+    assert run["layers"].items() <= run["timeline"][-1].items()
+    assert all(point["booked"] + point["stopped_at_postgres"] <= point["passed_redis"] for point in run["timeline"])
