@@ -29,7 +29,7 @@ export async function showRules(showProblem) {
  * @param {string} name of the rule
  * @param {HTMLButtonElement} button its first span is the label
  * @param {HTMLElement} said
- * @param {() => void} [onRun] is called when the host has searched
+ * @param {(answer: any) => void} [onRun] is called when the host has searched
  */
 export function offerSearch(name, button, said, onRun = () => {}) {
   const wish = one("span", HTMLElement, button);
@@ -66,7 +66,7 @@ function row({ name, without, source, bug, url }) {
  * @param {string} name
  * @param {HTMLElement} said
  * @param {() => boolean} isWanted
- * @param {() => void} onRun
+ * @param {(answer: any) => void} onRun
  */
 async function search(name, said, isWanted, onRun) {
   let [first, took_ms] = [0, 0];
@@ -75,7 +75,7 @@ async function search(name, said, isWanted, onRun) {
       write(said, first === 0 ? "Searching …" : `Nothing broke in ${counted(first, "seed")} so far …`);
       const data = await bout(name, first, said, isWanted);
       if (data === null) continue;
-      onRun();
+      onRun(data);
       first = data.next;
       took_ms += data.ms;
       if (!data.found) continue;
