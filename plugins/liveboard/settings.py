@@ -31,7 +31,9 @@ class Settings(BaseModel):
     embed_origins: tuple[Annotated[str, AfterValidator(_origin)], ...] = Field(
         (), description='Sites that may show boards in an iframe, such as "https://wiki.example.com".'
     )
-    rooms_max: int = Field(10_000, ge=1, description="The most rooms that may exist.")
+    rooms_max: int = Field(
+        10_000, ge=1, description="The most rooms that may exist. Visitors' landing boards are counted apart."
+    )
     room_ttl: Duration = Field(
         30 * 86_400.0, gt=0, description="The host deletes a room that nobody has opened for this long."
     )

@@ -45,8 +45,7 @@ def overlap(page: Page, one: str, other: str) -> bool:
 
 
 @pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
-def test_nothing_covers_the_hint_or_a_board(open_page: Open, host_url: str, width: int, height: int) -> None:
-    httpx.delete(f"{host_url}/api/liveboard/storage/lobby", headers=ADMIN)
+def test_nothing_covers_the_hint_or_a_board(open_page: Open, width: int, height: int) -> None:
     page = open_page("/liveboard", width=width, height=height).page
     expect(page.locator("#empty")).to_be_visible()
     assert not overlap(page, "#empty", "#style")
@@ -58,6 +57,22 @@ def test_nothing_covers_the_hint_or_a_board(open_page: Open, host_url: str, widt
     assert not overlap(page, "#proof", "#above")
     assert not overlap(page, "#proof", "#second")
     expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
+
+
+def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Open) -> None:
+    page = open_page("/liveboard").page
+    expect(page.locator("#empty")).to_be_visible()
+    draw(page, (400, 300), (500, 350))
+    expect_revision(page, 1)
+    page.reload()
+    expect_revision(page, 1)
+    page.get_by_role("button", name="Share").click()
+    link = page.locator("#sharing-links input").first.input_value()
+
+    other = open_page("/liveboard").page
+    expect(other.locator("#empty")).to_be_visible()
+    other.goto(link)
+    expect_revision(other, 1)
 
 
 def test_page_starts_anew_with_the_demo_board(open_page: Open, host_url: str) -> None:

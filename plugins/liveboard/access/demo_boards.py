@@ -1,20 +1,26 @@
-"""Demo boards: the lobby, and boards that have only ever been opened with `?demo`."""
+"""Demo boards: each browser's landing board, the lobby, and boards that have only ever been opened with `?demo`."""
 
+import re
 from typing import Final
 from urllib.parse import parse_qs
 
 from host.api import HttpProblem, Scope
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.storage.store import LOBBY, RoomRow
+from plugins.liveboard.storage.store import LANDING, LOBBY, RoomRow
 
 LIFE_TTLS: Final = 24
 """The lobby starts anew after this many `demo_ttl`, even while somebody has it open."""
 
 
+def is_landing(name: str) -> bool:
+    """Whether this is one browser's board behind /liveboard. No list shows it, so only invited people can spoil it."""
+    return re.match(LANDING, name) is not None
+
+
 def wants_demo(name: str, scope: Scope, settings: Settings) -> bool:
     """Whether a client opens a board as a demo."""
     query = parse_qs(scope.get("query_string", b"").decode("latin-1"), keep_blank_values=True)
-    return settings.demo and (name == LOBBY or "demo" in query)
+    return settings.demo and (name == LOBBY or is_landing(name) or "demo" in query)
 
 
 def is_demo(row: RoomRow, settings: Settings) -> bool:

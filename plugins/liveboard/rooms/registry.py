@@ -17,7 +17,7 @@ import trio
 from redis.exceptions import RedisError
 
 from host.api import HttpProblem, Redis, Scope, ServiceError, ServiceUnavailable, next_tick
-from plugins.liveboard.access.demo_boards import wants_demo
+from plugins.liveboard.access.demo_boards import is_landing, wants_demo
 from plugins.liveboard.access.permissions import ROOM_NAME
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.errors import CodecError
@@ -210,7 +210,8 @@ class Rooms:
             visitor = "" if name == LOBBY else await self.admit_maker(scope)
             secret, rooms_max = secrets.token_bytes(32), self.settings.rooms_max
             demo = wants_demo(name, scope, self.settings)
-            row = await self.store.create_room(name, name, "open", True, secret, None, rooms_max, None, visitor, demo)
+            title = "Demo board" if is_landing(name) else name
+            row = await self.store.create_room(name, title, "open", True, secret, None, rooms_max, None, visitor, demo)
         if row is None:
             raise RoomsFull(name)
         self._check_running()

@@ -17,7 +17,9 @@ ENDED_ROOMS_MAX: Final = 1_000_000
 """The names of so many deleted and expired rooms stay blocked, the latest ones."""
 LINKS: Final = ("owner", "edit", "view")
 LOBBY: Final = "lobby"
-"""The board behind /liveboard. Its name is never blocked."""
+"""The board behind /liveboard on a host without the demo. Its name is never blocked."""
+LANDING: Final = "^landing-[0-9a-f]{32}$"
+"""The names of the demo boards behind /liveboard, for Python and Postgres. Each browser chooses its own at random."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,13 +88,17 @@ class Store:
         made_by: str = "",
         demo: bool = False,
     ) -> RoomRow | None:
-        """Make a room, or find the one of that name; None when there are too many."""
+        """Make a room, or find the one of that name; None when there are too many.
+
+        Landing boards are counted apart, so that they and the other boards cannot take each other's places.
+        """
+        same_kind = (LANDING, demo, room, LANDING)
         row = await self._postgres.fetch_one(
             f"""INSERT INTO liveboard.rooms AS r (id, title, access, others, secret, password, owned_by, made_by, demo)
                 SELECT %s, %s, %s, %s, %s, %s, %s, liveboard.pseudonym(%s), %s
-                WHERE (SELECT count(*) FROM liveboard.rooms) < %s
+                WHERE (SELECT count(*) FROM liveboard.rooms WHERE (demo AND id ~ %s) = (%s AND %s ~ %s)) < %s
                 ON CONFLICT (id) DO UPDATE SET used_at = now() RETURNING {_ROOM_COLUMNS}""",
-            (room, title, access, others, secret, password, owned_by, made_by, demo, rooms_max),
+            (room, title, access, others, secret, password, owned_by, made_by, demo, *same_kind, rooms_max),
         )
         return None if row is None else _room_of(row)
 
@@ -110,9 +116,9 @@ class Store:
         """Delete a room with all that belongs to it, and block its name."""
         await self._postgres.execute(
             """WITH gone AS (DELETE FROM liveboard.rooms WHERE id = %s RETURNING id)
-               INSERT INTO liveboard.ended_rooms (id, ending) SELECT id, 'deleted' FROM gone WHERE id <> %s
+               INSERT INTO liveboard.ended_rooms (id, ending) SELECT id, 'deleted' FROM gone WHERE id <> %s AND id !~ %s
                ON CONFLICT DO NOTHING""",
-            (room, LOBBY),
+            (room, LOBBY, LANDING),
         )
 
     async def count_crash(self, room: str) -> None:
@@ -180,17 +186,21 @@ class Store:
         return str(row[0]) if row else None
 
     async def rename(self, room: str, title: str) -> None:
-        """Give a room another name. A named board is no demo board any more, unless it is the lobby."""
-        query = "UPDATE liveboard.rooms SET title = %s, demo = demo AND id = %s, version = version + 1 WHERE id = %s"
-        await self._postgres.execute(query, (title, LOBBY, room))
+        """Give a room another name. Of the demo boards, only the lobby and landing boards remain so after that."""
+        await self._postgres.execute(
+            """UPDATE liveboard.rooms SET title = %s, demo = demo AND (id = %s OR id ~ %s), version = version + 1
+               WHERE id = %s""",
+            (title, LOBBY, LANDING, room),
+        )
 
     async def open_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
         """The rooms that anybody may enter, the latest used first: id, title, operations, Unix seconds of the last
         use."""
         rows = await self._postgres.fetch_all(
             """SELECT id, title, rev, extract(epoch FROM used_at)::float8 FROM liveboard.rooms
-               WHERE access = 'open' AND password IS NULL AND (NOT demo OR id = %s) ORDER BY used_at DESC LIMIT %s""",
-            (LOBBY, limit),
+               WHERE access = 'open' AND password IS NULL AND (NOT demo OR id = %s) AND id !~ %s
+               ORDER BY used_at DESC LIMIT %s""",
+            (LOBBY, LANDING, limit),
         )
         return [(row[0], row[1], row[2], row[3]) for row in rows]
 

@@ -1,6 +1,6 @@
 // Uploads and downloads images, and checks each against its hash.
 
-import { Problem, problemFrom } from "../../assets/fetch.js";
+import { problemFrom, reach } from "../../assets/fetch.js";
 
 import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
@@ -43,12 +43,7 @@ export class Images {
 
   /** @param {string} url @param {{method?: string, body?: Blob, headers: Record<string, string>}} options */
   async #fetch(url, { headers, ...options }) {
-    let response;
-    try {
-      response = await fetch(url, { ...options, headers: { ...this.#headers, ...headers }, signal: AbortSignal.timeout(TIMEOUT_MS) });
-    } catch {
-      throw new Problem({ kind: "offline", detail: "The connection failed." });
-    }
+    const response = await reach(url, { ...options, headers: { ...this.#headers, ...headers }, signal: AbortSignal.timeout(TIMEOUT_MS) });
     if (!response.ok) throw problemFrom(response, await response.text());
     return response;
   }

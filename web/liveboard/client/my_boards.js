@@ -1,5 +1,6 @@
 // The boards that this browser made or opened, and what it stores of them.
 
+import { isStorageBlocked, local } from "../../assets/storage.js";
 import { keyIn, recall, recallBoard, remember } from "../page/address.js";
 import { openCopy } from "./offline_copy.js";
 import { openOutbox } from "./outbox.js";
@@ -16,6 +17,9 @@ const COPIES = "liveboard-copies";
 export function rememberBoard(room, known) {
   remember(PREFIX + room, JSON.stringify({ ...recallBoard(room), ...known }));
 }
+
+/** Whether the next page will still know an owner link. @param {string} room @param {string} link */
+export const keepsOwnerLink = (room, link) => !isStorageBlocked && recallBoard(room).owner === link;
 
 /** Forgets a link that no longer works. The next owner link takes the place of the owner link. @param {string} room @param {string} key */
 export function forgetLink(room, key) {
@@ -41,11 +45,7 @@ export function myBoards() {
 
 /** Removes a board from the list, with its links and offline copies. Unsaved changes wait for the next visit. @param {string} room */
 export async function forgetBoard(room) {
-  try {
-    localStorage.removeItem(PREFIX + room);
-  } catch {
-    // Without storage there is nothing to forget.
-  }
+  local.removeItem(PREFIX + room);
   await removeCopies(room);
 }
 
@@ -68,9 +68,5 @@ export async function removeCopies(room, key) {
 const copies = () => JSON.parse(recall(COPIES) || "[]");
 
 function storedRooms() {
-  try {
-    return Object.keys(localStorage).flatMap((item) => (item.startsWith(PREFIX) ? item.slice(PREFIX.length) : []));
-  } catch {
-    return [];
-  }
+  return Object.keys(local).flatMap((item) => (item.startsWith(PREFIX) ? item.slice(PREFIX.length) : []));
 }

@@ -1,13 +1,20 @@
 // Reads the room, key and seed from the address, and wraps browser storage.
 
+import { local, session } from "../../assets/storage.js";
 import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
 
-const OPEN_ROOM = "lobby";
+/** The name of this browser's own demo board. Without storage, the tab's history holds it over a reload. */
+export function landingRoom() {
+  const room = recall("liveboard-landing") || history.state?.room || `landing-${randomKey()}`;
+  remember("liveboard-landing", room);
+  history.replaceState({ room }, "");
+  return room;
+}
 
 /** @param {{pathname: string, hash: string, search: string, origin: string}} location */
-export function placeOf({ pathname, hash, search, origin }) {
-  const room = pathname.split("/liveboard/")[1]?.split("/").at(-1) || OPEN_ROOM;
+export function placeOf({ pathname, hash, search, origin }, defaultRoom = () => "lobby") {
+  const room = pathname.split("/liveboard/")[1]?.split("/").at(-1) || defaultRoom();
   const key = new URLSearchParams(hash.slice(1)).get("key") ?? "";
   const seed = Number.parseInt(new URLSearchParams(search).get("seed") ?? "", 10);
   const demo = new URLSearchParams(search).has("demo") ? "?demo" : "";
@@ -43,7 +50,7 @@ export function credentialsOf({ room, key }) {
   remember("liveboard-author", secret);
   return {
     key: owner && (!key || key === keyIn(edit)) ? keyIn(owner) : key,
-    password: recall(`liveboard-password-${room}`, "sessionStorage"),
+    password: recall(`liveboard-password-${room}`, session),
     token: toHex(sha256(new TextEncoder().encode(`${secret} ${room}`))).slice(0, 32),
   };
 }
@@ -64,22 +71,14 @@ export function seeded(seed) {
   };
 }
 
-/** @typedef {"localStorage" | "sessionStorage"} Storage how long: for ever, or as long as the tab */
+/** @param {string} item */
+export const recall = (item, storage = local) => storage.getItem(item) ?? "";
 
-/** What was kept in this browser; nothing without storage. @param {string} item @param {Storage} [storage] */
-export function recall(item, storage = "localStorage") {
+/** @param {string} item @param {string} value */
+export function remember(item, value, storage = local) {
   try {
-    return globalThis[storage].getItem(item) ?? "";
+    storage.setItem(item, value);
   } catch {
-    return "";
-  }
-}
-
-/** Keeps it in this browser; without storage it lasts as long as the page. @param {string} item @param {string} value @param {Storage} [storage] */
-export function remember(item, value, storage = "localStorage") {
-  try {
-    globalThis[storage].setItem(item, value);
-  } catch {
-    // A private window may have none.
+    // It is full.
   }
 }

@@ -1,15 +1,16 @@
 // Connects the parts of the board's page and shows its status.
 
 import "./upgrade.js";
-import { write } from "/assets/dom.js";
+import { setDisabled, write } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
+import { session } from "/assets/storage.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { Board } from "../client/board.js";
 import { commandsOf } from "./commands.js";
 import { byId, fieldById, panel, popup } from "./elements.js";
 import { announceChanges } from "./announcements.js";
 import { People } from "../panels/people.js";
-import { credentialsOf, placeOf, recall, remember } from "./address.js";
+import { credentialsOf, landingRoom, placeOf, recall, remember } from "./address.js";
 import { createScreen, lazy } from "./screen.js";
 import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
 import { statusOf } from "./status.js";
@@ -35,8 +36,10 @@ const frame = /** @type {HTMLElement} */ (document.querySelector(".board"));
 const above = /** @type {HTMLCanvasElement} */ (byId("above"));
 
 const hasTwoScreens = () => "twoScreens" in document.documentElement.dataset;
-const place = placeOf(location);
-const isDemo = "offersDemo" in frame.dataset && (place.room === "lobby" || new URLSearchParams(location.search).has("demo"));
+const offersDemo = "offersDemo" in frame.dataset;
+const place = placeOf(location, offersDemo ? landingRoom : undefined);
+const isAlwaysDemo = /^(lobby|landing-[0-9a-f]{32})$/.test(place.room);
+const isDemo = offersDemo && (isAlwaysDemo || new URLSearchParams(location.search).has("demo"));
 frame.toggleAttribute("data-demo", isDemo);
 const chance = crypto.getRandomValues(new Uint16Array(2));
 const name = recall("liveboard-name") || `Guest ${1000 + (Number(chance[0]) % 9000)}`;
@@ -44,9 +47,9 @@ remember("liveboard-name", name);
 const color = COLOURS[Number(chance[1]) % COLOURS.length] ?? 0;
 const board = new Board(place.socket, explainDisconnect, { ...credentialsOf(place), name, color });
 const pastItem = `liveboard-page-${place.room}`;
-const past = recall(pastItem, "sessionStorage");
+const past = recall(pastItem, session);
 // Taken, not read: a duplicated tab must not go on as this one.
-remember(pastItem, "", "sessionStorage");
+remember(pastItem, "", session);
 if (past) board.continueAs(JSON.parse(past));
 const screen = createScreen(frame, board, place.room, isDemo);
 const { editor, editor: { stage, view }, tools, pointers, look } = screen;
@@ -111,8 +114,8 @@ function showCounts() {
   for (const each of frame.querySelectorAll("[data-light]")) {
     write(each, String(counts[/** @type {HTMLElement} */ (each).dataset.light ?? ""] ?? 0));
   }
-  /** @type {HTMLButtonElement} */ (byId("undo")).disabled = !board.undoHistory.canUndo;
-  /** @type {HTMLButtonElement} */ (byId("redo")).disabled = !board.undoHistory.canRedo;
+  setDisabled(/** @type {HTMLButtonElement} */ (byId("undo")), !board.undoHistory.canUndo);
+  setDisabled(/** @type {HTMLButtonElement} */ (byId("redo")), !board.undoHistory.canRedo);
   frame.dataset.rev = String(board.replica.rev);
   frame.dataset.digest = board.replica.saved.digest;
   byId("empty").hidden = stage.scene.size > 0 || board.replica.rev > 0 || editor.draft.length > 0 || !board.replica.isSynced;
@@ -126,10 +129,10 @@ function showState({ state, words }) {
   frame.dataset.state = state;
   // A team's board is offline until an attempt succeeds.
   if (isDemo || state !== "connecting" || status.state !== "offline") showStatus({ state, isViewer });
-  byId("title").textContent = board.title || place.room;
+  byId("title").textContent = board.title || (isAlwaysDemo ? "Board" : place.room);
   if (state === "live" && board.title) document.title = `${board.title} · Liveboard`;
   if (state !== "connecting") trouble(state === "live" ? "" : words);
-  if (state === "live" && !hasTwoScreens()) import("./visit.js").then(({ recordVisit }) => recordVisit(board)).catch(() => {});
+  if (state === "live" && !hasTwoScreens()) import("./visit.js").then(({ recordVisit, NOT_KEPT }) => (NOT_KEPT && !isViewer && showMessage(NOT_KEPT), recordVisit(board))).catch(() => {});
   // A first visitor who only looks does not download the offline copy.
   if (state === "live" && hasTwoScreens()) addEventListener("click", cacheSoon, { once: true });
   else if (state === "live") cacheSoon();
@@ -194,6 +197,11 @@ for (const button of frame.querySelectorAll("[data-command]")) {
 frame.addEventListener("click", ({ target, detail }) => {
   if (detail && /** @type {Element} */ (target).closest(".board-tools, #style, #arrange, .board-steps")) above.focus({ preventScroll: true });
 }, { capture: true });
+// A button that disappears hands the focus to its panel, or to the board.
+frame.addEventListener("focusout", ({ target }) => setTimeout(() => {
+  if (!(target instanceof HTMLButtonElement) || document.activeElement !== document.body || target.offsetParent) return;
+  (target.closest("aside:not([hidden]), dialog[open]")?.querySelector("button") ?? above).focus({ preventScroll: true });
+}));
 byId("arrange").querySelector("[data-command=frame]")?.addEventListener("click", () => {
   // The page then says "Press Enter to name it".
   byId("arrange").hidePopover();
@@ -254,7 +262,7 @@ board.addEventListener("bye", async (event) => {
   const { passwordFor } = await panel(import("../panels/password.js"));
   passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
 });
-if (isDemo && place.room === "lobby") above.addEventListener("pointerdown", () => editor.say("The host empties this demo board regularly. To keep work, choose New board."), { once: true });
+if (isDemo && isAlwaysDemo) above.addEventListener("pointerdown", () => editor.say("The host empties this demo board after a while. To keep work, choose New board."), { once: true });
 board.addEventListener("saved", () => {
   status.isRefused = false;
   if (isPostponed) trouble("");
@@ -298,10 +306,10 @@ addEventListener("beforeunload", (event) => {
 });
 addEventListener("pagehide", () => {
   pointers.finish();
-  remember(pastItem, JSON.stringify(board.past), "sessionStorage");
+  remember(pastItem, JSON.stringify(board.past), session);
 });
 // The browser kept the page as it was, and it goes on.
-addEventListener("pageshow", () => remember(pastItem, "", "sessionStorage"));
+addEventListener("pageshow", () => remember(pastItem, "", session));
 acceptPasteAndDrop(app, above);
 announceChanges(board, byId("news"));
 toolbar.retheme();

@@ -1,10 +1,16 @@
 // Records this visit for "My boards", and keeps the address bar on a link that works and is safe to pass on.
 
 import { requestJson } from "/assets/fetch.js";
-import { rememberBoard } from "../client/my_boards.js";
+import { isStorageBlocked } from "/assets/storage.js";
+import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { headersOf, keyIn, recallBoard } from "./address.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
+
+/** Empty where the browser has storage. */
+export const NOT_KEPT = isStorageBlocked
+  ? "This browser blocks site data, so it forgets your boards, your name and unsaved changes when the page closes. Keep the links under Share."
+  : "";
 
 /**
  * Asks the server about the board, and remembers the answer. Throws `Problem`.
@@ -27,6 +33,6 @@ export function adoptLinks(room, { owner_url, edit_url, view_url }) {
   rememberBoard(room, { owner: owner_url, edit: edit_url, view: view_url });
   if (recallBoard(room).next === owner_url) rememberBoard(room, { next: undefined });
   // Without storage, the address is the only place that holds the owner key.
-  const link = recallBoard(room).owner === owner_url ? edit_url : owner_url;
+  const link = keepsOwnerLink(room, owner_url) ? edit_url : owner_url;
   if (location.hash) history.replaceState(history.state, "", `#key=${keyIn(link)}`);
 }

@@ -2,9 +2,9 @@
 
 import { html, one } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
-import { rememberBoard } from "../client/my_boards.js";
+import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
-import { headersOf, recallBoard } from "../page/address.js";
+import { headersOf } from "../page/address.js";
 import { listMyBoards } from "./my_boards.js";
 import { openSharing } from "./sharing.js";
 
@@ -67,7 +67,7 @@ async function make(wish) {
   const { data } = await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } });
   rememberBoard(data.room, { owner: data.owner_url, edit: data.edit_url, view: data.view_url, title: data.title, openedAt: Date.now() });
   // Without storage, the address is the only place that can hold the owner key.
-  location.assign(recallBoard(data.room).owner ? data.edit_url : data.owner_url);
+  location.assign(keepsOwnerLink(data.room, data.owner_url) ? data.edit_url : data.owner_url);
 }
 
 /** @param {{room: string, title: string, operations: number, clients: number}} room @param {string} here */

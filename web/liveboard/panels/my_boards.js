@@ -1,10 +1,11 @@
 // The list "My boards": each board's title, my role, the last visit and the expiry.
 
 import { html } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
+import { explain, requestJson } from "/assets/fetch.js";
 import { forgetBoard, LINKS, myBoards, rememberBoard, removeContent } from "../client/my_boards.js";
 import { keyIn } from "../page/address.js";
 import { byId } from "../page/elements.js";
+import { NOT_KEPT } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
 
 /** @typedef {ReturnType<typeof myBoards>[number]} Known */
@@ -26,7 +27,7 @@ export const dayOf = (ms) => new Date(ms).toLocaleDateString("en", { dateStyle: 
 /** Shows what this browser knows at once, then adds what the server says. @param {string} here the board that is open */
 export async function listMyBoards(here) {
   show(here, new Map());
-  byId("my-boards-note").textContent = "";
+  byId("my-boards-note").textContent = NOT_KEPT;
   try {
     const standings = await lookUp(myBoards());
     for (const [room, [first]] of standings) {
@@ -37,8 +38,8 @@ export async function listMyBoards(here) {
       }
     }
     show(here, standings);
-  } catch {
-    byId("my-boards-note").textContent = "The server does not answer, so this list may be out of date.";
+  } catch (error) {
+    byId("my-boards-note").textContent = `${explain(error).headline}, so this list may be out of date.`;
   }
 }
 

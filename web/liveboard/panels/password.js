@@ -1,5 +1,6 @@
 // Asks for the board's password.
 
+import { session } from "/assets/storage.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { remember } from "../page/address.js";
 
@@ -19,7 +20,7 @@ export function passwordFor(board, room, { reason, text }) {
   byId("password-form").onsubmit = (event) => {
     event.preventDefault();
     const password = fieldById("password-field").value;
-    remember(`liveboard-password-${room}`, password, "sessionStorage");
+    remember(`liveboard-password-${room}`, password, session);
     sheet.close();
     board.enter({ password });
   };

@@ -2,6 +2,7 @@
 
 import { html } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
+import { isStorageBlocked } from "/assets/storage.js";
 import { rememberBoard } from "../client/my_boards.js";
 import { headersOf, keyIn, randomKey, recallBoard } from "../page/address.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
@@ -16,16 +17,22 @@ const LABELS = { edit: "Edit link", view: "View link", owner: "Owner link" };
 
 /** @param {Board} board */
 export async function openSharing(board) {
-  byId("sharing-note").textContent = "";
+  byId("sharing-note").textContent = isStorageBlocked
+    ? "This browser blocks site data and forgets these links, so keep a copy. Pass on one of them, not the address bar."
+    : "";
   showSheet("sharing");
   await refresh(board);
 }
 
 /** @param {Board} board */
 async function refresh(board) {
-  const about = await recordVisit(board).catch(() => null);
+  let failure = "";
+  const about = await recordVisit(board).catch((error) => {
+    failure = `${explain(error).headline}. These are the links that this page knows.`;
+    return null;
+  });
   const isOwner = about?.role === "owner";
-  byId("sharing-words").textContent = accessOf(about);
+  byId("sharing-words").textContent = failure || accessOf(about);
   showLinks(board, about);
   byId("sharing-expiry").textContent = about ? expiryOf(about) : "";
   byId("owning").hidden = !isOwner;
@@ -55,9 +62,10 @@ async function refresh(board) {
   };
 }
 
-/** @param {any} about the room; null when the server did not describe it */
+/** @param {any} about */
 function accessOf(about) {
-  if (!about) return "The server does not answer just now; the link works once it does.";
+  if (about.demo && about.room !== "lobby")
+    return "This board is in no list. Anybody who knows its address can edit it.";
   return about.access === "open"
     ? "This board is public. Anybody can find and edit it."
     : "Only people with a link can open this board.";
@@ -66,7 +74,7 @@ function accessOf(about) {
 /** @param {any} about */
 function expiryOf({ expires_at, owned_by, demo }) {
   if (demo)
-    return "This is a demo board, and the host empties it regularly. Use New board for work that you want to keep.";
+    return "This is a demo board, and the host empties it after a while. Use New board for work that you want to keep.";
   if (!expires_at) return "This board does not expire.";
   const words = `This board expires on ${dayOf(expires_at * 1000)}, unless somebody opens it before then.`;
   return owned_by ? words : `${words} It has no owner, so nobody can keep or delete it.`;

@@ -62,6 +62,33 @@ async def test_demo_boards_expire_and_boards_that_somebody_took_for_real_do_not(
     assert sql(postgres_url, "SELECT array_agg(id ORDER BY id) FROM liveboard.rooms") == ["adopted", "named", "typed"]
 
 
+async def test_landing_board_stays_an_unlisted_demo_and_its_name_is_never_blocked(public_host) -> None:
+    room = f"landing-{'a' * 32}"
+    async with public_host() as host:
+        for _ in range(2):
+            async with Client().connected(host.url, room) as client:
+                assert (client.is_synced, client.rev) == (True, 0)
+                await client.draw()
+                await client.saved()
+            assert (await host.http.patch(f"{API}/rooms/{room}", json={"title": "Mine"})).status_code == 200
+            assert (await host.http.get(f"{API}/rooms/{room}")).json()["demo"]
+            for path in (f"{API}/rooms", f"{API}/figures", "/metrics", "/-/overview.json"):
+                assert room not in (await host.http.get(path)).text
+            await host.http.delete(f"{API}/storage/{room}", headers=ADMIN)
+
+
+async def test_landing_boards_and_other_boards_do_not_take_each_others_places(public_host, postgres_url) -> None:
+    others = "INSERT INTO liveboard.rooms (id, title, access, secret, demo) SELECT {}, '', 'open', '', {} FROM {}"
+    four = "generate_series(1, 4) AS n"
+    async with public_host(rooms_max=4) as host:
+        sql(postgres_url, others.format("'landing-' || md5(n::text)", "true", four))
+        assert (await host.http.post(f"{API}/rooms", json={})).status_code == 201
+        sql(postgres_url, "DELETE FROM liveboard.rooms")
+        sql(postgres_url, others.format("'team-' || n", "false", four))
+        async with Client().connected(host.url, f"landing-{'a' * 32}") as client:
+            assert client.is_synced
+
+
 async def test_lobby_starts_anew_although_it_is_open_and_after_an_administrator_deleted_it(
     public_host, postgres_url
 ) -> None:
