@@ -277,7 +277,7 @@ class Application:
         say(ready_line(self.urls, took_s, records))
 
     def _page_site(self) -> dict[str, Any]:
-        return self.site.for_pages()
+        return self.site.for_pages() | dict(self.settings.site)
 
     def _siblings_of(self, plugin: str) -> Siblings:
         return self._whole.siblings_of(plugin)

@@ -97,6 +97,12 @@ def _origin(value: str) -> str:
     return value
 
 
+def _web_address(value: str) -> str:
+    if value and not re.fullmatch(r"https?://[^/\s?#@]+([/?#]\S*)?", value):
+        raise unusable('an address without a password, such as "https://code.example/ada/quartet"')
+    return value
+
+
 def _workers(value: object) -> object:
     if value != "auto" and (not isinstance(value, int) or isinstance(value, bool) or not 1 <= value <= 256):
         raise unusable('a number from 1 to 256, or "auto" for one for each core')
@@ -120,6 +126,7 @@ Workers = Annotated[Annotated[int, Field(ge=1, le=256)] | Literal["auto"], Befor
 Listener = Annotated[str, Field(min_length=1), AfterValidator(_listener)]
 SocketMode = Annotated[str, BeforeValidator(_socket_mode)]
 PathPrefix = Annotated[str, AfterValidator(_path_prefix)]
+WebAddress = Annotated[str, AfterValidator(_web_address)]
 Items = Annotated[int, Field(ge=1)]
 Bytes = Annotated[Size, Field(gt=0)]
 Seconds = Annotated[Duration, Field(gt=0)]

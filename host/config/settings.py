@@ -40,6 +40,7 @@ from host.config.fields import (
     Proxies,
     Seconds,
     SocketMode,
+    WebAddress,
     Workers,
 )
 from host.config.sources import RawConfig
@@ -399,6 +400,22 @@ class DataSettings(Section):
     )
 
 
+class SiteSettings(Section):
+    """`[site]`: who made the site. The pages' footer shows the keys that are set."""
+
+    author: Annotated[str, Field(max_length=100), AfterValidator(str.strip)] = Field(
+        default="", description="The author's name, for the pages' footer."
+    )
+    author_url: WebAddress = Field(default="", description="The address that the author's name links to.")
+    repository: WebAddress = Field(default="", description='The address of the footer\'s link "Source code".')
+
+    @model_validator(mode="after")
+    def _link_has_a_name(self) -> Self:
+        if self.author_url and not self.author:
+            raise ValueError("author_url needs author, which is the text of its link")
+        return self
+
+
 class OverviewSettings(Section):
     """`[overview]`: the first page of the site."""
 
@@ -471,6 +488,7 @@ class Settings(Section):
     postgres: PostgresSettings = PostgresSettings()
     redis: RedisSettings = RedisSettings()
     data: DataSettings = DataSettings()
+    site: SiteSettings = SiteSettings()
     overview: OverviewSettings = OverviewSettings()
     log: LogSettings = LogSettings()
     plugins: Annotated[Mapping[str, Any], Field(exclude=True, repr=False)] = {}
@@ -523,6 +541,7 @@ SECTIONS: Final[Mapping[str, type[Section]]] = {
     "postgres": PostgresSettings,
     "redis": RedisSettings,
     "data": DataSettings,
+    "site": SiteSettings,
     "overview": OverviewSettings,
     "log": LogSettings,
 }

@@ -180,7 +180,7 @@ def _without_prefix(scope: Scope, prefix: str, suffix: bytes) -> Scope:
     if any(name == b"if-none-match" for name, _ in headers):
         own = suffix + b'"'
         headers = [(name, value.replace(own, b'"') if name == b"if-none-match" else value) for name, value in headers]
-    return {**scope, "path": path, "raw_path": raw_path, "headers": headers}
+    return {**scope, "path": path, "raw_path": raw_path, "headers": headers, "quartet.path_prefix": prefix}
 
 
 def _cut(path: AnyStr, prefix: AnyStr) -> AnyStr:

@@ -2,8 +2,9 @@
 
     python -m tests.browser.pictures            all of them, into docs/pictures
     python -m tests.browser.pictures overview   one of them
+    python -m tests.browser.pictures preview    the picture of shared links, into web/assets
 
-They are WebP, which Chromium encodes by itself.
+They are WebP, which Chromium encodes by itself. The preview is a JPEG, because some networks refuse WebP.
 """
 
 import base64
@@ -23,6 +24,7 @@ from tests.browser.tour import STOPS, Stop, prove, ready, stampede
 FOLDER = Path(__file__).parents[2] / "docs" / "pictures"
 PICTURES = ("overview", "frontrow", "frontrow-theatre", "raft-lab", "liveboard-room", "gateway", "gateway-spend")
 """The stops of the tour that have a picture."""
+PREVIEW = Path(__file__).parents[2] / "web" / "assets" / "preview.jpg"
 QUALITY = 80
 SETTLE_MS = 600
 PATIENCE_MS = 60_000
@@ -32,7 +34,7 @@ CALM = ("plugins.raft.election_timeout=0.6",)
 
 def main() -> None:
     """Take the pictures that are asked for."""
-    names = sys.argv[1:] or PICTURES
+    names = sys.argv[1:] or (*PICTURES, "preview")
     FOLDER.mkdir(exist_ok=True)
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -44,6 +46,8 @@ def main() -> None:
         for stop in STOPS:
             if stop.name in names:
                 take(browser, host.url, stop)
+        if "preview" in names:
+            take_preview(browser, host.url)
         browser.close()
     files = sorted(FOLDER.glob("*.webp"))
     print(f"{len(files)} pictures, {sum(file.stat().st_size for file in files) / 1e6:.1f} MB")
@@ -61,6 +65,18 @@ def take(browser: Browser, url: str, stop: Stop) -> None:
     shot = context.new_cdp_session(page).send("Page.captureScreenshot", {"format": "webp", "quality": QUALITY})
     (FOLDER / f"{stop.name}.webp").write_bytes(base64.b64decode(shot["data"]))
     context.close()
+
+
+def take_preview(browser: Browser, url: str) -> None:
+    """Take the top of the overview in 1200 by 630 pixels, the size that link previews ask for."""
+    size = {"width": 1400, "height": 735}
+    with browser.new_context(viewport=size, device_scale_factor=6 / 7, reduced_motion="reduce") as context:
+        page = context.new_page()
+        page.goto(url)
+        ready(page)
+        expect(page.locator("proof-card[data-verdict=holds]")).to_have_count(4)
+        page.wait_for_timeout(SETTLE_MS)
+        page.screenshot(path=PREVIEW, quality=QUALITY)
 
 
 def show(page: Page, name: str) -> None:

@@ -1,8 +1,8 @@
 """Pages of the site: Jinja templates that extend `layout.html`, with the files beside them.
 
 A template finds others first in its page's folder, then in the site's own (`web/`). What it sees: what the page's
-`context` returned, `site` (name, version, pages, plugins) and `page` (path, title, and the site's `origin`, such as
-`http://127.0.0.1:8000`). Values are escaped.
+`context` returned, `site` (name, version, pages, plugins, and the keys of `[site]`) and `page` (path, title, its whole
+`url`, and the site's `origin`, such as `http://127.0.0.1:8000`). Values are escaped.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -134,12 +134,12 @@ class Pages:
                 context = await page.request_context(request)
             if _wants_json(request):
                 return compressed(json_response(context, headers=_HEADERS), request)
+            origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
             if page.is_shared:
-                answer = shared.of(context).answer(request, [_NO_CACHE])
+                answer = shared.of(context, origin).answer(request, [_NO_CACHE])
                 answer.headers[answer.headers.index(VARY)] = (b"vary", b"accept, accept-encoding")
                 return answer
-            origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
-            about = {"path": request.path, "title": page.title, "origin": origin}
+            about = {"path": request.path, "title": page.title, "origin": origin, "url": origin + _target(request)}
             # Fetched anew each time: Jinja compiles again only when the file has changed.
             html = environment.get_template(page.template).render({**context, "site": self._site(), "page": about})
             return compressed(html_response(html, headers=_HEADERS), request)
@@ -193,20 +193,20 @@ class _PagesApp:
 
 
 class _Renderings:
-    """The latest renderings of a shared page, by the identity of their context."""
+    """The latest renderings of a shared page, by the identity of their context and the site's origin."""
 
     def __init__(self, environment: Environment, template: str) -> None:
         self._environment = environment
         self._template = template
         # An entry keeps its context alive, so that no other object gets the same id.
-        self._kept: dict[int, tuple[float, CachedDocument, Mapping[str, Any]]] = {}
+        self._kept: dict[tuple[int, str], tuple[float, CachedDocument, Mapping[str, Any]]] = {}
 
-    def of(self, context: Mapping[str, Any]) -> CachedDocument:
-        kept = self._kept.get(id(context))
+    def of(self, context: Mapping[str, Any], origin: str) -> CachedDocument:
+        kept = self._kept.get((id(context), origin))
         if kept is None or monotonic() >= kept[0]:
-            html = self._environment.get_template(self._template).render(context)
+            html = self._environment.get_template(self._template).render({"page": {"origin": origin}, **context})
             document = CachedDocument(html.encode(), "text/html; charset=utf-8")
-            kept = self._kept[id(context)] = monotonic() + SHARED_S, document, context
+            kept = self._kept[id(context), origin] = monotonic() + SHARED_S, document, context
             if len(self._kept) > SHARED_MAX:
                 del self._kept[next(iter(self._kept))]
         return kept[1]
@@ -224,6 +224,13 @@ def _beside(files: StaticFolder, page: Page) -> Handler:
         return await files.serve(request, request.params["file"])
 
     return serve
+
+
+def _target(request: Request) -> str:
+    """The path and query as the browser has them."""
+    path = quote(request.scope.get("quartet.path_prefix", "") + request.path)
+    query = quote(request.scope.get("query_string", b""), safe="%&=+")
+    return f"{path}?{query}" if query else path
 
 
 def _wants_json(request: Request) -> bool:

@@ -44,6 +44,7 @@ SHOWN: Final = {
     "postgres": "url session_url connections_max",
     "redis": "url",
     "data": "dir",
+    "site": "author author_url repository",
     "overview": "prove_at_start",
     "log": "format level access",
     "plugins.NAME": "enabled required on_failure",
