@@ -83,7 +83,7 @@ def quartet_routes(ctx: PluginContext, state: RaftLab) -> Iterable[Mount | Page]
         body_bytes_max=FILE_BYTES_MAX,
     )
     if (WEB / "index.html").is_file():
-        yield Page("/raft-lab", "Raft lab", WEB, context=state.routes.page, nav=True)
+        yield Page("/raft-lab", "Raft lab", WEB, request_context=state.routes.page_for, nav=True)
 
 
 @hookimpl

@@ -89,6 +89,23 @@ class TestVisitorWhoMayBreak:
         expect(said).to_be_in_viewport(ratio=1)
         expect(page.get_by_role("button", name="Partition")).to_be_focused()
 
+    def test_the_right_buttons_are_there_before_any_script(self, open_page: Open) -> None:
+        page = open_page("/raft-lab", java_script_enabled=False).page
+        expect(page.locator("#deck button:visible")).to_have_text(["Kill the leader", "Partition", "Heal all", "Write"])
+
+    def test_arrow_keys_skip_the_tabs_of_administrators(self, open_page: Open) -> None:
+        page = visit(open_page, "#split")
+        page.get_by_role("tab", name="Network").press("ArrowRight")
+        expect(page.get_by_role("tab", name="Write and read", selected=True)).to_be_focused()
+
+    def test_a_link_to_a_lesson_outlives_its_recording(self, open_page: Open) -> None:
+        expired = f"/raft-lab?recording={'0' * 16}"
+        page = open_page(expired, allowed=("status of 404",)).page
+        expect(page.locator("problem-note")).to_contain_text("older than those that are kept")
+        expect(page.locator(CONTROLS)).to_have_text(["Back to the live lab"])
+        page.goto(f"{expired}&lesson=figure-8")
+        expect(page.locator("#phase")).to_have_text("A recording.")
+
     def test_a_fragment_opens_the_panel_that_it_names(self, open_page: Open) -> None:
         page = visit(open_page, "#rules-table")
         expect(page.locator("#rules-title")).to_be_in_viewport()
@@ -107,7 +124,9 @@ class TestVisitorWhoMayOnlyWatch:
 
     def test_the_page_says_so_and_offers_what_works(self, open_page: Open) -> None:
         page = visit(open_page)
-        expect(page.locator("#access")).to_have_text("Only an administrator may break this shared cluster.")
+        expect(page.locator("#access")).to_have_text(
+            "You watch a shared cluster. The buttons use nodes of your own.", use_inner_text=True
+        )
         expect(page.locator("#deck button:visible")).to_have_text(
             ["Kill the leader", "Play a lesson", "Simulate faults"]
         )
@@ -117,9 +136,8 @@ class TestVisitorWhoMayOnlyWatch:
         expect(page.locator(".rewound")).to_have_text("Your own nodes, at 1/10 speed.")
 
         page.locator("#expert > summary").click()
-        for tab in page.locator("#expert").get_by_role("tab").all():
-            tab.click()
-            expect(page.locator("#expert tab-set button:not([role=tab]):visible")).to_have_count(0)
+        expect(page.get_by_role("tab")).to_have_text(["Scenarios", "Nodes"])
+        expect(page.locator("#expert tab-set button:not([role=tab]):visible")).to_have_count(0)
         page.get_by_role("button", name="Simulate faults").click()
         expect(page.locator("#phase")).to_have_text("A recording.")
         expect(page.locator("#replay-where")).not_to_contain_text("step 0 of")
@@ -135,5 +153,6 @@ class TestVisitorWhoMayOnlyWatch:
 
         expect(page.locator("#deck button:visible")).to_have_text(["Kill the leader", "Partition", "Heal all", "Write"])
         expect(page.get_by_role("button", name="Sign in")).to_be_hidden()
+        expect(page.get_by_role("tab", name="Guess first")).to_be_visible()
         page.get_by_role("button", name="Heal all").click()
         expect(page.locator("[data-sentence]")).to_have_text("Everything was healed.")

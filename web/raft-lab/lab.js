@@ -1,7 +1,7 @@
 // The lab as the page's parts use it: do something, see what comes of it, say how it went.
 
 import { explain, Problem, requestJson } from "/assets/fetch.js";
-import { write } from "/assets/dom.js";
+import { setDisabled, write } from "/assets/dom.js";
 import { sentence } from "./words.js";
 
 export const API = "/api/raft";
@@ -69,14 +69,13 @@ function failureWords(error) {
  * @param {() => Promise<string>} work
  */
 export async function whileBusy(button, place, meanwhile, work) {
-  button.disabled = true;
+  setDisabled(button, true);
   write(place, meanwhile);
   try {
     write(place, sentence(await work()));
   } catch (error) {
     tellFailure(place, error);
   } finally {
-    button.disabled = false;
-    button.focus({ preventScroll: true });
+    setDisabled(button, false);
   }
 }

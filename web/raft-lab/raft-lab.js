@@ -13,6 +13,7 @@ import { situation } from "./ring/situation.js";
 import { TimelineData } from "./timeline/timeline-data.js";
 import { Lab } from "./live/live.js";
 import { Model } from "./model.js";
+import { record } from "./replay/runs.js";
 import { Rewind } from "./ring/rewind.js";
 import { RaftRing } from "./ring/ring.js";
 import { Routine } from "./ring/routine.js";
@@ -138,7 +139,12 @@ async function replay(id) {
       phase.textContent = "A recording.";
       changed();
     };
-    await player.load(id);
+    await player.load(id).catch(async (error) => {
+      // Recordings expire, but the host can record a lesson again.
+      const lesson = new URLSearchParams(location.search).get("lesson");
+      if (error.status !== 404 || lesson === null) throw error;
+      await player.load((await record({ lesson })).id);
+    });
     offerBranch(player, begin);
     begin();
     if (new URLSearchParams(location.search).has("play")) {
@@ -147,6 +153,7 @@ async function replay(id) {
     }
   } catch (error) {
     phase.textContent = "The recording did not load.";
+    for (const part of document.querySelectorAll(".lead, raft-ring, .stage-more, figcaption, #logs-section, .hands, #below")) part.toggleAttribute("hidden", true);
     showProblem(error);
   }
 }

@@ -2,7 +2,10 @@
 
 import { html } from "../dom.js";
 
-/** Each section has `data-tab`, its name, and an h2 or h3 whose words become the tab's. */
+/**
+ * Each section has `data-tab`, its name, and an h2 or h3 whose words become the tab's.
+ * A section with `data-withheld` has a tab only while `show` has opened it.
+ */
 export class TabSet extends HTMLElement {
   /** @type {HTMLButtonElement[]} */
   #tabs = [];
@@ -17,6 +20,11 @@ export class TabSet extends HTMLElement {
     list.append(...this.#tabs);
     this.prepend(list);
     this.#choose(0);
+  }
+
+  /** Applies a change of `data-withheld`. */
+  refresh() {
+    this.#choose(this.#panels.findIndex((panel) => !panel.hidden));
   }
 
   /** @param {string} name of the section to show */
@@ -39,21 +47,22 @@ export class TabSet extends HTMLElement {
     const attributes = { type: "button", id: `tab-${name}`, class: "tab", role: "tab", "aria-controls": panel.id };
     const tab = html("button", attributes, heading?.textContent ?? name);
     tab.addEventListener("click", () => this.#choose(place));
-    tab.addEventListener("keydown", (event) => this.#onKey(event, place));
+    tab.addEventListener("keydown", (event) => this.#onKey(event, tab));
     return tab;
   }
 
   /**
    * @param {KeyboardEvent} event
-   * @param {number} place
+   * @param {HTMLButtonElement} tab
    */
-  #onKey(event, place) {
-    const last = this.#tabs.length - 1;
+  #onKey(event, tab) {
+    const shown = this.#tabs.filter(({ hidden }) => !hidden);
+    const [place, last] = [shown.indexOf(tab), shown.length - 1];
     const next = { ArrowRight: place === last ? 0 : place + 1, ArrowLeft: place === 0 ? last : place - 1, Home: 0, End: last }[event.key];
     if (next === undefined) return;
     event.preventDefault();
-    this.#choose(next);
-    this.#tabs[next]?.focus();
+    shown[next]?.focus();
+    shown[next]?.click();
   }
 
   /** @param {number} place */
@@ -61,6 +70,7 @@ export class TabSet extends HTMLElement {
     for (const [at, tab] of this.#tabs.entries()) {
       tab.setAttribute("aria-selected", String(at === place));
       tab.tabIndex = at === place ? 0 : -1;
+      tab.hidden = at !== place && this.#panels[at]?.dataset.withheld !== undefined;
     }
     for (const [at, panel] of this.#panels.entries()) panel.hidden = at !== place;
   }

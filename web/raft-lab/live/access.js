@@ -1,7 +1,8 @@
 // What this caller may do to the shared lab. The page offers only that, and one line says why.
 
 import { askForToken } from "/assets/admin-token.js";
-import { one, write } from "/assets/dom.js";
+import { TabSet } from "/assets/components/tab-set.js";
+import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { API } from "../lab.js";
 
@@ -24,9 +25,10 @@ export async function loadAccess() {
   granted = { ...granted, ...(await requestJson(`${API}/permissions`)).data };
   for (const part of document.querySelectorAll("[data-needs], [data-lacks]")) {
     const needs = part.getAttribute("data-needs");
-    part.toggleAttribute("hidden", needs === null ? may(part.getAttribute("data-lacks") ?? "") : !may(needs));
+    const attribute = part.matches("[data-tab]") ? "data-withheld" : "hidden";
+    part.toggleAttribute(attribute, needs === null ? may(part.getAttribute("data-lacks") ?? "") : !may(needs));
   }
-  write(one("#access", HTMLElement), accessWords());
+  for (const tabs of document.querySelectorAll("tab-set")) if (tabs instanceof TabSet) tabs.refresh();
   one("#sign-in", HTMLButtonElement).hidden = granted.is_admin || !granted.has_token;
 }
 
@@ -36,10 +38,4 @@ export async function loadAccess() {
  */
 export async function signIn() {
   while (!granted.is_admin && (await askForToken())) await loadAccess();
-}
-
-function accessWords() {
-  if (granted.is_admin) return "All visitors share this cluster and see what you do.";
-  if (granted.may_break) return "This cluster is shared. Your faults heal by themselves.";
-  return "Only an administrator may break this shared cluster.";
 }

@@ -1,6 +1,6 @@
 // <raft-experiments>: guess first, then see. One experiment at a time; the cluster is healed before and after.
 
-import { html, write } from "/assets/dom.js";
+import { html, setDisabled, write } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { guesses, KEY } from "./guesses.js";
 import { act, tellFailure, until } from "../lab.js";
@@ -57,7 +57,7 @@ export class RaftExperiments extends HTMLElement {
     const body = html("details", { name: "experiments", class: "experiment", "data-experiment": guess.name }, html("summary", {}, guess.title), html("fieldset", {}, question, choices), run, said);
     const card = { guess, body, question, choices, run, said, asked: "" };
     choices.addEventListener("change", () => {
-      run.disabled = this.#busy;
+      setDisabled(run, this.#busy);
     });
     run.addEventListener("click", () => void this.#run(card));
     return card;
@@ -77,7 +77,7 @@ export class RaftExperiments extends HTMLElement {
     choices.replaceChildren(
       ...offered.map(({ value, text }) => html("label", { class: "preset" }, html("input", { type: "radio", name: `guess-${guess.name}`, value, checked: value === before }), html("span", {}, text))),
     );
-    run.disabled = chosenIn(choices) === null;
+    setDisabled(run, chosenIn(choices) === null);
   }
 
   /** @param {Card} card */
@@ -87,7 +87,7 @@ export class RaftExperiments extends HTMLElement {
     const words = new Map(guess.choices(this.model).map(({ value, text }) => [value, text]));
     this.#busy = true;
     this.#events = [];
-    for (const card of this.#cards) card.run.disabled = true;
+    for (const card of this.#cards) setDisabled(card.run, true);
     run.dataset.busy = "";
     const say = (/** @type {string} */ text) => said.replaceChildren(html("p", {}, text));
     try {
@@ -104,9 +104,8 @@ export class RaftExperiments extends HTMLElement {
       await act({ action: "heal" }).catch(() => null);
       this.#busy = false;
       delete run.dataset.busy;
-      for (const card of this.#cards) card.run.disabled = chosenIn(card.choices) === null;
+      for (const card of this.#cards) setDisabled(card.run, chosenIn(card.choices) === null);
       this.show();
-      run.focus({ preventScroll: true });
     }
   }
 

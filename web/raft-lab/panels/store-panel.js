@@ -35,7 +35,7 @@ export class StorePanel {
     }
     const lease = one("#mode [value=lease]", HTMLOptionElement);
     lease.disabled = model.document.cluster.lease_reads !== true;
-    write(lease, lease.disabled ? "lease (off, see Named faults)" : "lease");
+    write(lease, lease.disabled ? "lease (switched off)" : "lease");
     const pairs = [...model.kv].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, KEYS_SHOWN);
     const key = JSON.stringify(pairs);
     if (key === this.#shown) return;

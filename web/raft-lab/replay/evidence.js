@@ -1,8 +1,8 @@
 // The evidence: the last seconds as a file that replays bit for bit, and the recordings that were kept.
 
 import { adminHeaders } from "/assets/admin-token.js";
-import { html, one } from "/assets/dom.js";
-import { problemFrom, requestJson } from "/assets/fetch.js";
+import { html, one, setDisabled } from "/assets/dom.js";
+import { problemFrom, reach, requestJson } from "/assets/fetch.js";
 import { ago, count } from "/assets/format.js";
 import { API, tellFailure } from "../lab.js";
 
@@ -23,9 +23,10 @@ export function offerExport() {
 async function openFile(input) {
   const [file] = input.files ?? [];
   if (file === undefined) return;
+  one("#exported", HTMLElement).textContent = "Replaying the file …";
   try {
     const headers = { "content-type": "application/octet-stream", ...adminHeaders() };
-    const answer = await fetch("/api/raft/replays?keep=1", { method: "POST", headers, body: file });
+    const answer = await reach("/api/raft/replays?keep=1", { method: "POST", headers, body: file });
     const text = await answer.text();
     if (!answer.ok) throw problemFrom(answer, text);
     location.assign(JSON.parse(text).url);
@@ -40,7 +41,7 @@ async function openFile(input) {
  */
 async function exportIt(button) {
   const place = one("#exported", HTMLElement);
-  button.disabled = true;
+  setDisabled(button, true);
   place.textContent = "Saving and replaying the recording …";
   try {
     const { data } = await requestJson(`${API}/recordings`, { method: "POST", body: { seconds: SECONDS }, timeout_ms: 60_000 });
@@ -54,8 +55,7 @@ async function exportIt(button) {
   } catch (error) {
     tellFailure(place, error);
   } finally {
-    button.disabled = false;
-    button.focus();
+    setDisabled(button, false);
   }
 }
 

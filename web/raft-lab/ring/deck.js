@@ -1,7 +1,7 @@
 // The buttons beside the ring, the presses on the ring itself, and the one line that tells their result.
 
 import "/assets/components/verdict-mark.js";
-import { one, write } from "/assets/dom.js";
+import { one, setDisabled, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
 import { OUTCOMES } from "/assets/outcomes.js";
@@ -92,11 +92,9 @@ export class Deck {
   #offer(selector, meanwhile, work) {
     const button = one(selector, HTMLButtonElement);
     button.addEventListener("click", async () => {
-      // Unlike `disabled`, this keeps the keyboard's focus on the button.
-      if (button.ariaDisabled === "true") return;
-      button.ariaDisabled = "true";
+      setDisabled(button, true);
       await this.run(meanwhile, work);
-      button.ariaDisabled = null;
+      setDisabled(button, false);
     });
   }
 

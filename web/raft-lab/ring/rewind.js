@@ -109,6 +109,8 @@ export class Rewind {
     this.#awaitedTerm = 0;
     this.#speed.value = "1";
     write(this.#pause, "Pause");
+    // This button goes away, also when a replay ends by itself.
+    if (document.activeElement?.id === "rewind-live") one("[data-prove]", HTMLElement).focus({ preventScroll: true });
     one("#rewind-live", HTMLButtonElement).disabled = true;
     this.#phases.hidden = true;
     this.#until = Infinity;

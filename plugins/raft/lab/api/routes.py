@@ -269,6 +269,7 @@ class LabRoutes:
         f"{API}/runs",
         "Make a recording of a run of the simulation, or of a lesson",
         request=RunRequest,
+        example={"link": "s1"},
         responses={201: "The recording", 422: "Not a run or a lesson", 429: _BUSY},
     )
     async def run(self, request: Request) -> Response:
@@ -347,6 +348,10 @@ class LabRoutes:
     async def page(self, params: Mapping[str, str]) -> dict[str, Any]:
         """The page's initial content, shown before its script runs."""
         return {"raft": self._cluster.document(), "topologies": TOPOLOGIES}
+
+    async def page_for(self, request: Request) -> dict[str, Any]:
+        """The page's content with the caller's permissions, so that the right buttons are there from the start."""
+        return await self.page(request.params) | {"permissions": permissions_of(self._ctx, request).model_dump()}
 
 
 OPERATIONS: Final = operations_of(LabRoutes, without=[FAILOVER, REPLAYS])
