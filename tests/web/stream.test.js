@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, mock, test } from "node:test";
 
 import { delay_ms, FIRST_DELAY_MS, LONGEST_DELAY_MS, retryAfter_ms } from "../../web/assets/backoff.js";
-import { explain, Problem, problemFrom } from "../../web/assets/fetch.js";
+import { explain, Problem, problemFrom, requestJson } from "../../web/assets/fetch.js";
 import { EventParser } from "../../web/assets/sse.js";
 import { Stream } from "../../web/assets/stream.js";
 
@@ -243,4 +243,22 @@ test("a stream that is closed hears no more, and closes its socket", async () =>
   await settle();
   assert.deepEqual(heard, []);
   assert.equal(sockets[0]?.readyState, 3);
+});
+
+test("a listener's fault is reported as the page's, and the stream stays live", async () => {
+  const reportError = mock.fn();
+  Object.assign(globalThis, { reportError });
+  isSocketLetIn = true;
+  const stream = new Stream("/events", { onEvent: ({ data }) => JSON.parse(data).missing.member });
+  sockets[0]?.answer(200, "data: {}\n\n", "data: {}\n\n");
+  await settle();
+  assert.deepEqual([stream.state.name, reportError.mock.callCount()], ["live", 2]);
+  stream.close();
+});
+
+test("only a failure of the network is blamed on the host", async () => {
+  const blamed = (/** @type {object} */ options) => requestJson("/x", options).catch((error) => explain(error).headline);
+  assert.equal(await blamed({}), "The host does not answer");
+  assert.equal(await blamed({ body: { count: 1n } }), "The page itself failed");
+  assert.equal(await blamed({ headers: { name: "€" } }), "The page itself failed");
 });

@@ -162,7 +162,7 @@ export function explain(error) {
       return {
         headline: "The host does not answer",
         detail: "Nothing came back from this address.",
-        next: "See whether the process runs (quartet run), then try again.",
+        next: "Check your connection and try again. If the site is yours, see whether the process runs (quartet run).",
       };
     case "timeout":
       return { headline: "The host took too long", detail: said, next: "It may still be working. Try again, or send a smaller request." };
