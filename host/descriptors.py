@@ -81,7 +81,8 @@ class Operation:
 
     `path` is complete (`/api/frontrow/holds/{token}`); `responses` maps a status code to a description, to a model of
     its body, or to both; `request` is the model of the JSON body. `admin` says that it is for administrators. Statuses
-    from 400 on without a model are problems, and what the host itself answers need not be named.
+    from 400 on without a model are problems, and what the host itself answers need not be named. `example` is a JSON
+    body that works, which the API page offers.
     """
 
     method: str
@@ -91,6 +92,7 @@ class Operation:
     responses: Mapping[int, Answer] = field(default_factory=dict)
     parameters: tuple[Mapping[str, Any], ...] = ()
     admin: bool = False
+    example: Mapping[str, Any] | None = None
 
     def __call__(self, handler: AnyFunction) -> AnyFunction:
         """Declare that the function or method handles this operation, and return it."""
@@ -161,7 +163,7 @@ class Page:
     the site's own page is shown.
 
     With `is_shared`, all requests whose context is the very same mapping get one rendering, with an ETag. Never change
-    such a mapping; return a new one. The template sees neither `site` nor `page`, and must show no secret.
+    such a mapping; return a new one. The template sees no `site`, of `page` only `origin`, and must show no secret.
     """
 
     path: str
@@ -231,6 +233,7 @@ class Figure:
     """One measured number for the overview: `value` None means "not measured yet"; `measured_at` is Unix seconds.
 
     `adds_up`: each worker counts its own, and the sum is the host's. Otherwise the number measured last is shown.
+    `source` says what was measured, such as demo traffic. The card shows the figures of one source below these words.
     """
 
     label: str
@@ -238,6 +241,7 @@ class Figure:
     unit: str = ""
     measured_at: float | None = None
     adds_up: bool = False
+    source: str = ""
 
 
 @dataclass(frozen=True, slots=True)

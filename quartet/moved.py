@@ -325,6 +325,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.core.chat_stream:FINISH_REASONS": "quartet.former.gateway",
     "plugins.gateway.core.counting:MEDIA_TOKENS": "plugins.gateway.core.media_tokens:PICTURE_TOKENS_MAX",
     "plugins.gateway.core.translation.answer:Collector.is_filtered": "quartet.former.gateway",
+    "plugins.gateway.telemetry.counters:Telemetry.provider_p99_ms": "quartet.former.gateway",
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",
     "plugins.gateway.request_log.routes:OPERATIONS": "quartet.former.gateway:REQUEST_LOG_OPERATIONS",
     "plugins.gateway.responses.store:KEPT_DAYS ResponseStore.belong_to_others": "quartet.former.gateway",

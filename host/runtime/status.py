@@ -197,7 +197,8 @@ class Site:
 
 def _card(unit: Supervised, card: Card, figures: Sequence[Figure]) -> dict[str, Any]:
     values: list[dict[str, Any]] = [
-        {"label": f.label, "value": f.value, "unit": f.unit, "measured_at": f.measured_at} for f in figures
+        {"label": f.label, "value": f.value, "unit": f.unit, "measured_at": f.measured_at, "source": f.source}
+        for f in figures
     ]
     return {
         "plugin": unit.name,

@@ -114,9 +114,11 @@ def _operation(owner: str, operation: Operation, schemas: dict[str, Any]) -> dic
     ]
     if parameters or operation.parameters:
         document["parameters"] = [*parameters, *operation.parameters]
-    if operation.request is not None:
-        schema = references[operation.request, "validation"]
-        document["requestBody"] = {"required": True, "content": {"application/json": {"schema": schema}}}
+    if operation.request is not None or operation.example is not None:
+        body = {"schema": references[operation.request, "validation"] if operation.request else {"type": "object"}}
+        if operation.example is not None:
+            body["example"] = dict(operation.example)
+        document["requestBody"] = {"required": True, "content": {"application/json": body}}
     for status, answer in operation.responses.items():
         document["responses"][str(status)] = _response(status, answer, references)
     if operation.admin:

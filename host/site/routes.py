@@ -110,6 +110,13 @@ class _SystemRoutes:
         self._authorize(request.scope)
         return json_response({"administrator": True})
 
+    async def api_page(self, request: Request) -> Mapping[str, Any]:
+        try:
+            self._authorize(request.scope)
+        except HttpProblem:
+            return {"is_admin": False}
+        return {"is_admin": True}
+
 
 def system_routes(
     whole: WholeHost, draining: trio.Event, web: Path, authorize: Callable[[Scope], None]
@@ -132,7 +139,7 @@ def system_routes(
         *writing_pages(whole, web),
         benchmarks_page(web),
         Page("/-/plugins", "Plugins", web / "plugins", context=lambda _: _host_only(whole)),
-        Page("/-/docs", "API", web / "docs"),
+        Page("/-/docs", "API", web / "docs", request_context=routes.api_page),
     ]
 
 

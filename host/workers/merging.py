@@ -118,10 +118,10 @@ def _worst(records: Sequence[Document]) -> dict[str, Any]:
 
 def _merged_figures(lists: Sequence[Sequence[Document]]) -> list[dict[str, Any]]:
     """Each figure once: added up where that has a meaning, else as it was measured last."""
-    by_label: dict[str, list[Document]] = {}
+    by_label: dict[tuple[str, str], list[Document]] = {}
     for figures in lists:
         for figure in figures:
-            by_label.setdefault(figure["label"], []).append(figure)
+            by_label.setdefault((figure.get("source", ""), figure["label"]), []).append(figure)
     merged = []
     for same in by_label.values():
         measured = [figure for figure in same if figure["value"] is not None] or same

@@ -161,13 +161,15 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
     yield Mount(PRICES, state.admin.router, operations_of(PriceRoutes), body_bytes_max=LIST_BYTES_MAX)
     # One worker runs all proofs, one at a time, and keeps all visitors' demo gateways.
     proofs, demo = operations_of(DemoRoutes, below=PROOF), operations_of(DemoRoutes, below=DEMO)
+    if not state.settings.has_demo:
+        proofs = demo = ()
     yield Mount(PROOF, state.demo.router, proofs, request_timeout_s=PROOF_S_MAX, workers="one")
     yield Mount(DEMO, state.demo.router, demo, request_timeout_s=PROOF_S_MAX, rate_limit=DEMO_LIMIT, workers="one")
     if state.settings.demo:
         yield Mount(figures.FIGURES, Router(*figures.HANDLERS), operations_of(*figures.HANDLERS))
     else:
         yield Mount(figures.FIGURES, state.demo_refusal)
-    yield Page("/gateway", "Gateway", WEB, context=state.admin.page, nav=True)
+    yield Page("/gateway", "Gateway", WEB, request_context=state.page, nav=True)
     yield Page("/gateway/requests", "Requests", WEB, "admin/requests.html", request_context=state.requests.search_page)
     yield Page(
         "/gateway/requests/{number}", "Request", WEB, "admin/request.html", request_context=state.requests.one_page
@@ -215,7 +217,7 @@ def quartet_card(ctx: PluginContext, state: "Gateway") -> Card:
         promise="A provider dies under load. No request fails before its first token; a stream that is cut says so.",
         figures=state.figures,
         proof_url="/api/gateway/proof" if state.settings.has_demo else "",
-        proof_body={"rate": 200, "seconds": 3},
+        proof_body={"rate": 200, "seconds": 3, "with_cache": True},
         proves_at_start=state.settings.has_demo,
     )
 

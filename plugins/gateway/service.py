@@ -2,14 +2,25 @@
 
 import os
 import socket
-import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
 
-from host.api import Figure, HostError, PluginContext, PoolLimits, Receive, Scope, Send, TrioTransport, next_tick
+from host.api import (
+    Figure,
+    HostError,
+    PluginContext,
+    PoolLimits,
+    Receive,
+    Request,
+    Scope,
+    Send,
+    TrioTransport,
+    next_tick,
+)
+from plugins.gateway.admin.card import CardFigures
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.price_routes import PriceRoutes
 from plugins.gateway.admin.proof import Proof
@@ -147,7 +158,9 @@ class Gateway:
         self.mcp = _mcp(ctx, self.request_log)
         if self.mcp is not None:
             self.keyed.add(MCP_OPERATION.method, MCP_OPERATION.path, self.mcp.serve)
-        stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current)
+        demos = self.demo.total if settings.has_demo else None
+        self._card = CardFigures(self.telemetry, demos, workers)
+        stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current, demos)
         self._dashboard = Dashboard(stats, PublicView(self.simulated), workers)
         self.admin = AdminRoutes(
             ctx,
@@ -232,19 +245,22 @@ class Gateway:
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:
-        """Requests, hit rate and latency, in four numbers. Only the leading worker collects the last three."""
-        at = time.time()
-        requests = Figure("requests", sum(self.telemetry.requests.values()), "", at, adds_up=True)
-        if not self.ctx.siblings.is_leader:
-            return [requests]
-        document = await self._dashboard.document(with_latest=False)
-        hit_rate, hit_p50_ms = document["requests"]["hit_rate"], document["latency_ms"]["hit"]["p50"]
-        return [
-            requests,
-            Figure("cache hit rate", None if hit_rate is None else round(100 * hit_rate, 1), "%", at),
-            Figure("hit, median", hit_p50_ms, "ms", at),
-            Figure("from a provider, 99th percentile", self.telemetry.provider_p99_ms(), "ms", at),
-        ]
+        """The figures of the card. The leading worker collects them for all."""
+        return await self._card.figures(self.current.targets.offers_simulated) if self.ctx.siblings.is_leader else ()
+
+    async def page(self, request: Request) -> Mapping[str, Any]:
+        """The data of `/gateway`, with what this caller can do at `/v1`."""
+        is_admin, targets = self.ctx.is_admin(request.scope), self.current.targets
+        # A copied example does not carry the admin token.
+        may_spend = is_admin and "authorization" not in request.headers
+        models = [each.name for each in targets.offers(self.current.api.found_models) if may_spend or each.is_simulated]
+        return {
+            **await self.admin.page(request.params),
+            "is_admin": is_admin,
+            "needs_key": self.admission.needs_keys or not (may_spend or models),
+            "example_model": models[0] if models else None,
+            "has_cache": self.settings.cache.enabled,
+        }
 
     async def demo_refusal(self, scope: Scope, receive: Receive, send: Send) -> None:
         """An app for the paths of a demo that is off."""

@@ -93,10 +93,13 @@ def quartet_setup(ctx: PluginContext) -> Liveboard:
 def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Page]:
     """The API, the socket, and the page of the board."""
     settings = state.settings
+    operations = [*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration)]
+    if not settings.demo:
+        operations = [each for each in operations if not each.path.endswith(("/proof", "/crash"))]
     yield Mount(
         "/api/liveboard",
         state.router,
-        (*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration)),
+        tuple(map(room_routes.with_room_headers, operations)),
         content_types=("application/json", *IMAGE_TYPES),
         body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max),
         request_timeout_s=PROOF_TIMEOUT_S,

@@ -3,6 +3,7 @@
 import time
 from collections import Counter
 from collections.abc import Sequence
+from functools import partial
 from typing import Any, Final
 
 import trio
@@ -42,6 +43,15 @@ TOTALS: Final = {
     "checks_failed": "checks_failed",
 }
 """Counts that are kept in the database across restarts, and their names there."""
+SIMULATED: Final = {
+    "relayed": "messages relayed",
+    "killed": "servers killed",
+    "saved": "operations saved",
+    "converged": "runs ended equal",
+}
+"""The proofs' counts on the card, with their labels."""
+DEMO_SOURCE: Final = "Demo traffic on a simulated bad network, since the start."
+BOARDS_SOURCE: Final = "All boards of this site."
 
 
 class Liveboard:
@@ -57,6 +67,7 @@ class Liveboard:
         self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
         routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document)
         self._simulator = routes.simulator
+        self._simulated = routes.simulated
         self.faults = Faults(self.settings, ctx.siblings, ctx.require_admin)
         ctx.siblings.answer(self._on_worker_message)
         self.totals: dict[str, int] = {}
@@ -87,15 +98,26 @@ class Liveboard:
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:
-        """Totals for this installation's boards, across restarts."""
+        """The proofs' sums, and the boards' totals across restarts. Beside a demo, a total appears once it counts."""
         totals = self.totals
-        at = self._measured_at
+        of_boards = partial(Figure, measured_at=self._measured_at, source=BOARDS_SOURCE)
+        differed = of_boards("digests that differed", totals.get("checks_failed"))
+        boards = [
+            of_boards("messages relayed", totals.get("relayed")),
+            of_boards("operations saved", totals.get("saved")),
+            of_boards("digests compared", totals.get("checks_passed")),
+            differed,
+            of_boards("people drawing now", self._clients(), adds_up=True),
+        ]
+        if not self.settings.demo:
+            return boards
+        of_proofs = partial(Figure, measured_at=time.time(), adds_up=True, source=DEMO_SOURCE)
         return [
-            Figure("operations saved", totals.get("saved"), "", at),
-            Figure("messages relayed", totals.get("relayed"), "", at),
-            Figure("digests compared", totals.get("checks_passed"), "", at),
-            Figure("digests that differed", totals.get("checks_failed"), "", at),
-            Figure("people drawing now", self._clients(), "", at, adds_up=True),
+            *(
+                of_proofs(label, self._simulated[name] if self._simulated else None)
+                for name, label in SIMULATED.items()
+            ),
+            *(each for each in boards if each.value or (each is differed and totals.get("checks_passed"))),
         ]
 
     def figures_document(self) -> dict[str, Any]:

@@ -69,12 +69,13 @@ class RaftLab:
         now = time.time()
         cluster = self.cluster.cluster()
         leader = f"n{cluster['leader']}" if cluster["leader"] else "nobody"
+        source = "The lab's shared demo cluster, now."
         return [
-            Figure("leader", leader, "", now),
-            Figure("term", cluster["term"], "", now),
-            Figure("commit index", cluster["commit"], "", now),
-            Figure("elections survived", cluster["survived"], "", now),
-            Figure("fail-over, median", cluster["failover_p50_ms"], "ms", now),
+            Figure("leader", leader, "", now, source=source),
+            Figure("term", cluster["term"], "", now, source=source),
+            Figure("commit index", cluster["commit"], "", now, source=source),
+            Figure("elections survived", cluster["survived"], "", now, source=source),
+            Figure("fail-over, median", cluster["failover_p50_ms"], "ms", now, source=source),
         ]
 
     async def check_promises(self) -> None:

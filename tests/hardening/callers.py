@@ -106,6 +106,7 @@ POST /api/gateway/figures/retries
 POST /api/gateway/figures/stream
 POST /api/gateway/proof
 POST /api/gateway/proof/budget
+POST /api/gateway/proof/cache
 POST /api/liveboard/lookups
 POST /api/liveboard/proof
 POST /api/liveboard/rooms

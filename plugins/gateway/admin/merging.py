@@ -22,7 +22,8 @@ def merged(documents: Sequence[dict[str, Any]]) -> dict[str, Any]:
     if len(documents) == 1:
         return documents[0]
     document: dict[str, Any] = _merge("", documents)
-    document["requests"]["hit_rate"] = hit_rate(document["requests"]["by_cache"])
+    for part in filter(None, (document, document.get("all_demos"))):
+        part["requests"]["hit_rate"] = hit_rate(part["requests"]["by_cache"])
     document["seconds"].sort(key=lambda row: row["second"])
     return document
 

@@ -30,8 +30,10 @@ class Stats:
         store: Store,
         simulated: Mapping[str, SimulatedProvider],
         current: Callable[[], Generation],
+        demos: Telemetry | None = None,
     ) -> None:
         self.telemetry = telemetry
+        self._demos = demos
         self._store = store
         self._simulated = simulated
         self._current = current
@@ -49,12 +51,11 @@ class Stats:
             "offers_simulated": current.targets.offers_simulated,
             "in_flight": telemetry.in_flight,
             "flights": current.api.flights,
-            "requests": self._requests(),
+            **_totals(telemetry),
+            "all_demos": self._demos and _totals(self._demos),
             "latency_ms": telemetry.percentiles_ms(),
             "tokens": _by_kind(telemetry),
             "cost_usd": sum(telemetry.cost.values()) / NANO,
-            "saved_tokens": telemetry.totals["saved_tokens_total"],
-            "saved_usd": telemetry.totals["saved_nano_usd"] / NANO,
             "fallbacks": telemetry.totals["fallbacks_total"],
             "hedges": telemetry.totals["hedges_total"],
             "retries": retry_budget.spent_count,
@@ -93,24 +94,36 @@ class Stats:
         records = list(self.telemetry.latest)[-count:]
         return [record._asdict() for record in records]
 
-    def _requests(self) -> dict[str, Any]:
-        by_cache = dict.fromkeys(("hit", "miss", "coalesced", "bypass"), 0)
-        errors = total = answered = 0
-        for (_, cache, status), count in self.telemetry.requests.items():
-            total += count
-            if status == 200:
-                answered += count
-                by_cache[cache] += count
-            elif status >= 500:
-                errors += count
-        return {
-            "total": total,
-            "answered": answered,
-            "errors": errors,
-            "disconnects": self.telemetry.totals["client_disconnects_total"],
-            "by_cache": by_cache,
-            "hit_rate": hit_rate(by_cache),
-        }
+
+def _totals(telemetry: Telemetry) -> dict[str, Any]:
+    """The members of the document that describe all requests since the start."""
+    return {
+        "requests": requests_of(telemetry),
+        "latency_since_start_ms": telemetry.percentiles_ms(since_start=True),
+        "saved_tokens": telemetry.totals["saved_tokens_total"],
+        "saved_usd": telemetry.totals["saved_nano_usd"] / NANO,
+    }
+
+
+def requests_of(telemetry: Telemetry) -> dict[str, Any]:
+    """The requests since the start, by their outcome."""
+    by_cache = dict.fromkeys(("hit", "miss", "coalesced", "bypass"), 0)
+    errors = total = answered = 0
+    for (_, cache, status), count in telemetry.requests.items():
+        total += count
+        if status == 200:
+            answered += count
+            by_cache[cache] += count
+        elif status >= 500:
+            errors += count
+    return {
+        "total": total,
+        "answered": answered,
+        "errors": errors,
+        "disconnects": telemetry.totals["client_disconnects_total"],
+        "by_cache": by_cache,
+        "hit_rate": hit_rate(by_cache),
+    }
 
 
 def hit_rate(by_cache: Mapping[str, int]) -> float | None:

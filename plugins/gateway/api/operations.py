@@ -30,10 +30,20 @@ _TEXTS: Final[Mapping[int, str]] = {
     504: "A timeout expired; `code` says which",
 }
 ERRORS: Final = {status: (text, ErrorAnswer) for status, text in _TEXTS.items()}
+CHAT_EXAMPLE: Final = {"model": "demo", "messages": [{"role": "user", "content": "Hello!"}]}
+_INPUT: Final = {"model": "demo", "input": "Hello!"}
+_RANKING: Final = {"model": "demo", "query": "a red apple", "documents": ["a blue car", "an apple"]}
+_RELAYED: Final = {
+    "/audio/speech": _INPUT | {"voice": "alloy"},
+    "/images/generations": {"model": "demo", "prompt": "A lighthouse"},
+}
+"""The other relayed endpoints take files."""
 
 
-def _post(path: str, summary: str) -> Operation:
-    return Operation("POST", path, summary, responses={200: "The answer, or a stream of events", **ERRORS})
+def _post(path: str, summary: str, example: Mapping[str, Any] | None) -> Operation:
+    return Operation(
+        "POST", path, summary, responses={200: "The answer, or a stream of events", **ERRORS}, example=example
+    )
 
 
 def _stored(method: str, suffix: str, summary: str) -> Operation:
@@ -42,21 +52,24 @@ def _stored(method: str, suffix: str, summary: str) -> Operation:
 
 
 V1: Final = (
-    _post("/v1/chat/completions", "Chat Completions"),
-    _post("/v1/completions", "Completions"),
-    _post("/v1/embeddings", "Embeddings"),
-    _post("/v1/responses", "Responses"),
-    _post("/v1/messages", "Anthropic's Messages"),
-    _post("/v1/messages/count_tokens", "Count the tokens of a Messages request"),
-    _post("/v1/responses/input_tokens", "Count the tokens of a Responses request"),
-    _post("/v1/responses/compact", "Compact a conversation"),
+    _post("/v1/chat/completions", "Chat Completions", CHAT_EXAMPLE),
+    _post("/v1/completions", "Completions", {"model": "demo", "prompt": "Hello!"}),
+    _post("/v1/embeddings", "Embeddings", _INPUT),
+    _post("/v1/responses", "Responses", _INPUT),
+    _post("/v1/messages", "Anthropic's Messages", CHAT_EXAMPLE | {"max_tokens": 100}),
+    _post("/v1/messages/count_tokens", "Count the tokens of a Messages request", CHAT_EXAMPLE),
+    _post("/v1/responses/input_tokens", "Count the tokens of a Responses request", _INPUT),
+    _post("/v1/responses/compact", "Compact a conversation", _INPUT),
     _stored("GET", "", "Get a stored response"),
     _stored("DELETE", "", "Delete a stored response"),
     _stored("GET", "/input_items", "List the input of a stored response"),
     _stored("POST", "/cancel", "Cancel a background response"),
-    _post("/v1/moderations", "Moderations"),
-    _post("/v1/rerank", "Rerank, as Jina and Cohere have it"),
-    *(_post(f"/v1{path}", f"{path[1:].replace('/', ', ').capitalize()}: relayed") for path in PATHS),
+    _post("/v1/moderations", "Moderations", _INPUT),
+    _post("/v1/rerank", "Rerank, as Jina and Cohere have it", _RANKING),
+    *(
+        _post(f"/v1{path}", f"{path[1:].replace('/', ', ').capitalize()}: relayed", _RELAYED.get(path))
+        for path in PATHS
+    ),
     Operation("GET", "/v1/models", "The models that can be asked for", responses={200: "A list", 401: ERRORS[401]}),
     Operation(
         "GET",
@@ -65,7 +78,7 @@ V1: Final = (
         responses={200: "The model", 401: ERRORS[401], 404: ERRORS[404]},
     ),
 )
-RERANK_V2: Final = (_post("/v2/rerank", "Rerank, at the path that Cohere's clients use"),)
+RERANK_V2: Final = (_post("/v2/rerank", "Rerank, at the path that Cohere's clients use", _RANKING),)
 MCP_OPERATION: Final = Operation(
     "POST",
     "/mcp",

@@ -16,7 +16,7 @@ from typing import Any, Final
 from urllib.parse import quote, unquote
 
 from host.api import ASGIApp, Mount, Operation, Receive, Scope, Send
-from plugins.gateway.api.operations import ERRORS
+from plugins.gateway.api.operations import CHAT_EXAMPLE, ERRORS
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 
 V1: Final = "/v1"
@@ -27,12 +27,19 @@ _ENDINGS: Final = sorted((path.removeprefix(V1) for path in ENDPOINT_OF_PATH), k
 """The longest first, because `/chat/completions` ends with `/completions`."""
 _ANSWERS: Final[dict[int, Any]] = {200: "The answer, or a stream of events", **ERRORS}
 _OPERATIONS: Final = (
-    Operation("POST", f"{BASE}{V1}/chat/completions", "Groq's path; all of /v1 is also here", responses=_ANSWERS),
+    Operation(
+        "POST",
+        f"{BASE}{V1}/chat/completions",
+        "Groq's path; all of /v1 is also here",
+        responses=_ANSWERS,
+        example=CHAT_EXAMPLE,
+    ),
     Operation(
         "POST",
         f"{DEPLOYMENTS}{{deployment}}/chat/completions",
         "Azure's path; the deployment names the model, also for the other endpoints",
         responses=_ANSWERS,
+        example=CHAT_EXAMPLE,
     ),
 )
 

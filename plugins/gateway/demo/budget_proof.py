@@ -17,6 +17,7 @@ from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.demo.sandbox import Sandbox, demo_settings
 from plugins.gateway.simulated.server import SimulatedProvider, Tally
+from plugins.gateway.telemetry.counters import Telemetry
 
 PATH: Final = "/api/gateway/proof/budget"
 PROVIDER: Final = "proof-budget"
@@ -49,12 +50,12 @@ class Seen:
     failures: list[str] = field(default_factory=list)
 
 
-async def prove_budget(draining: trio.Event) -> dict[str, Any]:
+async def prove_budget(draining: trio.Event, total: Telemetry | None = None) -> dict[str, Any]:
     """Run the proof and return its result."""
     began = trio.current_time()
     provider = SimulatedProvider(PROVIDER, "openai", first_token_s=DURATION_S_MAX, now_unix_s=time.time)
     price = {"input": INPUT_NANO_USD / 1000, "output": OUTPUT_NANO_USD / 1000}
-    sandbox = Sandbox(demo_settings(simulated={"enabled": "off"}, prices={_MODEL: price}), (provider,), draining)
+    sandbox = Sandbox(demo_settings(simulated={"enabled": "off"}, prices={_MODEL: price}), (provider,), draining, total)
     async with trio.open_nursery() as serving:
         await serving.start(provider.run)
         await serving.start(sandbox.run)

@@ -1,15 +1,17 @@
-"""The routes of the demo: both proofs, and each visitor's own gateway with its fault buttons."""
+"""The routes of the demo: the proofs, and each visitor's own gateway with its fault buttons."""
 
 from collections.abc import Callable
 from typing import Final
 
 import trio
+from pydantic import Field
 
 from host.api import (
     EventStream,
     HttpProblem,
     Operation,
     PluginContext,
+    RateLimit,
     Request,
     Response,
     Router,
@@ -17,18 +19,21 @@ from host.api import (
     client_in,
     json_response,
 )
-from plugins.gateway.admin.proof import SIMULATED_OFF, ProofRequest
+from plugins.gateway.admin.proof import ROUTE, SIMULATED_OFF, ProofRequest
 from plugins.gateway.admin.routes import BASE, NO_PROVIDER, require_demo
 from plugins.gateway.api.http_input import headers_by_name, media_type
 from plugins.gateway.api.inner_client import CHAT
-from plugins.gateway.api.operations import ERRORS
+from plugins.gateway.api.operations import CHAT_EXAMPLE, ERRORS
+from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.demo.budget_proof import PATH as BUDGET_PROOF
 from plugins.gateway.demo.budget_proof import BudgetProofRequest, prove_budget
+from plugins.gateway.demo.cache_proof import prove_cache
 from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import Visit, Visits
 from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.simulated.faults import Fault
+from plugins.gateway.telemetry.counters import Telemetry
 
 PROOF: Final = f"{BASE}/proof"
 DEMO: Final = f"{BASE}/demo"
@@ -36,11 +41,20 @@ VISITOR_RATE_MAX: Final = 250
 VISITOR_SECONDS_MAX: Final = 8
 """The page asks for 200 requests per second, for 6 seconds."""
 VISITOR_FAULT_S_MAX: Final = 60
+CACHE_PROOFS_AT_ONCE: Final = 16
+CACHE_PROOF_SHARE_MS: Final = RateLimit(per_s=200, burst=60_000)
+"""A cache proof mostly waits, so it does not stand in line behind the other proofs."""
 _REFUSALS: Final = {
     404: "The demo is off",
     409: "The simulated providers are off",
     429: "Your share is used up, or the demo is full",
 }
+
+
+class FailoverRequest(ProofRequest):
+    """How much traffic, for how long, and whether the cache proof follows."""
+
+    with_cache: bool = Field(default=False, description="Also run the cache proof, and add its times to the result.")
 
 
 class DemoRoutes:
@@ -51,24 +65,43 @@ class DemoRoutes:
         self._settings = settings
         self._shares = Shares(administrator.has_sent)
         self._turns = Turns("proofs", ctx.is_admin)
-        self.visits = Visits(lambda: Visit(settings().simulated, self._shares, ctx.draining))
+        self._cache_turns = Turns("cache proofs", ctx.is_admin, CACHE_PROOFS_AT_ONCE, share_ms=CACHE_PROOF_SHARE_MS)
+        self.total = Telemetry({}, now_ms)
+        """The requests of all demos, also of those that have ended."""
+        self.visits = Visits(lambda: Visit(settings().simulated, self._shares, ctx.draining, self.total))
         self.router = Router(self)
 
     @Operation(
         "POST",
         PROOF,
         "Kill a provider in the middle of traffic and count the errors that clients see",
-        request=ProofRequest,
+        request=FailoverRequest,
         responses={200: "The result, with its verdict", 403: "This size needs the admin token", **_REFUSALS},
     )
     async def prove_failover(self, request: Request) -> Response:
         """Run the failover proof in the caller's demo gateway."""
         visitor = self._admit(request)
-        wanted = await request.json(ProofRequest)
+        wanted = await request.json(FailoverRequest)
         if wanted.rate > VISITOR_RATE_MAX or wanted.seconds > VISITOR_SECONDS_MAX:
             self._require_admin(request, f"above {VISITOR_RATE_MAX} requests per second or {VISITOR_SECONDS_MAX} s")
         async with self._turns.take(request.scope), self.visits.using(visitor) as visit:
-            return json_response(await visit.proof().run(wanted))
+            result = await visit.proof().run(wanted)
+            if wanted.with_cache:
+                cache = await prove_cache(visit.api_for_proofs(), ROUTE)
+                result = cache | result | {"cache_verdict": cache["verdict"]}
+        return json_response(result)
+
+    @Operation(
+        "POST",
+        f"{PROOF}/cache",
+        "Ask a new question twice, and time the cache miss and the hit",
+        responses={200: "The result, with its verdict", **_REFUSALS},
+    )
+    async def prove_cache(self, request: Request) -> Response:
+        """Run the cache proof in the caller's demo gateway."""
+        visitor = self._admit(request)
+        async with self._cache_turns.take(request.scope), self.visits.using(visitor) as visit:
+            return json_response(await prove_cache(visit.api_for_proofs(), "demo"))
 
     @Operation(
         "POST",
@@ -82,7 +115,7 @@ class DemoRoutes:
         self._admit(request)
         await request.json(BudgetProofRequest)
         async with self._turns.take(request.scope):
-            return json_response(await prove_budget(self._ctx.draining))
+            return json_response(await prove_budget(self._ctx.draining, self.total))
 
     @Operation("GET", f"{DEMO}/stats", "The figures of your demo gateway", responses={200: "The figures", **_REFUSALS})
     async def stats(self, request: Request) -> Response:
@@ -114,6 +147,7 @@ class DemoRoutes:
             **_REFUSALS,
             **{status: ERRORS[status] for status in (400, 403, 429, 502, 503, 504)},
         },
+        example=CHAT_EXAMPLE,
     )
     async def chat(self, request: Request) -> None:
         """Answer a chat request."""

@@ -20,13 +20,14 @@ from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import RequestLogSettings, Settings, SimulatedSettings
 from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Admission
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.responses.store import ResponseStore
 from plugins.gateway.simulated.server import SimulatedProvider
-from plugins.gateway.telemetry.counters import Telemetry
+from plugins.gateway.telemetry.counters import Record, Telemetry
 from plugins.gateway.workers import Workers
 
 SIMULATED: Final[tuple[tuple[str, Dialect], ...]] = (
@@ -44,14 +45,39 @@ SWEEP_S: Final = 5.0
 """How often idle connections are closed."""
 
 
+class _DemoTelemetry(Telemetry):
+    """Also counts in `total`, which outlives the sandbox."""
+
+    def __init__(self, total: Telemetry) -> None:
+        super().__init__({}, now_ms)
+        self._total = total
+
+    def finished(self, record: Record) -> None:
+        super().finished(record)
+        self._total.finished(record)
+
+    def saved(self, usage: Usage, cost_nano_usd: int) -> None:
+        super().saved(usage, cost_nano_usd)
+        self._total.saved(usage, cost_nano_usd)
+
+
 class Sandbox:
-    """`run` must run, and so must the `providers`. `parts` replace members of its `SharedState`."""
+    """`run` must run, and so must the `providers`. `parts` replace members of its `SharedState`.
+
+    `total` counts the requests of all demos together.
+    """
 
     def __init__(
-        self, settings: Settings, providers: Sequence[SimulatedProvider], draining: trio.Event, **parts: Any
+        self,
+        settings: Settings,
+        providers: Sequence[SimulatedProvider],
+        draining: trio.Event,
+        total: Telemetry | None = None,
+        **parts: Any,
     ) -> None:
         self._providers = providers
-        admission, limits, telemetry = Admission({}, refuse_everybody, None), LocalLimits(), Telemetry({}, now_ms)
+        admission, limits = Admission({}, refuse_everybody, None), LocalLimits()
+        telemetry = Telemetry({}, now_ms) if total is None else _DemoTelemetry(total)
         self.keys = KeyManager(admission, limits, None, Workers())
         self.keys.budgets.wait_s = settings.limits.wait
         telemetry.bill = self.keys.bill

@@ -19,6 +19,7 @@ from plugins.gateway.config.settings import SimulatedSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.demo.sandbox import Sandbox, demo_settings, simulated_providers
 from plugins.gateway.demo.shares import BODY_BYTES_MAX, REQUEST_S_MAX, Shares
+from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.attempt import Upstreams
 from plugins.gateway.upstream.pipeline import Pipeline
 from plugins.gateway.workers import Workers
@@ -37,7 +38,9 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 class Visit:
     """One visitor's demo gateway. `run` serves it until `ended` is set."""
 
-    def __init__(self, simulated: SimulatedSettings, shares: Shares, draining: trio.Event) -> None:
+    def __init__(
+        self, simulated: SimulatedSettings, shares: Shares, draining: trio.Event, total: Telemetry | None = None
+    ) -> None:
         settings = demo_settings(
             simulated=simulated,
             cache={"bytes_max": CACHE_BYTES_MAX},
@@ -46,7 +49,9 @@ class Visit:
         )
         self._providers = providers = simulated_providers(simulated)
         self._shares = shares
-        self._sandbox = sandbox = Sandbox(settings, tuple(providers.values()), draining, check_body=self._check_body)
+        self._sandbox = sandbox = Sandbox(
+            settings, tuple(providers.values()), draining, total, check_body=self._check_body
+        )
         self._models = [offer.name for offer in sandbox.current.targets.offers({})]
         self.api = sandbox.current.api
         self.breakable = {name: provider for name, provider in providers.items() if not name.startswith("proof")}
@@ -57,12 +62,16 @@ class Visit:
         self.ended = trio.Event()
 
     def proof(self) -> Proof:
-        """A failover proof that shows in this visit's figures. It has its own retry budget."""
+        """A failover proof that shows in this visit's figures."""
+        return Proof(self.api_for_proofs(), self._providers["proof-primary"])
+
+    def api_for_proofs(self) -> Api:
+        """This gateway without the visitor's shares, and with a retry budget of its own."""
         current, shared = self._sandbox.current, replace(self._sandbox.shared, check_body=None)
         pipeline = Pipeline(current.settings, Upstreams(shared.transport, current.settings.clocks), shared.telemetry)
         api = Api(current.settings, current.targets, pipeline, shared)
         api.delivery.nursery = self.api.delivery.nursery
-        return Proof(api, self._providers["proof-primary"])
+        return api
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until the visit is replaced or abandoned."""

@@ -13,7 +13,7 @@ from cachetools import LRUCache
 
 from host.api import Metric
 from plugins.gateway.core.errors import Failure
-from plugins.gateway.core.histogram import RollingHistogram
+from plugins.gateway.core.histogram import RollingHistogram, percentiles_of
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.live import Live
@@ -196,22 +196,18 @@ class Telemetry:
         for provider, state in breakers.items():
             exported["breaker_state"].labels(provider=provider).set(state)
 
-    def provider_p99_ms(self) -> float | None:
-        """The 99th percentile of the last minute's answers that came from a provider, the cache asked or not."""
-        [p99_us] = self.durations["miss"].percentiles([0.99], self._now_ms(), self.durations["bypass"])
-        return None if p99_us is None else round(p99_us / 1000, 3)
-
-    def percentiles_ms(self) -> dict[str, dict[str, float | None]]:
-        """Median and 99th percentile of the last minute, in milliseconds."""
-        now = self._now_ms()
-        shown = {**self.durations, "first_token": self.first_tokens}
-        return {
-            name: dict(
-                zip(
-                    ("p50", "p99"),
-                    (None if us is None else round(us / 1000, 3) for us in histogram.percentiles([0.5, 0.99], now)),
-                    strict=True,
-                )
-            )
-            for name, histogram in shown.items()
+    def percentiles_ms(self, *, since_start: bool = False) -> dict[str, dict[str, float | None]]:
+        """Median and 99th percentile in milliseconds, of the last minute or since the start."""
+        shown, shares = {**self.durations, "first_token": self.first_tokens}, (0.5, 0.99)
+        found = {
+            name: percentiles_of(each.since_start(), shares)
+            if since_start
+            else each.percentiles(shares, self._now_ms())
+            for name, each in shown.items()
         }
+        return {name: {"p50": in_ms(p50), "p99": in_ms(p99)} for name, (p50, p99) in found.items()}
+
+
+def in_ms(duration_us: float | None) -> float | None:
+    """A duration as the dashboard and the card give it."""
+    return None if duration_us is None else round(duration_us / 1000, 3)

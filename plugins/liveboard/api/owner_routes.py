@@ -109,6 +109,7 @@ class OwnerRoutes:
         "/api/liveboard/lookups",
         "For each room and key: the role and expiry, or why the key does not work. This does not count as a use.",
         request=LookupRequest,
+        example={"rooms": [{"room": "my-board", "key": ""}]},
         responses={200: "One answer per room, in the same order."},
     )
     async def look_up(self, request: Request) -> Response:

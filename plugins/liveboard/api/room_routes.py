@@ -3,7 +3,9 @@
 import hashlib
 import json
 import secrets
+from collections import Counter
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -74,6 +76,8 @@ class RoomRoutes:
         self._figures = figures
         self._storage = rooms.storage
         self.simulator = ChildProcess()
+        self.simulated: Counter[str] = Counter()
+        """The sums of this worker's proofs."""
         self._proofs = Turns("proofs", rooms.visitors.is_admin)
         # One image at a time is counted and stored, so that simultaneous uploads cannot pass a limit together.
         self._storing = trio.Lock()
@@ -326,6 +330,7 @@ class RoomRoutes:
             raise HttpProblem(403, f"a visitor may run {VISITOR_SEEDS_MAX} seeds at once; more need the admin token")
         async with self._proofs.take(request.scope):
             answer = await self.simulator.call(play, wish.seed, wish.seeds)
+        self.simulated.update(answer["counts"], saved=answer["operations"], converged=answer["converged"])
         return json_response(answer)
 
     async def admit_editor(self, request: Request) -> RoomRow:
@@ -360,6 +365,15 @@ class RoomRoutes:
         if not await self.passwords.opens(row, request.headers.get("x-liveboard-password", ""), key, request):
             raise HttpProblem(403, "this needs the room's password in the header x-liveboard-password")
         return row
+
+
+def with_room_headers(operation: Operation) -> Operation:
+    """Add the headers that open a room to the description of an operation on one."""
+    if "{room}" not in operation.path or operation.admin:
+        return operation
+    names = ("x-liveboard-key", "x-liveboard-password")
+    headers = ({"name": name, "in": "header", "schema": {"type": "string"}} for name in names)
+    return replace(operation, parameters=(*operation.parameters, *headers))
 
 
 OPERATIONS: Final = (*operations_of(RoomRoutes, OwnerRoutes), RENAME)

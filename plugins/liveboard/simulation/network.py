@@ -236,6 +236,7 @@ class Network:
         self._send(client, self._acknowledge, client, entry)
         for other in self.clients:
             if other is not client and other.host == client.host:
+                self.counts["relayed"] += 1
                 self._send(other, other.take, entry)
 
     def _stand_in(self, number: int) -> int:
