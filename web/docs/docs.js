@@ -1,5 +1,6 @@
 // The API page: renders /openapi.json by system, and keeps the filter and the chosen operation in the address.
 
+import { adminHeaders } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
@@ -29,11 +30,13 @@ async function show() {
   const { data: api } = await requestJson("/openapi.json");
   /** @type {{name: string, title: string, summary: string}[]} */
   const known = JSON.parse(place.dataset.systems ?? "[]");
-  systems = [...groups(api)]
+  const bySystem = groups(api);
+  const caller = await callerOf(bySystem.has("gateway"));
+  systems = [...bySystem]
     .sort(([first], [second]) => Number(first === HOST) - Number(second === HOST) || first.localeCompare(second))
     .map(([name, operations]) => {
       const about = known.find((each) => each.name === name) ?? { name, title: name, summary: "" };
-      return new System(api, about, operations);
+      return new System(api, about, operations, caller);
     });
   place.replaceChildren(...systems.map(({ element }) => element));
   field.addEventListener("input", filterAsTyped);
@@ -46,6 +49,17 @@ async function show() {
   addEventListener("popstate", followAddress);
   field.disabled = false;
   followAddress();
+}
+
+/**
+ * @param {boolean} hasGateway
+ * @returns {Promise<import("./access.js").Caller>}
+ */
+async function callerOf(hasGateway) {
+  // A page answers a request for JSON with its data. The other systems are listed even if the gateway has just stopped.
+  const page = hasGateway ? await requestJson("/gateway").catch(() => null) : null;
+  const isAdmin = place.hasAttribute("data-admin") || "authorization" in adminHeaders();
+  return { isAdmin, needsKey: page?.data.needs_key ?? true, model: page?.data.example_model ?? null };
 }
 
 function filterAsTyped() {

@@ -6,11 +6,13 @@ const DEPTH_MAX = 6;
 /**
  * @typedef {object} ApiOperation
  * @property {string} id
+ * @property {string} system
  * @property {string} method in capitals
  * @property {string} path
  * @property {string} summary
  * @property {any[]} parameters
  * @property {any} body schema of the JSON body, or null
+ * @property {any} example a body that works, if the document has one
  * @property {[string, any][]} responses by status
  * @property {boolean} isAdmin
  */
@@ -32,11 +34,13 @@ export function groups(document) {
       const listed = found.get(group) ?? [];
       listed.push({
         id: operation.operationId ?? `${method}${path.replaceAll(/[^A-Za-z0-9]+/g, "_")}`,
+        system: group,
         method: method.toUpperCase(),
         path: site + path,
         summary: operation.summary ?? "",
         parameters: operation.parameters ?? [],
         body: operation.requestBody?.content?.["application/json"]?.schema ?? null,
+        example: operation.requestBody?.content?.["application/json"]?.example,
         responses: Object.entries(operation.responses ?? {}),
         isAdmin: (operation.security ?? []).some((/** @type {any} */ each) => "admin" in each),
       });
@@ -87,7 +91,7 @@ export function example(document, schema, depth = 0) {
         Object.entries(known.properties ?? {}).map(([name, part]) => [name, example(document, part, depth + 1)]),
       );
     case "array":
-      return known.items === undefined ? [] : [example(document, known.items, depth + 1)];
+      return known.items === undefined ? [] : [example(document, known.items, depth + 1)].filter((item) => item !== "" || known.minItems > 0);
     case "integer":
     case "number":
       return known.minimum ?? (known.exclusiveMinimum !== undefined ? known.exclusiveMinimum + 1 : 0);

@@ -1,6 +1,7 @@
 // One operation of the API page: its row, and the parameters, answers and form that it opens to.
 
 import { html } from "/assets/dom.js";
+import { needOf } from "./access.js";
 import { resolve, typeWords } from "./openapi.js";
 import { tryIt } from "./try-it.js";
 
@@ -9,8 +10,10 @@ import { tryIt } from "./try-it.js";
 /**
  * @param {any} api
  * @param {ApiOperation} operation
+ * @param {import("./access.js").Caller} caller
  */
-export function renderOperation(api, operation) {
+export function renderOperation(api, operation, caller) {
+  const tag = needOf(operation, caller)?.tag;
   // Each part keeps the slash at its end, and the style sheet breaks lines only between parts.
   const parts = operation.path.split(/(?<=.\/)/).map((part) => html("span", {}, part));
   const summary = html(
@@ -18,11 +21,16 @@ export function renderOperation(api, operation) {
     {},
     html("span", { class: "method" }, operation.method),
     html("code", { class: "path" }, ...parts),
-    html("span", { class: "operation-words" }, ...prose(operation.summary)),
+    html(
+      "span",
+      { class: "operation-words" },
+      ...prose(operation.summary),
+      ...(tag ? [" ", html("span", { class: "need" }, tag)] : []),
+    ),
   );
   const details = html("details", { class: "operation", id: operation.id }, summary);
   details.addEventListener("toggle", () => {
-    if (details.open && details.childElementCount === 1) details.append(inside(api, operation));
+    if (details.open && details.childElementCount === 1) details.append(inside(api, operation, caller));
   });
   return details;
 }
@@ -30,8 +38,9 @@ export function renderOperation(api, operation) {
 /**
  * @param {any} api
  * @param {ApiOperation} operation
+ * @param {import("./access.js").Caller} caller
  */
-function inside(api, operation) {
+function inside(api, operation, caller) {
   const body = html("div", { class: "stack" });
   if (operation.isAdmin) {
     const words = "For administrators: needs the admin token as bearer token, if one is configured.";
@@ -44,9 +53,10 @@ function inside(api, operation) {
     body.append(html("h3", {}, "Parameters"), html("table", { class: "fields" }, ...rows));
   }
   if (operation.body !== null) body.append(html("h3", {}, "Body"), properties(api, operation.body));
+  if (operation.example) body.append(html("pre", { tabindex: 0 }, JSON.stringify(operation.example, null, 2)));
   const link = html("a", { href: `${location.pathname}#${operation.id}` }, "Link to this operation");
   body.append(html("h3", {}, "Answers"), answers(api, operation), html("p", { class: "small" }, link));
-  return html("div", { class: "operation-body" }, tryIt(api, operation), body);
+  return html("div", { class: "operation-body" }, tryIt(api, operation, caller), body);
 }
 
 /**

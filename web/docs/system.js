@@ -15,11 +15,12 @@ export class System {
    * @param {any} api
    * @param {{name: string, title: string, summary: string}} about
    * @param {import("./openapi.js").ApiOperation[]} operations
+   * @param {import("./access.js").Caller} caller
    */
-  constructor(api, { name, title, summary }, operations) {
+  constructor(api, { name, title, summary }, operations, caller) {
     this.name = name;
     this.#names = `${name} ${title}`;
-    this.#rows = operations.map((operation) => ({ operation, element: renderOperation(api, operation) }));
+    this.#rows = operations.map((operation) => ({ operation, element: renderOperation(api, operation, caller) }));
     this.#list = html("div", {}, ...this.#rows.map(({ element }) => element));
     this.#toggle = html("button", { type: "button" }, title, " ", this.#count);
     this.#toggle.addEventListener("click", () => this.expand(Boolean(this.#list.hidden)));

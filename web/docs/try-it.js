@@ -1,9 +1,11 @@
 // A form that sends one operation of the API and shows what came back.
 
 import { adminHeaders, askForToken, wantsAdmin } from "/assets/admin-token.js";
-import { html } from "/assets/dom.js";
+import { html, one, setDisabled } from "/assets/dom.js";
+import { connectionFailed, explain, reach } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
-import { address, example } from "./openapi.js";
+import { needOf, takesKey } from "./access.js";
+import { address, example, resolve } from "./openapi.js";
 
 const SHOWN_CHARS_MAX = 20_000;
 const TIMEOUT_MS = 130_000;
@@ -11,27 +13,54 @@ const TIMEOUT_MS = 130_000;
 /**
  * @param {any} api
  * @param {import("./openapi.js").ApiOperation} operation
- * @returns {HTMLFormElement}
+ * @param {import("./access.js").Caller} caller
+ * @returns {HTMLElement} the form, or first what the caller needs for it
  */
-export function tryIt(api, operation) {
+export function tryIt(api, operation, caller) {
+  const form = formOf(api, operation, caller);
+  const need = needOf(operation, caller);
+  if (need === null) return form;
+  const note = html("div", { class: "try-it stack" }, html("p", {}, need.words));
+  if (need.opener === undefined) return note;
+  const opener = html("button", { type: "button", class: "button button-small" }, need.opener);
+  opener.addEventListener("click", () => {
+    note.replaceWith(form);
+    one("input, textarea, button", HTMLElement, form).focus();
+  });
+  note.append(opener);
+  return note;
+}
+
+/**
+ * @param {any} api
+ * @param {import("./openapi.js").ApiOperation} operation
+ * @param {import("./access.js").Caller} caller
+ */
+function formOf(api, operation, caller) {
   const form = html("form", { class: "try-it stack" }, html("h3", {}, "Try it"));
   const inputs = operation.parameters.filter(({ in: where }) => where !== "cookie").map((parameter) => input(operation, parameter));
+  if (takesKey(operation)) inputs.unshift(input(operation, { name: "Gateway key", in: "key", required: caller.needsKey && !caller.isAdmin }));
   for (const { label, field } of inputs) form.append(label, field);
-  const body = operation.body === null ? null : bodyField(api, operation);
+  const body = operation.body === null ? null : bodyField(api, operation, caller);
   if (body !== null) form.append(body.label, body.field);
   const button = html("button", { class: "button" }, `Send ${operation.method}`);
   const answer = html("div", { role: "status" });
   form.append(button, answer);
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    button.disabled = true;
-    void send(operation, inputs, body?.field.value ?? null, answer).finally(() => {
-      button.disabled = false;
-      // A button loses the focus while it is disabled. Whoever has moved on meanwhile is left there.
-      if (document.activeElement !== document.body) return;
-      button.focus({ preventScroll: true });
-      answer.scrollIntoView({ block: "nearest" });
-    });
+    setDisabled(button, true);
+    const began = performance.now();
+    answer.replaceChildren(html("p", { class: "small soft" }, "Waiting for the answer …"));
+    void send(operation, inputs, body?.field.value ?? null)
+      .catch((error) => {
+        const { headline, detail, next } = explain(error);
+        return { status: headline, text: `${detail} ${next}` };
+      })
+      .then(({ status, text }) => {
+        show(answer, status, text, began);
+        setDisabled(button, false);
+        if (document.activeElement === button) answer.scrollIntoView({ block: "nearest" });
+      });
   });
   return form;
 }
@@ -41,8 +70,8 @@ export function tryIt(api, operation) {
  * @param {any} parameter
  */
 function input(operation, parameter) {
-  const id = `${operation.id}-${parameter.name}`;
-  const field = html("input", { type: "text", name: parameter.name, id, required: parameter.required === true });
+  const id = `${operation.id}-${parameter.name.replaceAll(" ", "-")}`;
+  const field = html("input", { type: parameter.in === "key" ? "password" : "text", autocomplete: "off", name: parameter.name, id, required: parameter.required === true });
   const label = html("label", { for: id }, parameter.name);
   return { label, field, where: String(parameter.in) };
 }
@@ -50,10 +79,16 @@ function input(operation, parameter) {
 /**
  * @param {any} api
  * @param {import("./openapi.js").ApiOperation} operation
+ * @param {import("./access.js").Caller} caller
  */
-function bodyField(api, operation) {
+function bodyField(api, operation, caller) {
   const field = html("textarea", { id: `${operation.id}-body`, spellcheck: "false" });
-  field.value = JSON.stringify(example(api, operation.body), null, 2);
+  const given = operation.example ?? example(api, operation.body);
+  const body = takesKey(operation) && given?.model ? { ...given, model: caller.model ?? "PROVIDER/MODEL" } : given;
+  field.value = JSON.stringify(body, null, 2);
+  const empty = (resolve(api, operation.body).required ?? []).filter((/** @type {string} */ name) => body?.[name] === "");
+  if (empty.length > 0) field.setCustomValidity(`Fill in ${empty.join(", ")} first.`);
+  field.addEventListener("input", () => field.setCustomValidity(""));
   field.rows = Math.min(12, field.value.split("\n").length + 1);
   return { label: html("label", { for: field.id }, "Body (JSON)"), field };
 }
@@ -62,28 +97,22 @@ function bodyField(api, operation) {
  * @param {import("./openapi.js").ApiOperation} operation
  * @param {{field: HTMLInputElement, where: string}[]} inputs
  * @param {string | null} body
- * @param {HTMLElement} answer
  */
-async function send(operation, inputs, body, answer) {
+async function send(operation, inputs, body) {
   const values = Object.fromEntries(inputs.map(({ field }) => [field.name, field.value]));
   const headers = new Headers(inputs.filter(({ where, field }) => where === "header" && field.value !== "").map(({ field }) => [field.name, field.value]));
   if (body !== null) headers.set("content-type", "application/json");
-  const began = performance.now();
+  const key = inputs.find(({ where }) => where === "key")?.field.value.trim();
   const ask = () => {
-    for (const [name, value] of Object.entries(adminHeaders())) headers.set(name, value);
-    return fetch(address(operation, values), { method: operation.method, headers, body, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    for (const [name, value] of Object.entries(key ? { authorization: `Bearer ${key}` } : adminHeaders())) headers.set(name, value);
+    return reach(address(operation, values), { method: operation.method, headers, body, signal: AbortSignal.timeout(TIMEOUT_MS) });
   };
-  try {
-    let response = await ask();
-    while (wantsAdmin(response) && (await askForToken())) response = await ask();
-    const type = response.headers.get("content-type") ?? "";
-    if (type.startsWith("text/event-stream")) return void show(answer, `${response.status}`, await firstPiece(response), began);
-    const text = await response.text();
-    const words = type.includes("json") ? pretty(text) : text;
-    show(answer, `${response.status} ${response.statusText}`, `${type}\n\n${words}`, began);
-  } catch (error) {
-    show(answer, "No answer", String(error), began);
-  }
+  let response = await ask();
+  while (wantsAdmin(response) && (await askForToken())) response = await ask();
+  const type = response.headers.get("content-type") ?? "";
+  if (type.startsWith("text/event-stream")) return { status: `${response.status}`, text: await firstPiece(response) };
+  const text = await response.text().catch(connectionFailed);
+  return { status: `${response.status} ${response.statusText}`, text: `${type}\n\n${type.includes("json") ? pretty(text) : text}` };
 }
 
 /**
@@ -104,7 +133,7 @@ function show(answer, status, text, began) {
  */
 async function firstPiece(response) {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  const piece = await reader?.read();
+  const piece = await reader?.read().catch(connectionFailed);
   await reader?.cancel();
   return `text/event-stream, its first piece:\n\n${piece?.value ?? ""}`;
 }
