@@ -51,3 +51,28 @@ def test_a_visitor_asks_twice_in_the_article(open_page: Open) -> None:
     rows = page.get_by_role("region", name="Answers", exact=True).locator("tbody tr")
     expect(rows).to_have_count(4)
     expect(rows.nth(1)).to_contain_text("hit")
+
+
+@pytest.mark.parametrize("path", ["/", "/gateway"])
+def test_one_press_shows_a_miss_and_a_hit_and_keeps_the_focus(open_page: Open, path: str) -> None:
+    page = open_page(path).page
+    button = page.get_by_role("button", name="Ask twice")
+    for _ in range(2):
+        expect(button).to_be_enabled()
+        button.press("Enter")
+        expect(page.locator(".cache-turn")).to_have_text([re.compile(r"miss\s+\d"), re.compile(r"hit\s+\d")])
+        expect(button).to_be_focused()
+    expect(page.locator("live-number[label='tokens saved'] .live-value")).to_have_text(re.compile("^[1-9]"))
+
+
+def test_a_visitor_is_offered_only_what_answers_a_visitor(open_page: Open) -> None:
+    page = open_page("/gateway").page
+    expect(page.locator(".pages a:visible")).to_have_text(["Live", "How it works"])
+    page = open_page("/-/docs#post_api_gateway_demo_chat_completions").page
+    page.get_by_role("button", name="Send POST").click()
+    expect(page.locator(".answer-status")).to_contain_text("200")
+    keyed = page.locator("#post_v1_chat_completions")
+    keyed.locator("summary").click()
+    expect(keyed.get_by_role("button")).to_have_text(["I have a key"])
+    keyed.get_by_role("button").click()
+    expect(keyed.get_by_label("Gateway key")).to_be_focused()

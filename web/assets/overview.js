@@ -9,6 +9,7 @@ import { notify, Stream } from "./stream.js";
  * @property {string} label
  * @property {number | string | null} value
  * @property {string} [unit]
+ * @property {string} [source] what was measured
  * @property {number | null} [measured_at] Unix seconds
  */
 

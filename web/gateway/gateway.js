@@ -1,5 +1,6 @@
 // The page /gateway: one stream, from the real or the demo gateway, feeds lanes, figures, lists and the proof.
 
+import "/assets/components/cache-proof.js";
 import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
 import { PercentileStrip } from "/assets/components/percentile-strip.js";
@@ -15,6 +16,7 @@ import { GatewayProof } from "./proof/proof.js";
 import { RequestList, ROWS_MAX } from "./traffic/request-list.js";
 import { API } from "./source.js";
 import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js";
+import { revealTabs } from "./tabs.js";
 import { TargetList } from "./traffic/target-list.js";
 import { bytes, linkWords, money, STATE_WORDS } from "./words.js";
 
@@ -49,6 +51,7 @@ let lastStatus = null;
 /** @type {typeof import("./below.js") | null} null until somebody gets near to it */
 let below = null;
 
+revealTabs();
 element("[data-base]", HTMLElement).textContent = `${location.origin}/v1`;
 if (proof !== null) {
   proof.problems = problems;
@@ -111,18 +114,24 @@ function heard({ type, data }) {
 /** @param {import("./status.js").Status} status */
 function showStatus(status) {
   const measured_at = status.at;
+  const { hit_rate, total, in_flight, saved_tokens, saved_usd, latency, isRecent } = status.demos ?? status;
+  const whose = status.demos ? "Demo traffic of all visitors" : source === "demo" ? "Your demo" : "Traffic at /v1";
+  const made = status.demos || source === "demo" ? " Providers and prices are simulated." : "";
+  write(element("#figures-source", HTMLElement), `${whose}, since the start.${isRecent ? " Latencies are of the last minute." : ""}${made}`);
+  element("#in-flight", HTMLElement).hidden = in_flight === null;
   const figures = /** @type {[string, number | string | null][]} */ ([
-    ["hit-rate", status.hit_rate === null ? null : status.hit_rate * 100],
-    ["requests-per-s", pace.perSecond(status.at, status.total)],
-    ["in-flight", status.in_flight],
-    ["tokens-saved", status.saved_tokens],
-    ["money-saved", status.saved_usd === null ? null : money(status.saved_usd)],
+    ["hit-rate", hit_rate === null ? null : hit_rate * 100],
+    ["requests-per-s", pace.perSecond(status.at, total)],
+    ["in-flight", in_flight],
+    ["tokens-saved", saved_tokens],
+    ["money-saved", saved_usd === null ? null : money(saved_usd)],
   ]);
   for (const [id, value] of figures) element(`#${id}`, LiveNumber).update({ value, measured_at });
   element("#latency", PercentileStrip).rows = [
-    { label: "Hit", tone: "alive", percentiles: status.latency.hit },
-    { label: "Miss", tone: "quiet", percentiles: status.latency.miss },
-    { label: "First token", tone: "quiet", percentiles: status.latency.first_token },
+    { label: "Hit", tone: "alive", percentiles: latency.hit },
+    { label: "Miss", tone: "quiet", percentiles: latency.miss },
+    { label: "Bypass", tone: "quiet", percentiles: latency.bypass },
+    { label: "First token", tone: "quiet", percentiles: latency.first_token },
   ];
   element("[data-cache]", HTMLElement).textContent = status.cache === null ? "" : `${counted(status.cache.entries, "answer")}, ${bytes(status.cache.bytes)}`;
   showTargets(status.targets);

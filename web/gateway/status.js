@@ -45,7 +45,9 @@ const OF_THE_PROOF = "proof-";
  * @property {number | null} in_flight
  * @property {number | null} saved_tokens
  * @property {number | null} saved_usd
- * @property {Record<"hit" | "miss" | "first_token", {p50_ms: number | null, p99_ms: number | null}>} latency of the last minute
+ * @property {Record<"hit" | "miss" | "bypass" | "first_token", {p50_ms: number | null, p99_ms: number | null}>} latency
+ * @property {boolean} isRecent whether `latency` is of the last minute; without answers in it, it is since the start
+ * @property {Status | null} demos all demos together, while the real gateway has served nothing
  * @property {{entries: number, bytes: number} | null} cache
  * @property {string[]} models
  * @property {string[]} simulatedModels those of `models` that are known to need no real provider
@@ -60,9 +62,12 @@ const OF_THE_PROOF = "proof-";
 export function normal(document) {
   const simulated = list(document?.simulated);
   const faults = new Map(simulated.map((each) => [each.name, each]));
+  const isRecent = Object.values(document?.latency_ms ?? {}).some((each) => typeof each?.p50 === "number");
+  const spreads = isRecent ? document.latency_ms : document?.latency_since_start_ms;
+  const isUsed = document?.requests?.answered || document?.requests?.errors;
   const latency = (/** @type {string} */ name) => ({
-    p50_ms: document?.latency_ms?.[name]?.p50 ?? null,
-    p99_ms: document?.latency_ms?.[name]?.p99 ?? null,
+    p50_ms: spreads?.[name]?.p50 ?? null,
+    p99_ms: spreads?.[name]?.p99 ?? null,
   });
   return {
     at: document?.at ?? null,
@@ -71,7 +76,9 @@ export function normal(document) {
     in_flight: document?.in_flight ?? null,
     saved_tokens: document?.saved_tokens ?? null,
     saved_usd: document?.saved_usd ?? null,
-    latency: { hit: latency("hit"), miss: latency("miss"), first_token: latency("first_token") },
+    latency: { hit: latency("hit"), miss: latency("miss"), bypass: latency("bypass"), first_token: latency("first_token") },
+    isRecent,
+    demos: document?.all_demos && !isUsed ? normal(document.all_demos) : null,
     cache: document?.cache ?? null,
     models: list(document?.models).map((model) => String(model.id)),
     simulatedModels: list(document?.models)

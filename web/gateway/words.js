@@ -106,6 +106,7 @@ export function linkWords({ name, heardAt, problem }, now_ms) {
     case "stale":
       return `The gateway is silent.${silence}`;
     case "waiting":
+      if (problem?.status === 429) return "The host is busy with other visitors; this page tries again by itself.";
       return problem?.status === 503 ? "The gateway is not running; this page tries again by itself." : `The connection was lost; this page tries again by itself.${silence}`;
     case "paused":
       return "Paused while this tab is hidden.";

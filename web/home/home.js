@@ -1,5 +1,6 @@
 // The overview: cards that run their proofs and play them in place, the host's figures, and its plugins' states.
 
+import { CacheProof } from "/assets/components/cache-proof.js";
 import "/assets/components/copy-text.js";
 import "/assets/components/host-score.js";
 import { ProofCard } from "/assets/components/proof-card.js";
@@ -17,7 +18,11 @@ for (const card of document.querySelectorAll("proof-card")) {
   if (card.hasProof) card.addEventListener("proofless", removeNumber);
   else removeNumber();
   card.addEventListener("proved", (event) => {
-    const measured = /** @type {CustomEvent} */ (event).detail?.[number.dataset.member ?? ""];
+    const result = /** @type {CustomEvent} */ (event).detail;
+    const cache = card.querySelector("cache-proof");
+    if (cache instanceof CacheProof && result?.cache_verdict) cache.show(result);
+    number.parentElement?.removeAttribute("data-waits");
+    const measured = result?.[number.dataset.member ?? ""];
     write(number, typeof measured === "number" ? count(measured) : "–");
   });
 }

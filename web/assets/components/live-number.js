@@ -1,6 +1,6 @@
 // <live-number label="…" unit="…">: a figure off the running process, with where and when it was measured.
 
-import { html } from "../dom.js";
+import { html, write } from "../dom.js";
 import { ago, figure, timeOfDay, toDate } from "../format.js";
 
 /** Screen readers hear a change this long after it, so that a figure that moves each second does not shout. */
@@ -27,8 +27,7 @@ export class LiveNumber extends HTMLElement {
     this.setAttribute("role", "group");
     const initial = this.textContent?.trim() ?? "";
     this.replaceChildren(figures, label, this.#note, this.#spoken);
-    this.#unit.textContent = this.getAttribute("unit") ?? "";
-    this.#value.textContent = initial === "" ? figure(null) : initial;
+    this.#show(initial === "" ? figure(null) : initial);
     this.addEventListener("pointerenter", () => this.#describe());
     this.addEventListener("focus", () => this.#describe());
     this.addEventListener("keydown", (event) => {
@@ -42,12 +41,18 @@ export class LiveNumber extends HTMLElement {
     if (!this.#isBuilt) return;
     const text = figure(value);
     const before = this.#value.textContent;
-    if (unit !== undefined) this.#unit.textContent = unit;
+    if (unit !== undefined) this.setAttribute("unit", unit);
     this.#measuredAt = toDate(measured_at);
+    this.#show(text);
     if (text === before) return;
-    this.#value.textContent = text;
     this.#describe();
     if (before !== figure(null) && this.hasAttribute("announce")) this.#announce();
+  }
+
+  /** @param {string} text */
+  #show(text) {
+    write(this.#value, text);
+    write(this.#unit, text === figure(null) ? "no data yet" : (this.getAttribute("unit") ?? ""));
   }
 
   #describe() {

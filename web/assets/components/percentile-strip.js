@@ -28,7 +28,7 @@ export class PercentileStrip extends HTMLElement {
   /** @param {PercentileRow[]} rows */
   set rows(rows) {
     const top = Math.max(...rows.map((row) => row.percentiles?.max_ms ?? row.percentiles?.p99_ms ?? 0), 0);
-    const scale = html(top > 0 ? "th" : "td", { class: "percentile-scale" }, top > 0 ? `0 – ${span(top)}` : "");
+    const scale = html(top > 0 ? "th" : "td", { class: "percentile-scale" }, top > 0 ? `0 – ${span(top)}` : "no data yet");
     const head = html("tr", {}, html("td"), scale);
     for (const [, name] of this.#columns) head.append(html("th", { class: "number" }, name));
     this.replaceChildren(html("table", { class: "percentiles" }, head, ...rows.map((row) => this.#row(row, top))));

@@ -1,8 +1,8 @@
 // <proof-card plugin="…">: a promise, the button that tests it, the verdict, and the way to the evidence.
 
 import { askForToken } from "../admin-token.js";
-import { write } from "../dom.js";
-import { explain, Problem, requestJson } from "../fetch.js";
+import { html, setDisabled, write } from "../dom.js";
+import { explain, Problem, reach, requestJson } from "../fetch.js";
 import { OUTCOMES } from "../outcomes.js";
 import { follow, RUNNING } from "../overview.js";
 import { LiveNumber } from "./live-number.js";
@@ -94,7 +94,7 @@ export class ProofCard extends HTMLElement {
   }
 
   #enable() {
-    if (this.#button !== null) this.#button.disabled = this.#isBusy || !RUNNING.has(this.dataset.state ?? "");
+    if (this.#button !== null) setDisabled(this.#button, this.#isBusy || !RUNNING.has(this.dataset.state ?? ""));
   }
 
   /**
@@ -109,18 +109,22 @@ export class ProofCard extends HTMLElement {
   /** @param {Card} card */
   #showFigures(card) {
     const list = this.querySelector("[data-figures]");
-    if (list === null) return;
-    for (const item of card.figures ?? []) {
-      let number = [...list.querySelectorAll("live-number")].find((each) => each.getAttribute("label") === item.label);
-      if (number === undefined) {
-        if (item.value === null) continue;
-        number = document.createElement("live-number");
-        number.setAttribute("label", item.label);
-        number.setAttribute("tabindex", "-1");
-        list.append(number);
-      }
+    if (list === null || !card.figures?.length) return;
+    // Parts that stay keep their elements, and with them the focus and an open note.
+    let next = list.firstElementChild;
+    /** @type {(tag: "p" | "live-number", attributes: Record<string, string>) => Element} */
+    const place = (tag, attributes) => {
+      const fits = next?.localName === tag && next.getAttribute("label") === (attributes.label ?? null);
+      const part = fits && next ? next : list.insertBefore(html(/** @type {"p"} */ (tag), attributes), next);
+      next = part.nextElementSibling;
+      return part;
+    };
+    for (const [at, item] of card.figures.entries()) {
+      if (item.source && item.source !== card.figures[at - 1]?.source) write(place("p", { class: "card-source" }), item.source);
+      const number = place("live-number", { label: item.label, tabindex: "-1" });
       if (number instanceof LiveNumber) number.update(item);
     }
+    while (next?.isConnected) list.lastElementChild?.remove();
   }
 
   async #prove() {
@@ -147,8 +151,6 @@ export class ProofCard extends HTMLElement {
       clearTimeout(waiting);
       this.#isBusy = false;
       this.#enable();
-      // A button loses the focus while it is disabled.
-      if (document.activeElement === document.body) this.#button?.focus({ preventScroll: true });
     }
   }
 
@@ -164,7 +166,7 @@ export class ProofCard extends HTMLElement {
   #showResult(result, prefix = "") {
     const outcome = OUTCOMES[this.getAttribute("plugin") ?? ""]?.(result);
     this.#say(String(result?.verdict ?? "unknown"), outcome ? prefix + outcome : "");
-    this.#showEvidence(result?.url);
+    void this.#showEvidence(result?.url, prefix !== "");
     this.dispatchEvent(new CustomEvent("proved", { bubbles: true, detail: result }));
   }
 
@@ -182,12 +184,17 @@ export class ProofCard extends HTMLElement {
     this.#write("[data-outcome]", words);
   }
 
-  /** @param {unknown} url */
-  #showEvidence(url) {
+  /**
+   * @param {unknown} url
+   * @param {boolean} isOld newer runs may have replaced the evidence
+   */
+  async #showEvidence(url, isOld) {
     const link = /** @type {HTMLAnchorElement | null} */ (this.querySelector("[data-evidence]"));
     if (link === null || typeof url !== "string" || !url.startsWith("/")) return;
     link.href = url;
     link.hidden = false;
+    const answer = isOld ? await reach(url, { method: "HEAD" }).catch(() => null) : null;
+    if (answer?.status === 404 && link.getAttribute("href") === url) link.hidden = true;
   }
 }
 

@@ -4,7 +4,8 @@
 import { adminHeaders, askForToken, wantsAdmin } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { html, one } from "/assets/dom.js";
-import { Problem, problemFrom } from "/assets/fetch.js";
+import { connectionFailed, Problem, problemFrom, reach } from "/assets/fetch.js";
+import { revealTabs } from "../tabs.js";
 
 const DOWNLOAD_KEPT_MS = 60_000;
 
@@ -14,12 +15,19 @@ const DOWNLOAD_KEPT_MS = 60_000;
  * @throws {Problem} when the host refuses it
  */
 export async function show(url) {
-  const response = await fetch(url, { headers: { accept: "text/html", ...adminHeaders() } });
-  const text = await response.text();
+  const response = await reach(url, { headers: { accept: "text/html", ...adminHeaders() } });
+  const text = await response.text().catch(connectionFailed);
   if (!response.ok) throw problemFrom(response, text);
   const page = new DOMParser().parseFromString(text, "text/html");
-  one("#content", HTMLElement).replaceWith(one("#content", HTMLElement, page));
+  const focused = document.activeElement;
+  const content = one("#content", HTMLElement, page);
+  one("#content", HTMLElement).replaceWith(content);
   begin();
+  if (focused === null || focused.isConnected || document.activeElement !== document.body) return;
+  const isSame = (/** @type {Element} */ each) => (focused.matches("input, select") ? each.getAttribute("name") === focused.getAttribute("name") : each.isEqualNode(focused));
+  const twin = [...content.querySelectorAll(focused.localName)].find(isSame);
+  content.tabIndex = -1;
+  (twin instanceof HTMLElement ? twin : content).focus({ preventScroll: true });
 }
 
 /**
@@ -50,6 +58,7 @@ export const listOf = (text) => text.split(",").map((each) => each.trim()).filte
 
 /** Makes what was put into the page work. */
 function begin() {
+  revealTabs();
   const enter = document.querySelector("[data-token]");
   enter?.addEventListener("click", () => void attempt(enterToken));
   for (const button of document.querySelectorAll("#content button[disabled]")) button.removeAttribute("disabled");
@@ -58,7 +67,7 @@ function begin() {
 
 async function enterToken() {
   while (await askForToken()) {
-    const response = await fetch("/api/gateway/keys", { headers: adminHeaders() });
+    const response = await reach("/api/gateway/keys", { headers: adminHeaders() });
     if (!wantsAdmin(response)) return show(location.href);
   }
 }
@@ -80,9 +89,9 @@ export function follow(url) {
  * @param {HTMLAnchorElement} link
  */
 async function download(link) {
-  const response = await fetch(link.href, { headers: adminHeaders() });
-  if (!response.ok) throw problemFrom(response, await response.text());
-  const href = URL.createObjectURL(await response.blob());
+  const response = await reach(link.href, { headers: adminHeaders() });
+  if (!response.ok) throw problemFrom(response, await response.text().catch(connectionFailed));
+  const href = URL.createObjectURL(await response.blob().catch(connectionFailed));
   html("a", { href, download: link.download }).click();
   setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_KEPT_MS);
 }

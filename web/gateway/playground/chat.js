@@ -1,7 +1,7 @@
 // Asks the gateway as any OpenAI client would: /v1/chat/completions, as a whole or as a stream.
 
 import { retryAfter_ms } from "../../assets/backoff.js";
-import { Problem } from "../../assets/fetch.js";
+import { Problem, reach } from "../../assets/fetch.js";
 import { EventParser } from "../../assets/sse.js";
 import { CHAT } from "../source.js";
 
@@ -62,10 +62,10 @@ export async function ask({ model, messages, stream, temperature = 0, isFresh = 
         head = headOf(response.headers, comments);
         onHead?.(head);
       });
-    } else reading.whole(await response.json());
+    } else reading.whole(await response.json().catch(brokeOff));
   } catch (error) {
-    if (error instanceof Problem || signal?.aborted) throw error;
-    throw new Problem({ kind: "garbled", title: "The answer broke off", detail: "The connection ended before the answer did." });
+    signal?.throwIfAborted();
+    throw error instanceof SyntaxError ? new Problem({ kind: "garbled", detail: "The answer is not valid JSON." }) : error;
   }
   const answer = { ...head, ...reading.answer, elapsed_ms: performance.now() - began };
   if (answer.finish_reason === "") throw new Problem({ kind: "garbled", detail: "The answer has no end." });
@@ -190,7 +190,7 @@ async function readEvents(response, reading, onFirstEvent) {
   /** @type {string | null} */
   let beginning = "";
   for (;;) {
-    const { value, done } = await reader.read();
+    const { value, done } = await reader.read().catch(brokeOff);
     if (done) break;
     const events = parser.push(value);
     if (beginning !== null) {
@@ -210,20 +210,20 @@ async function readEvents(response, reading, onFirstEvent) {
  * @param {{isFresh: boolean, key: string, source: import("../source.js").Source, signal: AbortSignal | undefined}} options
  * @returns {Promise<Response>}
  */
-async function send(body, { isFresh, key, source, signal }) {
-  try {
-    return await fetch(CHAT[source], {
-      method: "POST",
-      body,
-      headers: {
-        "content-type": "application/json",
-        ...(isFresh ? { "cache-control": "no-cache" } : {}),
-        ...(key === "" ? {} : { authorization: `Bearer ${key}` }),
-      },
-      signal: signal ?? null,
-    });
-  } catch (error) {
-    if (signal?.aborted) throw error;
-    throw new Problem({ kind: "offline", detail: "The connection failed." });
-  }
+function send(body, { isFresh, key, source, signal }) {
+  return reach(CHAT[source], {
+    method: "POST",
+    body,
+    headers: {
+      "content-type": "application/json",
+      ...(isFresh ? { "cache-control": "no-cache" } : {}),
+      ...(key === "" ? {} : { authorization: `Bearer ${key}` }),
+    },
+    signal: signal ?? null,
+  });
+}
+
+/** @returns {never} */
+function brokeOff() {
+  throw new Problem({ kind: "garbled", title: "The answer broke off", detail: "The connection ended before the answer did." });
 }

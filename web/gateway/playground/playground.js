@@ -1,7 +1,7 @@
 // <gateway-playground>: asks the real or the demo gateway and shows the answer as it arrives, with who gave it and how fast.
 
 import { ProblemNote } from "/assets/components/problem-note.js";
-import { html } from "/assets/dom.js";
+import { html, setDisabled } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { bypassWords } from "./cache-words.js";
@@ -55,10 +55,11 @@ export class GatewayPlayground extends HTMLElement {
 
   /** @param {boolean} isOn */
   set enabled(isOn) {
-    this.#send.disabled = !isOn;
+    setDisabled(this.#send, !isOn);
   }
 
   #build() {
+    if (this.hasAttribute("data-needs-key")) Object.assign(this.#key, { required: true, placeholder: "required", pattern: "[ -~]*" });
     this.#question.value = FIRST_QUESTION;
     this.#question.addEventListener("keydown", (event) => {
       if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.#form.requestSubmit();
@@ -112,6 +113,7 @@ export class GatewayPlayground extends HTMLElement {
     } catch (error) {
       if (isMine()) this.#fail(error);
     } finally {
+      if (isMine() && document.activeElement === this.#stop) this.#send.focus();
       if (isMine()) this.#stop.hidden = true;
     }
   }
@@ -130,7 +132,8 @@ export class GatewayPlayground extends HTMLElement {
     this.#answer.dataset.state = "failed";
     if (this.#stopping.signal.aborted) return this.#say("Stopped. The gateway hangs up on the provider, unless others wait for the same answer.");
     this.#say("The answer is incomplete.");
-    this.#tell(error instanceof Problem ? error : new Problem({ kind: "garbled", detail: String(error) }));
+    if (error instanceof Problem) this.#tell(error);
+    else this.#problems.show(error);
   }
 
   /** @param {Problem} problem */

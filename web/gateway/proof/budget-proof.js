@@ -2,7 +2,7 @@
 
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { VerdictMark } from "/assets/components/verdict-mark.js";
-import { one, write } from "/assets/dom.js";
+import { one, setDisabled, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { budgetFigures, budgetWords } from "./budget-words.js";
 
@@ -20,7 +20,7 @@ export class BudgetProof extends HTMLElement {
   /** @param {boolean} isOn */
   set enabled(isOn) {
     this.#isEnabled = isOn;
-    one("button", HTMLButtonElement, this).disabled = !isOn || this.#isRunning;
+    setDisabled(one("button", HTMLButtonElement, this), !isOn || this.#isRunning);
   }
 
   async #prove() {
@@ -28,7 +28,7 @@ export class BudgetProof extends HTMLElement {
     this.#isRunning = true;
     this.enabled = this.#isEnabled;
     problems.show(null);
-    this.#show("running", "Sending 1,000 requests.", null);
+    this.#show("running", "Sending 1,000 requests as soon as it is your turn.", null);
     try {
       const { data } = await requestJson(URL_PATH, { method: "POST", body: {}, timeout_ms: TIMEOUT_MS });
       this.#show(data.verdict, budgetWords(data), data);

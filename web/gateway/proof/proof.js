@@ -2,6 +2,7 @@
 
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { VerdictMark } from "/assets/components/verdict-mark.js";
+import { setDisabled } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { ProofCount, proofWords } from "./proof-words.js";
 
@@ -28,7 +29,7 @@ export class GatewayProof extends HTMLElement {
   /** @param {boolean} isOn */
   set enabled(isOn) {
     this.#isEnabled = isOn;
-    this.#button.disabled = !isOn || this.#isRunning;
+    setDisabled(this.#button, !isOn || this.#isRunning);
   }
 
   /** @param {readonly import("../traffic/markers.js").Step[]} steps what happened to any requests */
@@ -46,7 +47,7 @@ export class GatewayProof extends HTMLElement {
     this.#button.textContent = "Killing …";
     this.problems?.show(null);
     this.dispatchEvent(new CustomEvent("proving"));
-    this.#say("running", "Sending requests. The first provider is about to be killed.");
+    this.#say("running", "Waiting for the first request. Visitors take turns.");
     try {
       const { data } = await requestJson(URL_PATH, { method: "POST", body: BODY, timeout_ms: TIMEOUT_MS });
       this.#say(String(data?.verdict ?? "unknown"), proofWords(data));

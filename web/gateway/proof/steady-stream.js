@@ -1,6 +1,7 @@
 // <steady-stream>: this browser as a client that asks its demo gateway at a steady rate, and counts.
 
 import "/assets/components/verdict-mark.js";
+import { setDisabled } from "/assets/dom.js";
 import { count, counted } from "/assets/format.js";
 import { ask } from "../playground/chat.js";
 import { announce, DEMO_PROVIDERS } from "../source.js";
@@ -35,7 +36,7 @@ export class SteadyStream extends HTMLElement {
 
   /** @param {boolean} isOn */
   set enabled(isOn) {
-    this.#toggle.disabled = !isOn && this.#timer === undefined;
+    setDisabled(this.#toggle, !isOn && this.#timer === undefined);
   }
 
   start() {
