@@ -1,7 +1,7 @@
 """The articles under `/writing`, and the sources and tests that they cite, line by line.
 
 Only those files of the program are shown that an article names with `cite("path")` or `code("path", "name")`;
-an installation without the tests says so where one of them would stand.
+an installed wheel has no tests and no manual, so its articles name those files without a link.
 """
 
 import json
@@ -98,6 +98,8 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
         # An installed distribution has `quartet_raft` beside the package that holds the rest.
         return next((place / path for place in (root, root.parent) if (place / path).is_file()), None)
 
+    absent = sorted(path for path in shown if file_of(path) is None)
+
     def code(path: str, name: str, start: str) -> tuple[Line, ...]:
         """The code to show; empty when this installation has it not."""
         file = file_of(path)
@@ -142,7 +144,7 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
                         await trio.to_thread.run_sync(prepare, article.slug)
             material = materials[article.slug]
             listings = {key: Listing(f"code{at}", lines) for at, (key, lines) in enumerate(material.code.items(), 1)}
-            parts = {"listings": listings, "recordings": material.recordings}
+            parts = {"listings": listings, "recordings": material.recordings, "absent_files": absent}
             return {"article": article, "following": following, **parts, **await whole.overview()}
 
         return Page(f"/writing/{article.slug}", article.title, folder, template=f"{article.slug}.html", context=context)

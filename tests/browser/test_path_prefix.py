@@ -125,7 +125,7 @@ def test_each_figure_runs_below_a_path(context: BrowserContext, site: Site, slug
     for figure in figures:
         figure.scroll_into_view_if_needed()
         expect(figure).to_have_attribute("data-is", "ready")
-        if figure.get_by_role("slider").count():
+        if figure.locator(".controls [type=range]").count():
             figure.get_by_role("slider").press("Home")
         else:
             figure.get_by_role("button", disabled=False).first.click()

@@ -3,9 +3,36 @@
 import pytest
 from playwright.sync_api import Page, Route, expect
 
+from host.site.writing import ARTICLES
 from tests.browser.conftest import Open
 
 pytestmark = pytest.mark.browser
+
+
+@pytest.mark.parametrize("slug", [article.slug for article in ARTICLES])
+def test_article_opens_with_a_figure_that_answers_the_keyboard(open_page: Open, slug: str) -> None:
+    page = open_page(f"/writing/{slug}", width=390, height=844).page
+    figure = page.locator(".interactive").first
+    expect(figure).to_have_attribute("data-is", "ready")
+    control = figure.locator('input, button:not([aria-disabled="true"], [name="earlier"])').first
+    expect(control).to_be_in_viewport(ratio=1)
+    expect(page.locator(".listing")).to_be_hidden()
+    control.press("End" if control.get_attribute("type") == "range" else "Enter")
+    expect(figure).to_contain_text("gives the store up" if slug == "trio-host" else "Live run", timeout=60_000)
+    expect(figure.locator(":focus")).to_have_count(1)
+
+
+def test_figure_that_waits_says_so(open_page: Open) -> None:
+    page = open_page("/writing/frontrow-no-double-booking").page
+    figure, held = page.locator("#frontrow-stampede"), []
+    page.route("**/api/frontrow/stampede", lambda route: held.append(route))  # noqa: PLW0108
+    figure.get_by_role("button", name="Without Redis").click()
+    expect(figure.locator("[data-said]")).to_contain_text("Waiting for the host")
+    while not held:
+        page.wait_for_timeout(50)
+    held[0].continue_()
+    expect(figure.locator(".narration")).to_contain_text("Postgres stopped 999")
+    expect(figure.locator("[data-said]")).to_be_empty()
 
 
 def test_a_claim_leads_to_the_line_that_proves_it(open_page: Open) -> None:

@@ -43,7 +43,14 @@ async def _comparison() -> Any:
     return comparison
 
 
+async def _stampede() -> Any:
+    async with _client() as http:
+        run = (await http.post("/api/frontrow/stampede", json={})).raise_for_status().json()
+    return {name: run[name] for name in ("buyers", "seats", "state", "booked", "elapsed_ms", "layers", "timeline")}
+
+
 RECORDINGS = [
+    Recording("frontrow-stampede", _stampede, is_deterministic=False),
     *(Recording(name, partial(_figure, *request), needs_servers=True) for name, request in FIGURES.items()),
     Recording("frontrow-strategies", _comparison, is_deterministic=False),
 ]

@@ -1,7 +1,7 @@
 // A plugin is killed under the eyes of the reader: it comes back by itself, and the others stay where they were.
 
 import { html, one } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
+import { Problem, requestJson } from "/assets/fetch.js";
 import { counted, span } from "/assets/format.js";
 import { follow } from "/assets/overview.js";
 import { offer } from "./demo-button.js";
@@ -72,7 +72,7 @@ function restarted(restarts) {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       unfollow();
-      reject(new Error(`it was not back after ${span(PATIENCE_MS)}`));
+      reject(new Problem({ kind: "timeout", detail: `The plugin was not back after ${span(PATIENCE_MS)}.` }));
     }, PATIENCE_MS);
     const unfollow = follow({
       onOverview: ({ host }) => {

@@ -1,5 +1,6 @@
 // The button of a demonstration.
 
+import { setDisabled } from "/assets/dom.js";
 import { inWords } from "./failures.js";
 
 /**
@@ -11,10 +12,8 @@ import { inWords } from "./failures.js";
 export function offer(button, say, work) {
   button.disabled = false;
   button.addEventListener("click", async () => {
-    // Unlike `disabled`, this keeps the keyboard's focus on the button.
-    if (button.ariaDisabled === "true") return;
-    button.ariaDisabled = "true";
+    setDisabled(button, true);
     await work().catch((error) => say(inWords(error)));
-    button.ariaDisabled = null;
+    setDisabled(button, false);
   });
 }

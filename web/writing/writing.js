@@ -40,10 +40,10 @@ follow({
 });
 
 function beginWaiting() {
-  if (states === undefined) return;
   for (const section of [...waiting]) {
     const plugin = section.dataset.plugin ?? "";
-    const state = states.get(plugin) ?? "gone";
+    const state = plugin === "" ? "ready" : states && (states.get(plugin) ?? "gone");
+    if (state === undefined) continue;
     if (!RUNNING.has(state)) {
       write(saidIn(section), `${plugin} is ${state}: this can be run once it is ready.`);
       continue;

@@ -128,6 +128,16 @@ async def test_a_cited_file_that_an_installation_lacks_is_a_problem_that_says_so
         await context({"path": "tests/plugins/frontrow/seats/test_claims.py"})
 
 
+async def test_installation_without_tests_links_only_to_files_that_it_has(tmp_path: Path, monkeypatch) -> None:
+    is_file = Path.is_file
+    monkeypatch.setattr(Path, "is_file", lambda path: is_file(path) and not path.is_relative_to(ROOT / "tests"))
+    async with running_host({}, data_dir=tmp_path) as host:
+        page = (await host.http.get("/writing/trio-host")).text
+    assert "test_a_crash_restarts_that_plugin_and_no_other" in page
+    assert "/writing/source/tests/" not in page
+    assert "/writing/source/host/runtime/plugin_run.py#PluginRun" in page
+
+
 @pytest.mark.parametrize("slug", [article.slug for article in ARTICLES])
 async def test_each_note_points_to_lines_and_each_figure_shows_its_recording(slug: str, tmp_path: Path) -> None:
     async with running_host({}, data_dir=tmp_path) as host:

@@ -4,6 +4,11 @@ import { one, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { inWords } from "../failures.js";
 
+/** A figure says that it waits after this time. */
+const PATIENCE_MS = 1000;
+/** A visitor may wait 30 s for a turn, and the run takes its own time. */
+const TIMEOUT_MS = 60_000;
+
 export class Figure {
   /** The newest call of `run`, and the request that is under way. */
   #newest = 0;
@@ -56,14 +61,17 @@ export class Figure {
    * @param {unknown} body
    */
   async #post(url, body) {
+    const waiting = setTimeout(() => this.say("Waiting for the host. Visitors take turns …"), PATIENCE_MS);
     try {
-      const { data } = await requestJson(url, { method: "POST", body });
+      const { data } = await requestJson(url, { method: "POST", body, timeout_ms: TIMEOUT_MS });
       this.say("");
       this.showLive();
       return data;
     } catch (error) {
       this.say(inWords(error));
       return null;
+    } finally {
+      clearTimeout(waiting);
     }
   }
 }

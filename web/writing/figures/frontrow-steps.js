@@ -1,6 +1,6 @@
 // FrontRow's figures with two buyers: each press adds a move, and the host runs all moves so far on a scratch seat.
 
-import { html, one, write } from "/assets/dom.js";
+import { html, one, setDisabled, write } from "/assets/dom.js";
 
 /**
  * The answer of the figures' routes.
@@ -76,8 +76,7 @@ function draw(root, { steps, buyers, redis, sold_to, offers, verdict, summary })
   for (const button of root.querySelectorAll("button")) {
     if (button.dataset.move === undefined) continue;
     const label = offers[button.dataset.move];
-    // A disabled button would lose the keyboard's focus.
-    button.setAttribute("aria-disabled", String(label === undefined));
+    setDisabled(button, label === undefined);
     if (label !== undefined) write(button, label);
   }
 }
