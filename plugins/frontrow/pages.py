@@ -236,7 +236,8 @@ class SalePages:
         shop = self._last_shop
         with trio.move_on_after(PROBLEM_READ_S), suppress(ServiceError):
             shop = await self._front_row.sale.page_data.shops.ask(None)
-        return self._frame(shop, language_of(request))
+        order_id = request.scope["path"].partition("/orders/")[2]
+        return self._frame(shop, language_of(request)) | {"is_demo_sale": is_demo(order_id)}
 
     def _frame(self, shop: Shop, language: Language) -> dict[str, Any]:
         self._last_shop = shop

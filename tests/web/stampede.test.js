@@ -81,6 +81,13 @@ test("each dot stops at the layer that the run counted, and one without an answe
   assert.ok(fates.every(({ redis_ms, verdict_ms }) => redis_ms <= verdict_ms));
 });
 
+test("a large crowd keeps its winners and its proportions with fewer dots", () => {
+  const fates = fatesOf(cleaned([{ t_ms: 9, booked: 7, passed_redis: 20_000, stopped_at_redis: 80_000, stopped_at_postgres: 19_993 }], 100_000), 100_000);
+  assert.equal(fates.filter(({ seat }) => seat >= 0).length, 7);
+  assert.equal(fates.filter(({ layer }) => layer === "redis").length, 4000);
+  assert.ok(fates.length <= 5007 && fates.every(({ place }) => place < fates.length));
+});
+
 test("all seats fit into their box", () => {
   for (const seats of [1, 5, 40, 999, 1000]) {
     const { x, y, size } = seatPlaces(seats, 300, 80);

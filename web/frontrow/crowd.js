@@ -6,6 +6,8 @@ import { verdictTimes } from "./timeline.js";
 
 /** Where the start ends and the two walls stand, as shares of the width. picture.css has the same columns. */
 export const [START, REDIS, POSTGRES] = [0.24, 0.54, 0.84];
+/** More dots would be too small to see, and slow to draw. */
+const DOTS_MAX = 5000;
 const PITCH_MAX = 16;
 const ROW_HEIGHT = Math.sqrt(3) / 2;
 
@@ -24,7 +26,7 @@ const ROW_HEIGHT = Math.sqrt(3) / 2;
  * One fate per buyer, in the order in which they leave. Buyers who pass Redis first get Postgres's first verdicts.
  * @param {readonly import("./timeline.js").Point[]} points
  * @param {number} buyers
- * @returns {Fate[]}
+ * @returns {Fate[]} of a large crowd, all winners and one in `buyersPerDot` of the others
  */
 export function fatesOf(points, buyers) {
   const verdicts = [
@@ -41,8 +43,14 @@ export function fatesOf(points, buyers) {
     fates.push({ layer: "redis", place, seat: -1, redis_ms: at_ms, verdict_ms: at_ms });
   }
   fates.sort((a, b) => a.redis_ms - b.redis_ms);
-  while (fates.length < buyers) fates.push({ layer: "start", place: 0, seat: -1, redis_ms: Infinity, verdict_ms: Infinity });
-  return fates;
+  while (fates.length < buyers) fates.push({ layer: "start", place: fates.length, seat: -1, redis_ms: Infinity, verdict_ms: Infinity });
+  const per = buyersPerDot(buyers);
+  return fates.filter(({ place, seat }) => seat >= 0 || place % per === 0).map((fate) => ({ ...fate, place: Math.floor(fate.place / per) }));
+}
+
+/** @param {number} buyers */
+export function buyersPerDot(buyers) {
+  return Math.ceil(buyers / DOTS_MAX);
 }
 
 /**

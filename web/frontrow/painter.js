@@ -12,8 +12,6 @@ import { between, lottery, POSTGRES, REDIS, seatPlaces, standingRoom } from "./c
  * @property {number[]} struck_ms for each wall that is drawn, when a fault struck it; Infinity for never
  */
 
-/** Beyond this many, dots are squares, which are faster to draw. */
-const ROUND_DOTS_MAX = 6000;
 const TRACES_MAX = 10;
 const GATE_PX = 9;
 const NOWHERE = { x: 0, y: 0 };
@@ -161,10 +159,6 @@ export class Painter {
   #drawDots(spots, radius, colour) {
     const context = this.#context;
     context.fillStyle = colour;
-    if (this.#scene.fates.length > ROUND_DOTS_MAX) {
-      for (const { x, y } of spots) context.fillRect(x - radius, y - radius, 2 * radius, 2 * radius);
-      return;
-    }
     context.beginPath();
     for (const { x, y } of spots) {
       context.moveTo(x + radius, y);

@@ -3,7 +3,7 @@
 import { unwatchTheme, watchTheme } from "/assets/canvas.js";
 import { html, write } from "/assets/dom.js";
 import { count, counted, span } from "/assets/format.js";
-import { fatesOf } from "./crowd.js";
+import { buyersPerDot, fatesOf } from "./crowd.js";
 import { Painter } from "./painter.js";
 import { cleaned, sampleAt, slowdown, slowdownWords } from "./timeline.js";
 
@@ -172,7 +172,13 @@ export function layerWords({ layers, booked, buyers }) {
   if (!layers) return "An earlier release stored this run. It did not count which layer stopped each buyer.";
   const open = buyers - booked - layers.stopped_at_redis - layers.stopped_at_postgres;
   const words = `Redis stopped ${counted(layers.stopped_at_redis, "buyer")}, and ${count(layers.passed_redis)} went on. Postgres stopped ${count(layers.stopped_at_postgres)} and booked ${count(booked)}.`;
-  return open > 0 ? `${words} ${count(open)} got no answer.` : words;
+  const scale = buyersPerDot(buyers) > 1 ? ` ${dotWords(buyers)}` : "";
+  return `${words}${open > 0 ? ` ${count(open)} got no answer.` : ""}${scale}`;
+}
+
+/** @param {number} buyers */
+export function dotWords(buyers) {
+  return `Every dot is ${buyersPerDot(buyers) > 1 ? `${buyersPerDot(buyers)} buyers` : "a buyer"}, every square a seat.`;
 }
 
 /** @param {{timeline?: any[], faults?: {name: string, at_ms?: number}[], redis?: string}} run */

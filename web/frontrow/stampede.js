@@ -14,7 +14,7 @@ import { retryImport, wanted } from "/assets/wanted.js";
 import { RunResult, stamp } from "./run-result.js";
 import { runStampede } from "./runner.js";
 import { StampedeForm, wishWords } from "./stampede-form.js";
-import { layerWords, StampedePicture } from "./stampede-picture.js";
+import { dotWords, layerWords, StampedePicture } from "./stampede-picture.js";
 
 const RUNS_SHOWN_MAX = 50;
 
@@ -46,7 +46,7 @@ follow({
 /** @param {import("./stampede-form.js").Wish} wish */
 function prepare(wish) {
   if (isRunning) return;
-  setPhase("empty", `${wishWords(wish)}. Every dot is a buyer, every square a seat. Press the button to start.`);
+  setPhase("empty", `${wishWords(wish)}. ${dotWords(wish.buyers)} Press the button to start.`);
   picture.gather(wish.buyers, wish.seats);
   showRequest(wish);
 }

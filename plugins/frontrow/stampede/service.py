@@ -47,6 +47,8 @@ class Stampedes:
             run = document_of(stored[0]) if stored else {}
         at = run.get("started_at")
         source = "The latest demo stampede on this site."
+        if run:
+            source += f" Buyers: {run['buyers']:,}. Seats: {run['seats']:,}."
         return [
             Figure("booked", run.get("booked"), "", at, source=source),
             Figure("rejected", run.get("rejected"), "", at, source=source),

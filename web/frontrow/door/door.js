@@ -1,6 +1,7 @@
 // The page at the door: choose a performance, scan tickets or search for guests, and see each decision.
 
 import { one, html, write } from "/assets/dom.js";
+import { isStorageBlocked, local } from "/assets/storage.js";
 import { say } from "../sale/words.js";
 import { readCodes } from "./camera.js";
 import { Choice } from "./choice.js";
@@ -20,7 +21,7 @@ const verdict = one("#verdict", HTMLElement);
 const state = one("#state", HTMLElement);
 const keeper = one("#keeper", HTMLElement);
 const takeOver = one("#take-over", HTMLButtonElement);
-const choice = new Choice(localStorage, JSON.parse(start.dataset["slots"] ?? "[]"));
+const choice = new Choice(local, JSON.parse(start.dataset["slots"] ?? "[]"));
 let isPageKept = true;
 let showDoor = () => {};
 /** The request with earlier scans. It writes to their list, so a door opens after it. */
@@ -41,7 +42,7 @@ class Door {
    * @param {string} name
    */
   constructor(eventId, name) {
-    this.#list = new TicketList(localStorage, eventId);
+    this.#list = new TicketList(local, eventId);
     this.link = new HostLink(eventId, { device: deviceId(), door: name }, this.#list, () => this.show());
     this.link.onSlot = (slot, asked_at) => choice.update(slot, asked_at);
     this.#search = new GuestSearch(this.#list, this.link, (code) => {
@@ -166,10 +167,10 @@ function showNote(selector, text) {
 
 /** This phone to the others: random, and kept. */
 function deviceId() {
-  const kept = localStorage.getItem("frontrow:device");
+  const kept = local.getItem("frontrow:device");
   if (kept !== null) return kept;
   const made = crypto.randomUUID();
-  localStorage.setItem("frontrow:device", made);
+  local.setItem("frontrow:device", made);
   return made;
 }
 
@@ -203,13 +204,13 @@ async function open(event) {
 /** Sends what this phone admitted offline at other performances, as soon as it can. */
 async function sendEarlierScans() {
   for (;;) {
-    const unsent = forgetOthers(localStorage, choice.slot?.id);
+    const unsent = forgetOthers(local, choice.slot?.id);
     const n = unsent.reduce((sum, { count }) => sum + count, 0);
     showNote("#unsent", n > 0 ? say("Earlier scans that are not sent yet: {n}. Keep this page open, with a network.", { n }) : "");
     if (n === 0) return;
     for (const { eventId } of unsent) {
       if (eventId === choice.slot?.id) continue;
-      const list = new TicketList(localStorage, eventId);
+      const list = new TicketList(local, eventId);
       const door = list.known.used[list.known.untold[0]?.code ?? ""]?.door ?? say("Door");
       sending = new HostLink(eventId, { device: deviceId(), door }, list, () => {}).leave().catch(console.warn);
       await sending;
@@ -252,6 +253,8 @@ function offer() {
 }
 
 async function begin() {
+  // A door that forgets its offline scans would admit their tickets again.
+  if (isStorageBlocked) return start.prepend(html("p", { role: "alert" }, say("The door must store its scans. Allow cookies and site data for this site, then reload.")));
   // Two tabs would not know of each other's decisions.
   const isAlone = await new Promise((resolve) => {
     if (navigator.locks === undefined) return resolve(false);
@@ -264,7 +267,7 @@ async function begin() {
     const text = isSecureContext ? say("The door is open in another tab of this browser. Close that one first.") : say("Scanning needs HTTPS: phones give pages no camera without it.");
     return start.prepend(html("p", { role: "alert" }, text));
   }
-  forgetOthers(localStorage, choice.slot?.id);
+  forgetOthers(local, choice.slot?.id);
   if (choice.slot && choice.holds) void open(choice.slot.id);
   else offer();
   void sendEarlierScans();

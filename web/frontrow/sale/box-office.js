@@ -238,6 +238,8 @@ export class BoxOffice {
         this.#become(paid(this.sale, status, null, data));
       } catch (error) {
         const problem = asProblem(error);
+        // After a reload, the same key asks for the same payment.
+        if (problem !== error) return this.#say(say("This page has failed. Reload it to go on."));
         wait_ms = problem.retryAfter_ms ?? AGAIN_MS;
         this.#become(paid(this.sale, problem.status, problem, null));
       }

@@ -1,6 +1,7 @@
 // The form under the held seats: who buys, whom each ticket is for, and a voucher.
 
 import { html, one, write } from "/assets/dom.js";
+import { session } from "/assets/storage.js";
 import { say } from "./words.js";
 
 /** This tab keeps what the buyer typed during the payment, so that a buyer who comes back can correct it. */
@@ -34,9 +35,9 @@ export class BuyerForm {
    * @param {string[]} places the name of each held place, in the order of the hold
    */
   show(sale, places) {
-    if (sale.token === "" || sale.step === "done") sessionStorage.removeItem(TYPED);
+    if (sale.token === "" || sale.step === "done") session.removeItem(TYPED);
     const buyer = this.#buyer;
-    const typed = JSON.parse(sessionStorage.getItem(TYPED) ?? "{}")[sale.token];
+    const typed = JSON.parse(session.getItem(TYPED) ?? "{}")[sale.token];
     // A hidden field that is required would block the form, unless it is disabled.
     buyer.hidden = buyer.disabled = sale.order !== "" && typed === undefined && sale.mistakes.length === 0;
     for (const each of [this.#voucher, one("#apply-voucher", HTMLButtonElement)]) each.disabled = sale.order !== "";
@@ -82,7 +83,7 @@ export class BuyerForm {
     const values = new FormData(this.#form);
     const text = (/** @type {string} */ name) => String(values.get(name) ?? "");
     if (this.#buyer.disabled) return this.#office.pay(text("card"), {});
-    sessionStorage.setItem(TYPED, JSON.stringify({ [this.#token]: this.#fields().map((field) => field.value) }));
+    session.setItem(TYPED, JSON.stringify({ [this.#token]: this.#fields().map((field) => field.value) }));
     const holders = values.getAll("holder").map(String);
     return this.#office.pay(text("card"), { name: text("name"), email: text("email"), address: text("address"), holders, language: document.documentElement.lang });
   }

@@ -2,6 +2,7 @@
 
 import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
+import { isStorageBlocked, local } from "/assets/storage.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { money, setDecimals } from "./money.js";
@@ -25,6 +26,7 @@ const free = one("#free", HTMLElement);
 const feed = one("#feed", HTMLElement);
 const saleRoot = one("#sale", HTMLElement);
 
+one("#no-storage", HTMLElement).hidden = !isStorageBlocked;
 start().catch(fail);
 
 async function start() {
@@ -40,7 +42,7 @@ async function start() {
 
   const sale = once(async () => {
     const [{ BoxOffice }, { SalePanel }] = await retryImport(() => Promise.all([import("./box-office.js"), import("./sale-panel.js")]));
-    const office = new BoxOffice(eventId, localStorage, (now, before) => made.show(now, before));
+    const office = new BoxOffice(eventId, local, (now, before) => made.show(now, before));
     const made = new SalePanel(saleRoot, plan, seats, office, { onShow: (positions) => map.frame(positions), onChange: redraw });
     made.begin();
     saleRoot.dataset.live = "yes";
@@ -59,7 +61,7 @@ async function start() {
   one("#as-list", HTMLDetailsElement).addEventListener("toggle", () => void listed());
   holdForms(sale);
   // What this browser had under way goes on at once; else the sale comes with the first hand at the page.
-  const isUnderWay = page.dataset.room === "yes" || localStorage.getItem(`frontrow:sale:${eventId}`) !== null;
+  const isUnderWay = page.dataset.room === "yes" || local.getItem(`frontrow:sale:${eventId}`) !== null;
   void (isUnderWay ? Promise.resolve() : wanted([])).then(sale).catch(fail);
 
   map.addEventListener("choose", (event) => choose(/** @type {CustomEvent} */ (event).detail.position));
@@ -164,7 +166,7 @@ async function fail(error) {
 async function enterBy(office, panel) {
   panel.close();
   const { WaitingRoom } = await retryImport(() => import("./waiting-room.js"));
-  const room = new WaitingRoom(one("#room", HTMLElement), eventId, office.buyer, localStorage, (ticket) => {
+  const room = new WaitingRoom(one("#room", HTMLElement), eventId, office.buyer, local, (ticket) => {
     office.ticket = ticket;
     panel.open();
     office.resume();

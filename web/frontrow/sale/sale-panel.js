@@ -1,6 +1,6 @@
 // The sale beside the map: what is chosen, held, paid, and what was said of it.
 
-import { html, one, write } from "/assets/dom.js";
+import { html, one, setDisabled, write } from "/assets/dom.js";
 import { BuyerForm } from "./buyer-form.js";
 import { HeldPlaces } from "./held-places.js";
 import { clock, money } from "./money.js";
@@ -116,7 +116,7 @@ export class SalePanel {
     this.#root.setAttribute("aria-busy", String(sale.step === "holding" || sale.step === "paying"));
     for (const list of this.#lists) list.show(sale);
     const buttons = /** @type {NodeListOf<HTMLButtonElement>} */ (this.#root.querySelectorAll("#pay button, #best button, .area-form button"));
-    for (const button of buttons) button.disabled = sale.step === "paying" || sale.step === "holding";
+    for (const button of buttons) setDisabled(button, sale.step === "paying" || sale.step === "holding");
     const pay = one("#pay-now", HTMLButtonElement, this.#root);
     write(pay, sale.step === "paying" ? say("Paying …") : sale.price > 0 ? say("Pay {price}", { price: money(sale.price, sale.currency) }) : say("Book"));
     const standing = Array.from({ length: sale.quantity }, (_, nth) => say("Ticket {n}", { n: nth + 1 }));
@@ -191,7 +191,7 @@ export class SalePanel {
     one("#basket-empty", HTMLElement, this.#root).hidden = chosen.length > 0;
     const hold = one("#hold", HTMLButtonElement, this.#root);
     const isHolding = this.#office.sale.step === "holding";
-    hold.disabled = chosen.length === 0 || isHolding;
+    setDisabled(hold, chosen.length === 0 || isHolding);
     const price = this.#plan.currency === null ? "" : ` · ${money(this.#seats.price, this.#plan.currency)}`;
     const wanted = chosen.length === 0 ? say("Hold seats") : chosen.length === 1 ? say("Hold 1 seat") : say("Hold {n} seats", { n: chosen.length });
     write(hold, isHolding ? say("Holding …") : `${wanted}${price}`);

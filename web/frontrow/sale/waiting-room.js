@@ -1,8 +1,8 @@
 // The waiting room: a place that moves, kept over a reload, and a lottery that this browser checks by itself.
 
 import { VerdictMark } from "/assets/components/verdict-mark.js";
-import { html, write } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
+import { html, setDisabled, write } from "/assets/dom.js";
+import { Problem, requestJson } from "/assets/fetch.js";
 import { moment, toDate } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { checkLottery } from "./lottery.js";
@@ -68,19 +68,23 @@ export class WaitingRoom {
   }
 
   async #enter() {
-    this.#button.disabled = true;
+    setDisabled(this.#button, true);
     try {
       const { data } = await requestJson(this.#url, { method: "POST", body: { buyer: this.#buyer } });
       this.#kept = { ticket: data.ticket, seed_sha256: data.place === null ? data.seed_sha256 : "" };
       this.#storage.setItem(this.#name, JSON.stringify(this.#kept));
       this.#follow();
-    } catch {
-      write(this.#words, say("The waiting room does not answer. Try again."));
-      this.#button.disabled = false;
+    } catch (error) {
+      if (!(error instanceof Problem)) reportError(error);
+      write(this.#words, error instanceof Problem ? say("The waiting room does not answer. Try again.") : say("This page has failed. Reload it to go on."));
+    } finally {
+      setDisabled(this.#button, false);
     }
   }
 
   #follow() {
+    this.#words.tabIndex = -1;
+    if (document.activeElement === this.#button) this.#words.focus();
     this.#button.hidden = true;
     const stream = new Stream(`${this.#url}/${this.#kept.ticket}/events`, {
       staleAfter_ms: SILENCE_MS,
@@ -97,7 +101,7 @@ export class WaitingRoom {
         // The room or the ticket is gone: begin anew.
         stream.close();
         this.#storage.removeItem(this.#name);
-        this.#button.hidden = this.#button.disabled = false;
+        this.#button.hidden = false;
       },
     });
   }

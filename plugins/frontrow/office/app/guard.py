@@ -96,7 +96,9 @@ class Guard:
         g.cookie = cookie_of(request.scope)  # type: ignore[arg-type]
         g.account = await self.office().accounts.signed_in(request.scope)  # type: ignore[arg-type]
         if request.method == "POST" and not await _has_form_token():
-            text = say("This form is too old, or your browser sent no cookie. Go back, reload the page and try again.")
+            text = say("This form is too old. Go back, reload the page and try again.")
+            if not g.cookie:
+                text = say("The office needs a cookie, and your browser sent none. Allow cookies, then sign in again.")
             return await refusal(403, text)
         if endpoint is None or endpoint in self._public:
             return None

@@ -1,5 +1,6 @@
 // The editor of seat plans put together: what its buttons do, files, and saving.
 
+import { setDisabled } from "/assets/dom.js";
 import { csvOf, draftOfCsv } from "./csv.js";
 import { EditorState } from "./editor-state.js";
 import { draftOf, planOf } from "./draft.js";
@@ -208,6 +209,6 @@ function choose(tool) {
 
 function showSteps() {
   for (const [action, can] of /** @type {const} */ ([["undo", desk.canUndo], ["redo", desk.canRedo]])) {
-    /** @type {HTMLButtonElement} */ (editor.querySelector(`[data-do=${action}]`)).disabled = !can;
+    setDisabled(/** @type {HTMLButtonElement} */ (editor.querySelector(`[data-do=${action}]`)), !can);
   }
 }
