@@ -132,14 +132,14 @@ HOST: Final = (
         "fanout",
         "host",
         "WebSocket fan-out",
-        "One client sends messages of 200 bytes, all others get them; each relay alone on one core.",
+        "One client sends messages of 200 bytes to all others. Each relay has one core and batches its writes.",
         tuple(
             Measure(
                 f"deliveries to {clients} clients",
                 f"native_deliveries_per_s.{number}",
                 "per second",
                 beside=(
-                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}", times=2),
+                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}", times=1),
                     release(f"release_deliveries_per_s.{number}"),
                 ),
             )

@@ -9,7 +9,8 @@ LIVEBOARD: Final = (
         "liveboard",
         "liveboard",
         "One board, many screens",
-        "Operations committed to Postgres and sent to every screen; Node's ws relays the same and stores nothing.",
+        "Operations committed to Postgres and sent to every screen. Node's ws relays them with the same batching, but "
+        "checks and stores nothing.",
         (
             *(
                 Measure(
@@ -17,12 +18,12 @@ LIVEBOARD: Final = (
                     f"clients.{number}.deliveries_per_s",
                     "per second",
                     beside=(
-                        Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s", times=times),
+                        Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s", times=1),
                         release(f"clients.{number}.release.deliveries_per_s"),
                     ),
-                    is_headline=number == "100",
+                    is_headline=number == "1000",
                 )
-                for clients, number, times in (("100", "100", 3), ("1,000", "1000", 10))
+                for clients, number in (("100", "100"), ("1,000", "1000"))
             ),
             *(
                 Measure(

@@ -4,13 +4,18 @@ from typing import Final
 
 from benchmarks.catalogue.entry import NO_WORSE, Beside, Entry, Measure, count, release
 
+
+def _etcd(path: str) -> tuple[Beside, ...]:
+    return Beside("etcd over gRPC", f"etcd_grpc_{path}", times=1), Beside("etcd over JSON", f"etcd_{path}")
+
+
 RAFT: Final = (
     Entry(
         "raft",
         "raft",
         "Consensus",
-        "Three processes with an fsync before every answer, in turns with three of etcd over the same JSON API, with "
-        "PySyncObj in memory, and with the release. The lab's leader is killed 200 times.",
+        "Three processes with an fsync before every answer. They take turns with three of etcd, with PySyncObj in "
+        "memory, and with the release. Our puts use etcd's JSON API. The lab's leader is killed 200 times.",
         (
             Measure(
                 "durable commits of 64 bytes",
@@ -29,19 +34,15 @@ RAFT: Final = (
                 beside=(release("release.commit_p50_ms"),),
             ),
             Measure(
-                "durable puts over JSON, 64 clients",
-                "puts_per_cpu_s",
-                "per second of processor time",
-                beside=(Beside("etcd", "etcd_puts_per_cpu_s", times=1.3),),
-                is_headline=True,
+                "durable puts, 64 clients", "puts_per_s", "per second", beside=_etcd("puts_per_s"), is_headline=True
             ),
             Measure(
-                "one put over JSON at a time",
-                "put_p50_ms",
-                "ms",
-                is_less_better=True,
-                beside=(Beside("etcd", "etcd_put_p50_ms", times=1),),
+                "durable puts by processor time",
+                "puts_per_cpu_s",
+                "per second of processor time",
+                beside=_etcd("puts_per_cpu_s"),
             ),
+            Measure("one put at a time", "put_p50_ms", "ms", is_less_better=True, beside=_etcd("put_p50_ms")),
             *(
                 Measure(
                     f"fail-over, {words}",
