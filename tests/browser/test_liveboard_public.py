@@ -59,7 +59,7 @@ def test_nothing_covers_the_hint_or_a_board(open_page: Open, width: int, height:
     expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
 
 
-def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Open) -> None:
+def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Open, host_url: str) -> None:
     page = open_page("/liveboard").page
     expect(page.locator("#empty")).to_be_visible()
     draw(page, (400, 300), (500, 350))
@@ -73,6 +73,13 @@ def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Ope
     expect(other.locator("#empty")).to_be_visible()
     other.goto(link)
     expect_revision(other, 1)
+
+    # The link outlives the board.
+    page.close()
+    other.close()
+    room = link.partition("#")[0].rpartition("/")[2]
+    httpx.delete(f"{host_url}/api/liveboard/storage/{room}", headers=ADMIN).raise_for_status()
+    expect(open_page(link).page.locator("#empty")).to_be_visible()
 
 
 def test_page_starts_anew_with_the_demo_board(open_page: Open, host_url: str) -> None:

@@ -17,7 +17,7 @@ from host.api import (
     WebSocketClosed,
 )
 from plugins.liveboard.access import permissions
-from plugins.liveboard.access.demo_boards import wants_demo
+from plugins.liveboard.access.demo_boards import is_landing, wants_demo
 from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.api.authorship import Author
 from plugins.liveboard.core import frames as f
@@ -136,7 +136,9 @@ class WebSocketHandler:
         if name in self.rooms.open:
             await self.rooms.current_row(name)
         # A key belongs to a board that existed. A new, open one would give its holder more rights.
-        return await self.rooms.get(name, request.scope, may_create=not hello.key)
+        # A landing board was open to them before, and its links outlive it.
+        may_create = not hello.key or (self.settings.demo and is_landing(name))
+        return await self.rooms.get(name, request.scope, may_create=may_create)
 
     async def _check_password(self, room: Room, request: Request, hello: f.Hello) -> None:
         try:

@@ -210,7 +210,7 @@ class Rooms:
             visitor = "" if name == LOBBY else await self.admit_maker(scope)
             secret, rooms_max = secrets.token_bytes(32), self.settings.rooms_max
             demo = wants_demo(name, scope, self.settings)
-            title = "Demo board" if is_landing(name) else name
+            title = "Demo" if is_landing(name) else name
             row = await self.store.create_room(name, title, "open", True, secret, None, rooms_max, None, visitor, demo)
         if row is None:
             raise RoomsFull(name)
