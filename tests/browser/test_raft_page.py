@@ -236,7 +236,7 @@ def test_a_key_is_written_and_read_by_the_keyboard_alone(open_page: Open) -> Non
 
     expect(said).to_have_text(re.compile(r"^Key keyboard = alone, committed at entry \d+ of term \d+"))
     expect(page.locator("#kv")).to_contain_text("alone")
-    expect(page.get_by_role("button", name="Put", exact=True)).to_be_focused()
+    expect(page.get_by_label("Value", exact=True)).to_be_focused()
     insist(page.get_by_role("button", name="Get"), said, "^Key keyboard is alone, as of .* confirmed by a majority")
 
 

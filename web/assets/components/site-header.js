@@ -16,6 +16,10 @@ class SiteHeader extends HTMLElement {
 
   connectedCallback() {
     this.#showWhereOneIs();
+    // After a fault of a script, the page's figures may stand still although the host answers.
+    addEventListener("error", ({ error, filename }) => {
+      if (error && filename.startsWith(location.origin)) writeIn(this, ".link-state", "page error: reload");
+    });
     this.#unfollow = follow({
       onOverview: (overview) => {
         for (const plugin of overview.host.plugins) this.#mark(plugin.name, plugin.state);
