@@ -13,7 +13,9 @@ export default async function (figure) {
     stylesFromPlugin("/frontrow/picture.css"),
   ]);
   // A host without a Redis program has none to kill.
-  const fault = data.faults.some((/** @type {{name: string}} */ { name }) => name === "redis-dead") ? "redis-dead" : "redis-cut";
+  const fault = data.faults.some((/** @type {{name: string}} */ { name }) => name === "redis-dead")
+    ? "redis-dead"
+    : "redis-cut";
   const buttons = figure.root.querySelectorAll("button");
   const picture = new StampedePicture();
   one(".stampede", HTMLElement, figure.root).replaceChildren(picture);

@@ -9,11 +9,16 @@ export default async function (figure) {
   for (const button of figure.root.querySelectorAll("button")) {
     const seeds = figure.root.querySelector(`#seeds-${button.value}`);
     button.addEventListener("click", () => seeds?.setAttribute("data-stale", ""));
-    offerSearch(button.value, button, one(`#said-${button.value}`, HTMLElement, figure.root), (/** @type {{next: number, found: boolean}} */ { next, found }) => {
-      figure.showLive();
-      seeds?.removeAttribute("data-stale");
-      seeds?.replaceChildren(...Array.from({ length: next }, () => html("i")));
-      seeds?.toggleAttribute("data-found", found);
-    });
+    offerSearch(
+      button.value,
+      button,
+      one(`#said-${button.value}`, HTMLElement, figure.root),
+      (/** @type {{next: number, found: boolean}} */ { next, found }) => {
+        figure.showLive();
+        seeds?.removeAttribute("data-stale");
+        seeds?.replaceChildren(...Array.from({ length: next }, () => html("i")));
+        seeds?.toggleAttribute("data-found", found);
+      },
+    );
   }
 }
