@@ -91,7 +91,7 @@ def show(page: Page, name: str) -> None:
 
 def see_the_replay_out(page: Page) -> None:
     stampede(page)
-    expect(page.locator("[data-moment=waiting]")).to_have_text("0")
+    expect(page.get_by_label("Moment of the run")).to_have_value("1000")
 
 
 def kill_the_primary(page: Page) -> None:
