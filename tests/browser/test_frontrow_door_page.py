@@ -189,3 +189,19 @@ def test_phone_without_space_for_the_page_says_that_it_must_stay_open(open_page:
     page.get_by_role("button", name="Start scanning").click()
 
     expect(page.locator("#keeper")).to_contain_text("only while this page stays open")
+
+
+def test_a_fault_of_the_page_is_not_called_a_lost_network(open_page: Open, host_url: str) -> None:
+    event, _ = buy(host_url, 1)
+    page = open_page("/frontrow/office/sign-in", allowed=("device not found", "a fault of the page")).page
+    sign_in(page.context, host_url)
+    page.goto("/frontrow/door")
+    page.evaluate("""async () => {
+      const { TicketList } = await import("/frontrow/door/ticket-list.js");
+      TicketList.prototype.hear = () => { throw new TypeError("a fault of the page"); };
+    }""")
+
+    page.get_by_label("Performance").select_option(str(event))
+    page.get_by_role("button", name="Start scanning").click()
+
+    expect(page.get_by_text("This page has failed.")).to_be_visible()

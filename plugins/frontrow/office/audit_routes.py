@@ -45,7 +45,7 @@ class AuditRoutes:
     @Operation(
         "POST",
         INVARIANTS,
-        "Count the invariants now",
+        "Count the invariants now. Where the demo is off, only for administrators",
         responses={200: "The audit", 429: "This address has used up its share", 503: _AWAY},
     )
     async def check(self, request: Request) -> Response:

@@ -97,6 +97,7 @@ class Door {
       online: say("Connected."),
       offline: isKeeper ? say("No network: this phone goes on by itself.") : offline,
       "signed-out": say("You are signed out. Reload this page to sign in."),
+      failed: say("This page has failed. Reload it to go on."),
     };
     const inside = say("{n} of {all} are in.", { n: this.#list.inside, all: this.#list.tickets.size });
     const untold = this.untold > 0 ? ` ${say("{n} to be sent.", { n: this.untold })}` : "";

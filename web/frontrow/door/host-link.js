@@ -29,7 +29,7 @@ export class HostLink {
   #loaded = { version: "", at: 0, took_ms: 0 };
   /** @type {Map<string, {scan: string, at: number}>} by code */
   #unanswered = new Map();
-  /** @type {"offline" | "online" | "signed-out"} */
+  /** @type {"offline" | "online" | "signed-out" | "failed"} */
   state = "offline";
   isKeeperSilent = false;
   /** @type {(slot: import("./choice.js").Slot, asked_at: number) => void} */
@@ -143,7 +143,12 @@ export class HostLink {
 
   /** @param {unknown} error */
   #failed(error) {
-    this.state = error instanceof Problem && error.type.endsWith("signed-out") ? "signed-out" : "offline";
+    if (error instanceof Problem) {
+      this.state = error.type.endsWith("signed-out") ? "signed-out" : "offline";
+    } else {
+      this.state = "failed";
+      reportError(error);
+    }
     this.#onChange();
   }
 
