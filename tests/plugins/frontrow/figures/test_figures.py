@@ -142,5 +142,5 @@ async def test_eager_visitor_fills_only_their_own_places(postgres_url, redis_url
 
 
 def test_recorded_comparison_has_the_strategies_of_today():
-    [recorded] = (each.stored()["strategies"] for each in RECORDINGS if not each.is_deterministic)
+    [recorded] = (each.stored()["strategies"] for each in RECORDINGS if each.name == "frontrow-strategies")
     assert [(each["title"], each["idea"]) for each in recorded] == [(each.title, each.idea) for each in STRATEGIES]
