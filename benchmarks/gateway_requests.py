@@ -1,6 +1,7 @@
 """What a request costs in the gateway, beside nginx, other gateways, the smallest apps and the release.
 
     python -m benchmarks.gateway_requests [--seconds N] [--rounds N] [--starts N] [--only CONTESTANT ...]
+        [--loads KIND ...]
 
 All contestants run at once in front of one upstream that answers immediately, and take turns under a load of 32
 connections. Ours and the release have a key with rate limits and a budget, prices, the request log, Postgres and Redis.
@@ -147,6 +148,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--starts", type=int, default=15, help="rounds of cold starts")
     parser.add_argument("--only", nargs="+", choices=CONTESTANTS, default=CONTESTANTS, metavar="CONTESTANT")
+    kinds = (*LOADS, "latency")
+    parser.add_argument("--loads", nargs="+", choices=kinds, default=kinds, metavar="KIND", help=", ".join(kinds))
     options = parser.parse_args()
     rounds, missing = Rounds(), {}
     with http_peer.served() as upstream_port:
@@ -158,10 +161,12 @@ def main() -> None:
                 except (RivalMissing, LoadError) as error:
                     missing[name] = f"not measured: {error}"
             for kind, names in LOADS.items():
-                contestants = [each for each in running if each.name in names]
-                measure_costs(rounds, kind, contestants, options.seconds, options.rounds)
-            forwarding = [each for each in running if each.name in _FORWARDING]
-            measure_latency(rounds, forwarding, Contestant("upstream", upstream_port, 0), options.rounds)
+                if kind in options.loads:
+                    contestants = [each for each in running if each.name in names]
+                    measure_costs(rounds, kind, contestants, options.seconds, options.rounds)
+            if "latency" in options.loads:
+                forwarding = [each for each in running if each.name in _FORWARDING]
+                measure_latency(rounds, forwarding, Contestant("upstream", upstream_port, 0), options.rounds)
         measure_starts(rounds, upstream_port, options.starts)
     print(json.dumps(rounds.output({"benchmark": "gateway_requests", "agent_bytes": len(agent_body("m")), **missing})))
 
