@@ -89,15 +89,16 @@ class Fanout:
         # By first revision and version: the same frames as older clients get them.
         self._old_frames: dict[int, dict[int, WebSocketFrame]] = {}
         self._frames_kept = frames_kept
+        # The last revision that a shared frame covers, or that was saved while nobody was here.
+        self._framed_rev = log.rev
 
     def committed(self, first: int, is_ours: bool) -> None:
         """The log has grown from revision `first` on, by clients of this host or not: build frames, wake everybody."""
         self.deliveries.relayed += (self.log.rev - first + 1) * max(0, len(self.subscribers) - is_ours)
         # Who comes later reads pages of the log.
-        while self.subscribers and first <= self.log.rev:
-            data, last = self.log.page(first, self.chunk_bytes)
-            self._frames[first] = (last, WebSocketFrame.binary(data))
-            first = last + 1
+        self._framed_rev = max(self._framed_rev, first - 1) if self.subscribers else self.log.rev
+        while self._framed_rev < self.log.rev:
+            self._add_frame()
         while len(self._frames) > self._frames_kept:
             first = next(iter(self._frames))
             del self._frames[first]
@@ -110,6 +111,9 @@ class Fanout:
 
     def frame_after(self, rev: int, version: int) -> tuple[int, WebSocketFrame]:
         """The frame that follows revision `rev`, and its last revision."""
+        if rev == self._framed_rev:
+            # A commit enters the log in several turns, and something has woken the subscribers in between.
+            self._add_frame()
         ready = self._frames.get(rev + 1)
         if version < PROTOCOL_VERSION:
             return self._old_frame_after(rev, ready, version)
@@ -118,6 +122,11 @@ class Fanout:
         data, last = self.log.page(rev + 1, self.chunk_bytes)
         self.deliveries.pages += 1
         return last, WebSocketFrame.binary(data)
+
+    def _add_frame(self) -> None:
+        first = self._framed_rev + 1
+        data, self._framed_rev = self.log.page(first, self.chunk_bytes)
+        self._frames[first] = (self._framed_rev, WebSocketFrame.binary(data))
 
     def _old_frame_after(
         self, rev: int, ready: tuple[int, WebSocketFrame] | None, version: int

@@ -39,6 +39,8 @@ HINTS_MAX: Final = 4096
 """Hints that wait to be published; more are dropped, being hints."""
 PUBLISH_TOGETHER: Final = 64
 """The most hints per round trip. With one per round trip, a busy worker would fall ever further behind."""
+_CLOSING_S_PER_OPERATION: Final = 0.5e-6
+"""The pause after closing a board, about three times what freeing it takes. Other requests run before the next one."""
 _NO_HINTS: Final = (ServiceError, RedisError)
 """Redis is down, or our user has no right to the channel."""
 _ENDINGS: Final = {
@@ -288,7 +290,7 @@ class Rooms:
         while True:
             await next_tick(self.settings.poll_interval)
             await self._ask()
-            self._close_idle()
+            await self._close_idle()
 
     async def _ask(self, names: list[str] | None = None) -> None:
         """Bring these open rooms, or all, up to date with the database."""
@@ -326,9 +328,10 @@ class Rooms:
             self._logger.error("a board lost revisions in the database", room=room.id, error=str(error))
             room.close(ByeReason.RESYNC, "the board has fewer revisions than before", retry_ms=100)
 
-    def _close_idle(self) -> None:
+    async def _close_idle(self) -> None:
         now = trio.current_time()
         for room in list(self.open.values()):
             idle = room.idle_since
             if idle is not None and now - idle > self.settings.room_idle and room.is_idle:
                 room.close(ByeReason.RESTART, "the board has just closed", retry_ms=100)
+                await trio.sleep(room.log.rev * _CLOSING_S_PER_OPERATION)

@@ -105,6 +105,17 @@ async def test_frames_are_built_once_and_sent_in_order_without_a_task(fanout, ro
     assert room.tasks == 0
 
 
+async def test_frames_are_shared_when_subscribers_wake_in_the_middle_of_a_commit(fanout, room) -> None:
+    joined = [room.join() for _ in range(3)]
+    fill(fanout.log, ENTRIES[:70])
+    fanout.wake_all()
+    fill(fanout.log, ENTRIES[70:100])
+    fanout.committed(1, True)
+    for _, socket in joined:
+        assert socket.operations() == [entry.data for entry in ENTRIES[:100]]
+    assert fanout.deliveries.pages == 0
+
+
 async def test_joiner_gets_board_then_synced_then_what_was_saved_meanwhile(fanout, room) -> None:
     save(fanout, 0, 300)
     subscriber, socket = room.join(40)
