@@ -1,6 +1,6 @@
 """Server-sent events (WHATWG HTML §9.2): one answer that stays open until client, app or drain end it."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from types import TracebackType
 from typing import Any
 
@@ -8,12 +8,14 @@ import trio
 from pydantic_core import to_json
 
 from host.asgi.request import header
-from host.base.asgi_types import Receive, Scope, Send
+from host.base.asgi_types import Message, Receive, Scope, Send
 
 # Below the idle time-outs of common proxies (nginx 60 s, AWS 60 s, Heroku 55 s).
 HEARTBEAT_S = 15.0
 # How long a client told to leave should wait before it comes back.
 RETRY_MS = 1000
+# The key of a body's message under which a server offers a function that sends without waiting.
+SEND_NOW = "quartet.send_now"
 
 _HEADERS = [
     (b"content-type", b"text/event-stream"),
@@ -85,6 +87,8 @@ class EventStream:
         # Heartbeats and the farewell come from other tasks than the events.
         self._turn = trio.Lock()
         self._last_sent = 0.0
+        self._send_now: Callable[[bytes], bool] | None = None
+        self._unsent = b""
 
     @property
     def last_event_id(self) -> str:
@@ -102,6 +106,17 @@ class EventStream:
     async def send_encoded(self, events: bytes) -> None:
         """As `send`, of what `encode_event` has made: encoded once, for any number of clients."""
         await self._write(events)
+
+    def send_encoded_nowait(self, events: bytes) -> bool:
+        """As `send_encoded`, without waiting, so that one task can serve many streams.
+
+        After False the events keep their place, but may not have left. Await `send_encoded(b"")` before the next call.
+        """
+        if self._send_now is None or self.ended_by:
+            self._unsent += events
+            return False
+        self._last_sent = trio.current_time()
+        return self._send_now(events)
 
     async def comment(self, text: str = "") -> None:
         """Send a comment, which clients ignore."""
@@ -143,7 +158,10 @@ class EventStream:
                 await trio.lowlevel.checkpoint()
                 return
             self._last_sent = trio.current_time()
-            await self._send({"type": "http.response.body", "body": data, "more_body": True})
+            data, self._unsent, self._send_now = self._unsent + data, b"", None
+            message: Message = {"type": "http.response.body", "body": data, "more_body": True, SEND_NOW: None}
+            await self._send(message)
+            self._send_now = None if self._unsent else message[SEND_NOW]
         finally:
             self._turn.release()
 

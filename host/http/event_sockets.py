@@ -9,10 +9,14 @@ because browsers let it set no headers here.
 """
 
 import json
+from functools import lru_cache
 from urllib.parse import parse_qsl, urlencode
 
+import trio
+
 from host.asgi import Request, Router
-from host.asgi.websocket import WebSocket, WebSocketClosed
+from host.asgi.event_stream import SEND_NOW
+from host.asgi.websocket import WebSocket, WebSocketClosed, WebSocketFrame
 from host.descriptors import ASGIApp, Message, Mount, Scope
 
 PATH = "/-/live"
@@ -20,6 +24,8 @@ _LAST_EVENT_ID = "last-event-id"
 _EVENT_STREAM = "text/event-stream"
 # Headers of the handshake that are no part of the request for the event stream.
 _HANDSHAKE = (b"accept", b"connection", b"sec-websocket-", b"upgrade")
+# A broadcast sends the same bytes to one socket after another.
+_frame_of = lru_cache(maxsize=1)(WebSocketFrame.binary)
 
 
 def event_sockets(app: ASGIApp) -> Mount:
@@ -42,6 +48,7 @@ class _Answer:
         self._socket = socket
         self._has_asked = False
         self._is_relayed = True
+        self._unsent = b""
 
     async def receive(self) -> Message:
         if not self._has_asked:
@@ -59,8 +66,19 @@ class _Answer:
             headers = {name.decode("latin-1"): value.decode("latin-1") for name, value in message["headers"]}
             self._is_relayed = status >= 400 or headers.get("content-type", "").startswith(_EVENT_STREAM)
             await self._socket.send(json.dumps({"status": status if self._is_relayed else 406, "headers": headers}))
-        elif self._is_relayed and message.get("body"):
-            await self._socket.send(message["body"])
+        elif self._is_relayed:
+            body, self._unsent = self._unsent + message.get("body", b""), b""
+            if body:
+                await self._socket.send(body)
+            if SEND_NOW in message:
+                message[SEND_NOW] = self._send_now
+
+    def _send_now(self, body: bytes) -> bool:
+        try:
+            return self._socket.send_nowait(_frame_of(body))
+        except trio.WouldBlock:
+            self._unsent += body
+            return False
 
 
 def _as_get(scope: Scope) -> Scope:

@@ -17,7 +17,7 @@ from host.api import OutageLog, Redis, ServiceError, next_tick
 from plugins.frontrow.core.seating import FREE, HELD, STATE_LETTERS
 from plugins.frontrow.seats.holds import SeatHolds
 
-INTERVAL_S: Final = 0.05
+INTERVAL_S: Final = 0.025
 ENTRIES_MAX: Final = 5000
 """About how many entries a stream keeps: who comes back later gets the whole map."""
 LAPSES_MAX: Final = 200_000

@@ -3,11 +3,12 @@
 What the reader sees becomes a frame with a version that only grows, encoded once. A watcher gets the whole map, then
 frames; one that comes back says which version it saw last, and gets what it missed. Nothing is queued for a slow one:
 what it missed meanwhile comes in one piece, or as the whole map once that is shorter. The more watch, the rarer the
-frames, and they are woken in waves, between which requests are served: the sale does not slow down.
+frames. The reader writes to the watchers itself, in waves, and requests are served between the waves. A watcher's own
+task runs only if a write has to wait, because waking a task costs more than the write.
 """
 
-from collections import OrderedDict, deque
-from collections.abc import Mapping
+from collections import deque
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import islice
@@ -23,11 +24,14 @@ from plugins.frontrow.sale.live_seats import LiveSeats, LiveSeatsCache
 from plugins.frontrow.sale.map_feed import AWAY, MapFeed
 
 INTERVAL_S: Final = 0.1
+WRITE_COST_S: Final = 0.0002
+"""Each watcher of a worker makes the frames this much rarer. Up to 500 get ten per second, and 1,000 get five."""
 WATCHER_COST_S: Final = 0.0012
-"""Each watcher makes the frames this much rarer: however many watch, it is some eight hundred deliveries a second, at
-less than a twentieth of a core. Up to eighty watchers get ten frames a second, a thousand get five in six seconds."""
-WAVE: Final = 32
-"""Watchers woken per wave. A wave blocks other work for about a millisecond."""
+"""The same for a watcher whose task has to be woken for a frame, as on hypercorn."""
+WAVE: Final = 128
+"""Writes per wave. A wave blocks other work for about two milliseconds."""
+_WRITES_PER_WAKE: Final = 3
+"""Waking a task costs about as much as this many writes."""
 READ_S: Final = 10.0
 """The reload interval of a watched seat map. Reloading finds changes that no host published."""
 READ_WITHOUT_REDIS_S: Final = 1.0
@@ -66,7 +70,9 @@ class WatchedMap:
     free: dict[int, int] = field(default_factory=dict)
     """Each area's free places as last sent to watchers."""
     _whole: tuple[Version, bytes] = ((-1, -1), b"")
-    _waiting: OrderedDict[Task, None] = field(default_factory=OrderedDict)
+    _waiting: dict[Task, Callable[[], bool]] = field(default_factory=dict)
+    woken: int = 0
+    """How many tasks the last `wake` woke."""
 
     def missed(self, seen: int) -> bytes:
         """The data that brings a watcher up to date after `seen` frames."""
@@ -98,10 +104,10 @@ class WatchedMap:
             self._whole = self.version, encode_event(document, event="state", id=version)
         return self._whole[1]
 
-    async def wait(self) -> None:
-        """Wait until new frames may be available."""
+    async def wait(self, deliver: Callable[[], bool] = lambda: False) -> None:
+        """Wait until `deliver` returns False. It is called whenever new frames may be available."""
         task = current_task()
-        self._waiting[task] = None
+        self._waiting[task] = deliver
 
         def leave(_: RaiseCancelT) -> Abort:
             del self._waiting[task]
@@ -110,13 +116,18 @@ class WatchedMap:
         await wait_task_rescheduled(leave)
 
     async def wake(self) -> None:
-        """Wake the waiting watchers in waves."""
-        for number in range(len(self._waiting)):
-            if not self._waiting:
-                return
-            task, _ = self._waiting.popitem(last=False)
-            reschedule(task)
-            if number % WAVE == WAVE - 1:
+        """Deliver to the waiting watchers in waves, and wake those that need their own task."""
+        self.woken = work = 0
+        for task in list(self._waiting):
+            deliver = self._waiting.get(task)
+            work += 1
+            if deliver is not None and not deliver():
+                del self._waiting[task]
+                reschedule(task)
+                self.woken += 1
+                work += _WRITES_PER_WAKE
+            if work >= WAVE:
+                work = 0
                 await trio.lowlevel.checkpoint()
 
 
@@ -161,12 +172,7 @@ class MapStreams:
             if seen is None:
                 seen = watched.frames_made
                 await stream.send_encoded(watched.whole())
-            while sees_drafts or not watched.is_draft:
-                if seen == watched.frames_made:
-                    await watched.wait()
-                    continue
-                events, seen = watched.missed(seen), watched.frames_made
-                await stream.send_encoded(events)
+            await _follow(watched, stream, seen, sees_drafts=sees_drafts)
         finally:
             watched.watchers -= 1
             if not watched.watchers:
@@ -198,10 +204,11 @@ class MapStreams:
     async def _read_on(self, watched: WatchedMap) -> None:
         """Read updates until the map has no watchers left."""
         event_id = watched.live.event.event_id
-        read_at = trio.current_time()
+        read_at = began_at = trio.current_time()
         was_away = False
         while watched.watchers or not watched.idle.is_set():
-            await trio.sleep(max(INTERVAL_S, watched.watchers * WATCHER_COST_S))
+            await trio.sleep_until(began_at + frame_interval_s(watched.watchers, watched.woken, self.watchers))
+            began_at = trio.current_time()
             changes: dict[int, int] = {}
             read_after_s = READ_S
             try:
@@ -270,6 +277,30 @@ class MapStreams:
             document["areas"] = areas
         watched.frames.append(Frame(after, watched.version, encode_event(document, event="change", id=version)))
         watched.frames_made += 1
+
+
+def frame_interval_s(watchers: int, woken: int, watchers_of_worker: int) -> float:
+    """The time between two frames of a map. A map with few watchers stays quick beside a crowded one."""
+    shared_s = watchers_of_worker * WRITE_COST_S + woken * WATCHER_COST_S
+    return max(INTERVAL_S, min(shared_s, watchers * WATCHER_COST_S))
+
+
+async def _follow(watched: WatchedMap, stream: EventStream, seen: int, *, sees_drafts: bool) -> None:
+    """Send the frames after the first `seen`, for as long as the watcher may see the event."""
+
+    def deliver() -> bool:
+        nonlocal seen
+        if watched.is_draft and not sees_drafts:
+            return False
+        if seen == watched.frames_made:
+            return True
+        events, seen = watched.missed(seen), watched.frames_made
+        return stream.send_encoded_nowait(events)
+
+    while sees_drafts or not watched.is_draft:
+        if deliver():
+            await watched.wait(deliver)
+        await stream.send_encoded(b"")
 
 
 def version_text(version: Version) -> str:

@@ -1,8 +1,10 @@
 """Event streams over WebSockets: the same answers as over HTTP, and the same rules."""
 
 import json
+import re
 from typing import Any
 
+import pytest
 import trio
 
 from host.asgi import EventStream, Request, Router, json_response
@@ -91,3 +93,35 @@ async def test_pages_of_other_sites_hear_nothing() -> None:
     asked = exchange("WEBSOCKET", "/-/live/api/shop/a/events", FOREIGN)
     await site(trio.Event())(asked.scope, asked.receive, asked.send)
     assert asked.status == 403
+
+
+@every_engine
+@pytest.mark.parametrize(
+    "asking",
+    [UPGRADE % (b"-/live/api/feed", b""), b"GET /api/feed HTTP/1.1\r\nHost: localhost\r\n\r\n"],
+    ids=["ws", "http"],
+)
+async def test_events_sent_without_waiting_reach_a_slow_client_once_and_in_order(
+    engine_name: str, asking: bytes
+) -> None:
+    router, made, is_full = Router(), Dispatcher(), trio.Event()
+    sent = 0
+
+    @router.get("/api/feed")
+    async def feed(request: Request) -> None:
+        nonlocal sent
+        async with EventStream(request.scope, request.receive, request.send, trio.Event()) as stream:
+            while stream.send_encoded_nowait(b"data: <%d>%b\n\n" % (sent, b"x" * 50_000)):
+                sent += 1
+            is_full.set()
+            await stream.send_encoded(b"")
+            await stream.send("the end")
+
+    made.mount("feed", [Mount("/api/feed", router)])
+    made.mount("host", [event_sockets(made)])
+    async with serving(made, engine_name=engine_name) as server, await server.connect() as peer:
+        await peer.send(asking)
+        await is_full.wait()
+        numbers = re.findall(rb"<(\d+)>", await peer.until(b"the end"))
+    assert list(map(int, numbers)) == list(range(sent + 1))
+    assert sent or engine_name == "hypercorn"

@@ -10,7 +10,7 @@ import trio.testing
 
 from host.api import ServiceUnavailable
 from plugins.frontrow.core.seating import SOLD
-from plugins.frontrow.sale.map_stream import FRAMES_KEPT, WAVE, MapStreams, WatchedMap, parse_version
+from plugins.frontrow.sale.map_stream import FRAMES_KEPT, WAVE, MapStreams, WatchedMap, frame_interval_s, parse_version
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import Shop, opened
 from tests.plugins.frontrow.small_venue import hold
@@ -30,6 +30,7 @@ class Watcher:
         self.address = address
         self.events, self.letters, self.areas, self.text = [], [], {}, ""
         self.gone = trio.Event()
+        self.is_slow, self.waits, self.reads_on = False, 0, trio.Event()
 
     async def run(self, shop, last_seen="", *, task_status=trio.TASK_STATUS_IGNORED):
         headers = [(b"last-event-id", last_seen.encode())] if last_seen else []
@@ -42,10 +43,17 @@ class Watcher:
             return {"type": "http.disconnect"}
 
         async def send(message):
-            self.text += message.get("body", b"").decode()
+            self.waits += 1
+            message["quartet.send_now"] = send_now
+            if not send_now(message.get("body", b"")):
+                await self.reads_on.wait()
+
+        def send_now(body):
+            self.text += body.decode()
             *whole, self.text = self.text.split("\n\n")
             for block in whole:
                 self.take(dict(line.partition(": ")[::2] for line in block.split("\n")))
+            return not self.is_slow
 
         task_status.started()
         await shop.front_row.router(scope, receive, send)
@@ -244,6 +252,26 @@ async def test_what_was_missed_comes_in_one_piece_or_as_the_whole_map_once_that_
     watched.live.availability.states.extend(bytes(1000))
     maps._frame(watched, {2: SOLD})
     assert watched.missed(watched.frames_made - 2) == watched.frames[-2].event + watched.frames[-1].event
+
+
+async def test_only_a_slow_watcher_needs_its_task_and_it_holds_nobody_up(shop, nursery):
+    quick, slow = await watch(nursery, shop), await watch(nursery, shop)
+    waits, slow.is_slow = quick.waits, True
+    await shop.hold(0)
+    await until_map(quick, "hffffffffffb")
+    await shop.hold(2, buyer="bob")
+    await until_map(quick, "hfhffffffffb")
+    assert (quick.waits, slow.map) == (waits, "hffffffffffb")
+    slow.reads_on.set()
+    await until_map(slow, "hfhffffffffb")
+
+
+@pytest.mark.parametrize(
+    ("watchers", "woken", "of_worker", "interval_s"),
+    [(500, 0, 500, 0.1), (1000, 0, 1000, 0.2), (1000, 0, 5000, 1), (10, 0, 5000, 0.1), (1000, 1000, 1000, 1.2)],
+)
+def test_frames_get_rarer_with_what_they_cost_the_worker(watchers, woken, of_worker, interval_s):
+    assert frame_interval_s(watchers, woken, of_worker) == pytest.approx(interval_s)
 
 
 async def test_watchers_are_woken_in_waves_and_others_have_their_turn_between(shop):
