@@ -8,7 +8,7 @@ EVERY_CORE := --numprocesses logical --dist loadfile --no-loadscope-reorder
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-peers clean autobahn audit soak soak-life soak-month soak-cluster
+.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-quick bench-peers clean autobahn audit soak soak-life soak-month soak-cluster
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -88,10 +88,11 @@ autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
 ## bench: run every benchmark (about 40 minutes on an idle machine), report in docs/reports/benchmarks.md and on /benchmarks
-bench: setup $(VENV)/.benchmarks
+## bench-quick: measure and print the headline rows (about five minutes); the report stays as it is
+bench bench-quick: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd
-	@$(BIN)/python -m benchmarks
+	@$(BIN)/python -m benchmarks $(if $(filter bench-quick,$@),--headlines)
 
 ## bench-peers: install the other gateways under .cache/peers and measure beside them; a later `make bench` does so too
 bench-peers: setup $(VENV)/.benchmarks

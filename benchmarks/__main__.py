@@ -1,6 +1,6 @@
 """Every benchmark in turn, and `docs/reports/benchmarks.md` with `web/benchmarks/latest.json` from what they measured.
 
-    python -m benchmarks [--only NAME ...] [--quick | --reread]
+    python -m benchmarks [--only NAME ...] [--quick | --headlines | --reread]
 
 Each is a process of its own with a limit of time; what it prints is in `.cache/benchmarks`. One that fails is recorded
 as failed and hides none of the others; then the exit code is 1. A missed target is in the report and no failure. The
@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from benchmarks.catalogue import CATALOGUE, Entry
+from benchmarks.catalogue.entry import headlines_of
 from benchmarks.machine import README, REPORTS, ROOT, machine, versions
 from benchmarks.reading import results_of
 from benchmarks.report import markdown, with_standings
@@ -41,6 +42,28 @@ def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool,
     return went_well
 
 
+def print_headlines(entries: list[Entry]) -> bool:
+    """Measure and print the headlines and goals, and write no report. Returns whether all benchmarks ran."""
+    began, went_well = time.monotonic(), True
+    say("Above 1× Quartet is better. These are few rounds, so confirm a narrow result with make bench.")
+    for entry in filter(None, map(headlines_of, entries)):
+        found = run(entry, is_quick=False)
+        say(f"\n{found.title} ({found.took_s:.0f} s{', others at work' if found.is_noisy else ''})")
+        if found.error:
+            say(f"  FAILED: {found.error}")
+            went_well = False
+        for result in found.results:
+            say(f"  {result.label}: {result.text}")
+            for each in result.against:
+                say(f"    {result.ratio_to(each)} beside {each.name}: {figure_text(each.value)}")
+            for name in result.not_measured:
+                say(f"    {name}: not measured")
+            for target in result.targets:
+                say(f"    {'MISSED' if target.is_met is False else target.state}: {target.text}")
+    say(f"\n{(time.monotonic() - began) / 60:.1f} min")
+    return went_well
+
+
 def is_same_place(known: Measurements, now: Measurements) -> bool:
     """Whether figures of both may stand in one report. A peer that was installed since then changes nothing."""
     shared = known.versions.keys() & now.versions.keys()
@@ -54,7 +77,7 @@ def reread(known: Measurements) -> Measurements:
     for benchmark in known.benchmarks:
         if (entry := entries.get(benchmark.name)) is None:
             continue
-        results, _ = results_of(entry, benchmark.output)
+        results, _ = results_of(entry, benchmark.output, benchmark.release)
         words = {"system": entry.system, "title": entry.title, "how": entry.how, "results": tuple(results)}
         again.append(benchmark.model_copy(update=words))
     return known.model_copy(update={"benchmarks": tuple(again)})
@@ -103,8 +126,15 @@ def main() -> int:
     parser.add_argument(
         "--quick", action="store_true", help="a short run that shows that all works, written to .cache/benchmarks"
     )
+    parser.add_argument("--headlines", action="store_true", help="print the headline rows, and write no report")
     options = parser.parse_args()
     entries = [entry for entry in CATALOGUE if not options.only or entry.name in options.only]
+    if options.headlines:
+        if options.quick or options.reread:
+            parser.error("--headlines cannot be combined with --quick or --reread")
+        if options.only and (without := [entry.name for entry in entries if not headlines_of(entry)]):
+            parser.error(f"there is no headline row in {', '.join(without)}")
+        return 0 if print_headlines(entries) else 1
     folder = LOGS if options.quick else ROOT
     known = last_run(folder / REPORTS[1]) if options.only or options.reread else None
     if options.reread:

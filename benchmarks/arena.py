@@ -16,7 +16,8 @@ import gc
 import json
 import platform
 import resource
-import tempfile
+import subprocess
+import sys
 import time
 import uuid
 from collections import Counter
@@ -30,7 +31,6 @@ import trio
 from benchmarks import release
 from benchmarks.frontrow_kit import front_row
 from benchmarks.rounds import Rounds
-from benchmarks.servers import servers
 from benchmarks.stampede import redis_floors_ms
 from host.api import Postgres
 from plugins.frontrow.core.arrivals import mix
@@ -42,6 +42,14 @@ from plugins.frontrow.stampede.gate import Gate
 TRIES: Final = 3
 WAVE: Final = 256
 FIGURES: Final = ("seconds", "cpu_s", "attempts", "attempts_per_s", "peak_rss_mb", "redis_floor_s")
+# The release's `main` would look for the release before it.
+_ROUND: Final = """
+import argparse, json, pathlib, sys, tempfile, trio
+from benchmarks import arena, servers
+sizes = argparse.Namespace(rounds=1, buyers=int(sys.argv[1]), seats=int(sys.argv[2]))
+with servers.servers() as urls, tempfile.TemporaryDirectory() as folder:
+    print(json.dumps(trio.run(arena.measure, urls, sizes, pathlib.Path(folder))))
+"""
 EVENT = "INSERT INTO frontrow.events (name) VALUES (%s) RETURNING id"
 SEATS = """
 INSERT INTO frontrow.seats (event_id, position, label)
@@ -144,6 +152,15 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
     }
 
 
+def _round(checkout: Path, arguments: argparse.Namespace) -> dict[str, Any]:
+    """One round with the code in that folder. It has a new process, so that the peak of memory is its own."""
+    command = [sys.executable, "-c", _ROUND, str(arguments.buyers), str(arguments.seats)]
+    done = subprocess.run(command, cwd=checkout, stdout=subprocess.PIPE, text=True, check=True)
+    print(done.stdout, end="", flush=True)
+    found: dict[str, Any] = json.loads(done.stdout.splitlines()[-1])
+    return found
+
+
 def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.arena", description=__doc__)
@@ -151,15 +168,10 @@ def main() -> None:
     parser.add_argument("--buyers", type=int, default=100_000)
     parser.add_argument("--seats", type=int, default=20_000)
     arguments = parser.parse_args()
-    one_round = argparse.Namespace(**vars(arguments) | {"rounds": 1})
-    sizes = ("--rounds", "1", "--buyers", str(arguments.buyers), "--seats", str(arguments.seats))
     rounds, ours = Rounds(), []
     for is_release in rounds.turns((False, True), arguments.rounds):
-        if is_release:
-            found = release.run_benchmark("arena", *sizes)
-        else:
-            with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
-                found = trio.run(measure, urls, one_round, Path(data_dir))
+        found = _round(release.checkout() if is_release else Path(__file__).parents[1], arguments)
+        if not is_release:
             ours.append(found)
         rounds.add_all("release." if is_release else "", {name: found[name] for name in FIGURES})
     worst = {"sold": min(each["sold"] for each in ours), "oversold": max(each["oversold"] for each in ours)}

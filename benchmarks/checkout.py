@@ -12,6 +12,9 @@ No mail server is configured.
 The host takes turns with the release, which has its own servers. Each buys for `--seconds` in all. After a turn the
 buyers finish their purchases, and the host gets time for its webhooks, invoices and events. `cpu_ms` is the processor
 time of all that per purchase, in the host, Postgres and Redis. The figures are medians of the turns.
+
+The floor, `pgbench`, takes turns with both: the same purchase as plain SQL, on a third Postgres with the same settings,
+schema and arena. Its `cpu_ms` is that of Postgres.
 """
 
 import argparse
@@ -33,6 +36,7 @@ import httpx
 
 from benchmarks import release
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect, end_of, post
+from benchmarks.pgbench import CLIENTS, find_pgbench, purchases_per_s
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers, tree_cpu_seconds
 from host.testing import HostProcess, host_process
@@ -43,6 +47,8 @@ SETTLE_S: Final = 1.5
 """The wait after a turn. The slowest queue of the host, that of the invoices, is read once per second."""
 DETAILS: Final = {"name": "Zoë Ångström", "email": "zoe@example.org", "language": "de", "holders": ["山田 太郎"]}
 GET: Final = "GET {} HTTP/1.1\r\nhost: 127.0.0.1\r\n\r\n"
+_FLOOR_PURCHASES: Final = 2400
+"""Per turn. pgbench connects anew for each, and a shorter turn would mostly measure cold sessions."""
 
 
 class Buyer:
@@ -119,6 +125,36 @@ class _Shop:
     waits_ms: list[float] = field(default_factory=list)
 
 
+class _Floor:
+    """A database for pgbench. A host makes the schema and the arena, and stops before the first turn."""
+
+    def __init__(self, pgbench: str, urls: dict[str, Any], turns: int, data_dir: Path) -> None:
+        self._pgbench, self._urls = pgbench, urls
+        data_dir.mkdir()
+        where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": data_dir}
+        with host_process({"frontrow": {"samples": False}}, **where) as host:
+            self._event_id, self._seats = new_arena(host)
+        self._per_turn = min(_FLOOR_PURCHASES, len(self._seats) // (turns + 1)) // CLIENTS * CLIENTS
+        self.turn()
+
+    def turn(self) -> dict[str, float]:
+        seats, self._seats = self._seats[: self._per_turn], self._seats[self._per_turn :]
+        before_s = tree_cpu_seconds(self._urls["postgres_pid"])
+        rate = purchases_per_s(self._pgbench, self._urls["postgres_url"], self._event_id, seats)
+        # A session that ends while the processes are read would not be counted.
+        time.sleep(0.2)
+        cpu_s = tree_cpu_seconds(self._urls["postgres_pid"]) - before_s
+        return {"journeys_per_s": rate, "cpu_ms": cpu_s * 1e3 / len(seats)}
+
+
+def new_arena(host: HostProcess) -> tuple[int, list[int]]:
+    """Create an event with 20,000 seats. Returns its id and those of the seats."""
+    event = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Benchmark", "sample": "arena"}, timeout=60)
+    event_id = event.raise_for_status().json()["id"]
+    seats = httpx.get(f"{host.url}/api/frontrow/events/{event_id}/seats", timeout=60).json()["seats"]
+    return event_id, [seat["id"] for seat in seats]
+
+
 def buy(buyers: list[Buyer], seconds: float) -> float:
     """Let all of them buy for so long, or until all are idle; the seconds that it took."""
     at = {buyer.sock.fileno(): buyer for buyer in buyers}
@@ -152,13 +188,20 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
         ours = stack.enter_context(_shop("", host_process, urls, arguments, data_dir / "now"))
         its_urls = stack.enter_context(servers())
         theirs = stack.enter_context(_shop("release.", release.host_process, its_urls, arguments, data_dir / "release"))
-        for shop in rounds.turns([ours, theirs], arguments.rounds):
+        contestants: list[_Shop | _Floor] = [ours, theirs]
+        if pgbench := find_pgbench():
+            contestants.append(_Floor(pgbench, stack.enter_context(servers()), arguments.rounds, data_dir / "floor"))
+        for shop in rounds.turns(contestants, arguments.rounds):
+            if isinstance(shop, _Floor):
+                rounds.add_all("pgbench.", shop.turn())
+                continue
             took_s = _turn(shop, arguments.seconds / arguments.rounds, rounds)
             seconds += took_s if shop is ours else 0
         audit = httpx.post(f"{ours.host.url}/api/frontrow/invariants", timeout=60).raise_for_status().json()
     return rounds.output(
         {
             "at_once": arguments.at_once,
+            "pgbench": {"clients": CLIENTS} if pgbench else "not measured: pgbench is not installed",
             "seconds": round(seconds, 2),
             "journeys": len(ours.waits_ms),
             "cpu_of_release": rounds.ratio("cpu_ms", "release.cpu_ms"),
@@ -178,10 +221,8 @@ def _shop(
     data_dir.mkdir()
     where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": data_dir}
     with start({"frontrow": {"samples": False}}, **where) as host, ExitStack() as stack:
-        event = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Benchmark", "sample": "arena"}, timeout=60)
-        event_id = event.raise_for_status().json()["id"]
-        seats = httpx.get(f"{host.url}/api/frontrow/events/{event_id}/seats", timeout=60).json()["seats"]
-        ids = iter([seat["id"] for seat in seats])
+        event_id, seats = new_arena(host)
+        ids = iter(seats)
         port = int(host.url.rpartition(":")[2])
         sockets = [stack.enter_context(connect(port)) for _ in range(arguments.at_once)]
         buyers = [Buyer(sock, event_id, ids, is_named=not arguments.unnamed) for sock in sockets]

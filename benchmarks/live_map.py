@@ -1,16 +1,16 @@
 """What a thousand watchers of a live seat map cost the sale, and how late they see what becomes of it.
 
-    python -m benchmarks.live_map [--watchers N] [--seconds S] [--at-once N] [--rounds N]
+    python -m benchmarks.live_map [--watchers N] [--seconds S] [--at-once N] [--rounds N] [--no-release]
 
 The host is a process of its own (native engine), and so are Postgres and Redis. `--at-once` keep-alive clients, bare
 sockets in this process, each buy one seat of an arena of 20,000 after another, while `--watchers` connections to the
-arena's stream of server-sent events are drained by this process; one is read, and tells how long after the hold's
-answer its seat was on the map.
+arena's stream of server-sent events are drained by this process. `map_p99_ms` is the time from a hold's answer until
+the last of them has its seat. `purchase_p99_ms` is the time from asking for a hold to the confirmed order.
 
 The clients of the watchers need processor time too, on the machine of the host here. So each round with watchers is
 followed by a control: the same sale, while as many connections drain the same bytes at the same pace from a process
-that does nothing else. What the watchers cost the host is the difference. Prints one JSON object
-with the medians of the rounds.
+that does nothing else. What the watchers cost the host is the difference. The last release takes turns with
+this checkout. Prints one JSON object with the medians of the rounds.
 """
 
 import argparse
@@ -23,14 +23,17 @@ import select
 import socket
 import tempfile
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import cache
 from pathlib import Path
 from statistics import median
 from typing import Any, Final
 
 import httpx
 
+from benchmarks import release
 from benchmarks.checkout import ASK_AGAIN_S, Buyer
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect
 from benchmarks.rounds import Rounds
@@ -41,19 +44,45 @@ from plugins.frontrow.core.history import percentile
 WATCH: Final = "GET /api/frontrow/events/{}/changes HTTP/1.1\r\nhost: 127.0.0.1\r\naccept: text/event-stream\r\n\r\n"
 # Of a seat that was held and sold between two changes the map tells that it is sold.
 _SEAT: Final = re.compile(rb'\[(\d+),"[hs]"\]')
+_WHOLE_MAP: Final = re.compile(rb'"seats":"(\w+)"')
+_TAIL_S: Final = 2.0
+"""The sale goes on for this long after the last hold that counts, so that the maps can show it. A seat that is
+still missing then counts with its wait so far."""
+
+Pieces = list[tuple[float, bytes]]
+"""What one watcher received, and when."""
+
+
+def shown_to_all(watchers: Iterable[Pieces]) -> dict[int, float]:
+    """When the last watcher saw each seat taken, by position. A seat that any of them lacks is left out."""
+    taken_in = cache(_taken_in)
+    last: dict[int, float] = {}
+    watchers, counts = list(watchers), Counter[int]()
+    for pieces in watchers:
+        rest, events = b"", []
+        for at, data in pieces:
+            *whole, rest = (rest + data).split(b"\n\n")
+            events += [(at, event) for event in whole]
+        first = {position: at for at, event in reversed(events) for position in taken_in(event)}
+        counts.update(first.keys())
+        last |= {position: at for position, at in first.items() if at > last.get(position, 0)}
+    return {position: at for position, at in last.items() if counts[position] == len(watchers)}
+
+
+def _taken_in(event: bytes) -> list[int]:
+    if whole := _WHOLE_MAP.search(event):
+        return [position for position, letter in enumerate(whole[1]) if letter in b"hs"]
+    return [int(found) for found in _SEAT.findall(event)]
 
 
 class Crowd:
-    """Those that watch. The first of them is read, the others are only drained."""
+    """Those that watch. What they receive is parsed after the sale, so that parsing does not delay the buyers."""
 
     def __init__(self, port: int, event_id: int, watchers: int) -> None:
-        self.bytes = 0
-        self.pieces = 0
-        """What the first of them received of."""
-        self.seen: dict[int, float] = {}
+        self.port = port
+        self.bytes = self.pieces = 0
         self._sockets = {sock.fileno(): sock for sock in (connect(port) for _ in range(watchers))}
-        self._first = next(iter(self._sockets), -1)
-        self._rest = b""
+        self.received: dict[int, Pieces] = {number: [] for number in self._sockets}
         for sock in self._sockets.values():
             sock.send(WATCH.format(event_id).encode())
 
@@ -66,15 +95,8 @@ class Crowd:
         """Take what came."""
         data = self._sockets[number].recv(READ_BYTES)
         self.bytes += len(data)
-        if number != self._first:
-            return
         self.pieces += 1
-        text = self._rest + data
-        end = text.rfind(b"\n\n") + 2
-        now = time.perf_counter()
-        for found in _SEAT.findall(text, 0, end):
-            self.seen.setdefault(int(found), now)
-        self._rest = text[end:]
+        self.received[number].append((time.perf_counter(), data))
 
     def wait_for_the_map(self) -> None:
         """Until all of them have begun to receive."""
@@ -142,19 +164,23 @@ def figures(host: Any, buyers: list[HoldTimes], crowd: Crowd, seconds: float) ->
     began_cpu_s, began_bytes, began_pieces = cpu_seconds(host.pid), crowd.bytes, crowd.pieces
     took_s = sell(buyers, crowd, seconds)
     cpu_s = cpu_seconds(host.pid) - began_cpu_s
-    journeys = sum(len(buyer.waits_ms) for buyer in buyers)
+    waits = sorted(wait for buyer in buyers for wait in buyer.waits_ms)
     held = {position: at for buyer in buyers for position, at in buyer.held.items()}
-    late = sorted((crowd.seen[position] - at) * 1e3 for position, at in held.items() if position in crowd.seen)
-    return {
+    found = {
         "watchers": len(crowd.numbers),
-        "journeys_per_s": round(journeys / took_s, 1),
-        "journeys_per_host_cpu_s": round(journeys / cpu_s, 1),
+        "journeys_per_s": round(len(waits) / took_s, 1),
+        "journeys_per_host_cpu_s": round(len(waits) / cpu_s, 1),
+        "purchase_p99_ms": round(percentile(waits, 99), 1),
         "host_cpu_share": round(cpu_s / took_s, 3),
         "map_bytes_per_s": round((crowd.bytes - began_bytes) / took_s),
-        "map_pieces_per_s": round((crowd.pieces - began_pieces) / took_s, 2),
-        "map_p50_ms": round(percentile(late, 50), 1) if late else None,
-        "map_p99_ms": round(percentile(late, 99), 1) if late else None,
+        "map_pieces_per_s": round((crowd.pieces - began_pieces) / took_s / max(len(crowd.numbers), 1), 2),
     }
+    if not crowd.numbers or crowd.port != port_of(host):
+        return found | {"map_p50_ms": None, "map_p99_ms": None}
+    sell(buyers, crowd, _TAIL_S)
+    ended, shown = time.perf_counter(), shown_to_all(crowd.received.values())
+    late = sorted((shown.get(position, ended) - at) * 1e3 for position, at in held.items())
+    return found | {"map_p50_ms": round(percentile(late, 50), 1), "map_p99_ms": round(percentile(late, 99), 1)}
 
 
 class Control:
@@ -216,22 +242,28 @@ def crowd_of(port: int, event_id: int, watchers: int) -> Iterator[Crowd]:
 def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path) -> dict[str, Any]:
     """The sale with watchers of the host's, and with the same connections to somebody else, in turns."""
     where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": data_dir}
-    with host_process({"frontrow": {"samples": False}}, **where) as host:
-        with sale(host, arguments.at_once) as (event_id, buyers):
-            alone = figures(host, buyers, Crowd(port_of(host), event_id, 0), arguments.seconds)
+    sections, rounds = {"frontrow": {"samples": False}}, Rounds()
+    with ExitStack() as stack:
+        ours = stack.enter_context(host_process(sections, **where))
+        hosts = {"watched.": ours}
+        if not arguments.no_release:
+            folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+            hosts["release."] = stack.enter_context(release.host_process(sections, data_dir=folder))
+        with sale(ours, arguments.at_once) as (event_id, buyers):
+            alone = figures(ours, buyers, Crowd(port_of(ours), event_id, 0), arguments.seconds)
         watched, controls = [], []
-        for _ in range(arguments.rounds):
+        for prefix, host in rounds.turns(hosts.items(), arguments.rounds):
             with sale(host, arguments.at_once) as (event_id, buyers):
                 with crowd_of(port_of(host), event_id, arguments.watchers) as crowd:
-                    watched.append(figures(host, buyers, crowd, arguments.seconds))
-                control = Control(watched[-1])
-                with crowd_of(control.port, event_id, arguments.watchers) as crowd:
-                    controls.append(figures(host, buyers, crowd, arguments.seconds))
-                control.close()
-    rounds = Rounds()
-    for seen, unseen in zip(watched, controls, strict=True):
-        rounds.add("watched.journeys_per_s", seen["journeys_per_s"])
-        rounds.add("control.journeys_per_s", unseen["journeys_per_s"])
+                    found = figures(host, buyers, crowd, arguments.seconds)
+                rounds.add_all(prefix, found)
+                if host is ours:
+                    watched.append(found)
+                    control = Control(found)
+                    with crowd_of(control.port, event_id, arguments.watchers) as crowd:
+                        controls.append(figures(host, buyers, crowd, arguments.seconds))
+                        control.close()
+                    rounds.add_all("control.", controls[-1])
     output = {
         "alone": alone,
         "watched": _median_of(watched),
@@ -269,6 +301,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=2.0)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--at-once", type=int, default=32)
+    parser.add_argument("--no-release", action="store_true", help="leave out the last release")
     arguments = parser.parse_args()
     with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
         print(json.dumps(measure(urls, arguments, Path(data_dir))))

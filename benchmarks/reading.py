@@ -1,22 +1,26 @@
 """From the JSON object that a benchmark prints to its results, by the catalogue. Pure."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
+from benchmarks.release import VERSION
 from benchmarks.rounds import paired_ratio, rounds_at
-from host.site.measurements import TOO_NOISY, Against, Result, Target, figure_text, ratio_text
+from host.site.measurements import RELEASE_RATIO_MIN, TOO_NOISY, Against, Result, Target, figure_text, ratio_text
 
 
-def results_of(entry: Entry, output: Mapping[str, Any]) -> tuple[list[Result], list[str]]:
-    """The results, and what the catalogue looks for in vain."""
+def results_of(entry: Entry, output: Mapping[str, Any], release: str = VERSION) -> tuple[list[Result], list[str]]:
+    """The results, and what the catalogue looks for in vain. `release` is the version that the output is beside."""
     results, missing = [], []
     for measure in entry.measures:
         value = value_at(output, measure.path)
         if value is None:
             missing.append(f"its output has no number at {measure.path}")
         else:
-            results.append(_result(measure, value, output))
+            name = f"Quartet {release}" if release else "an earlier release"
+            beside = tuple(replace(each, name=name) if each.is_release else each for each in measure.beside)
+            results.append(_result(replace(measure, beside=beside), value, output))
     return results, missing
 
 
@@ -62,7 +66,7 @@ def _result(measure: Measure, value: float, output: Mapping[str, Any]) -> Result
         not_measured=tuple(name for name, each in compared.items() if each is None),
         is_headline=measure.is_headline,
     )
-    return result.model_copy(update={"targets": tuple(_targets(measure, result))})
+    return result.model_copy(update={"targets": (*_targets(measure, result), *_behind_release(measure, result))})
 
 
 def _targets(measure: Measure, result: Result) -> Iterator[Target]:
@@ -72,7 +76,7 @@ def _targets(measure: Measure, result: Result) -> Iterator[Target]:
             yield _target(words, bound, value, f"{figure_text(bound)}{unit}", result.text)
     if measure.exactly is not None:
         text = f"exactly {figure_text(measure.exactly)}{unit}"
-        yield Target(text=text, reached=result.text, is_met=value == measure.exactly)
+        yield Target(text=text, reached=result.text, is_met=value == measure.exactly, rule="count")
     for beside in measure.beside:
         if beside.times is not None and beside.is_floor:
             yield _ratio_target(result, [beside], 1 / beside.times, f"the floor ({beside.name})")
@@ -84,6 +88,22 @@ def _targets(measure: Measure, result: Result) -> Iterator[Target]:
     if measure.floor_times is not None:
         floors = [each for each in measure.beside if each.is_floor]
         yield _ratio_target(result, floors, 1 / measure.floor_times, "the floor")
+
+
+def _behind_release(measure: Measure, result: Result) -> Iterator[Target]:
+    """The release's rule, if the figure breaks it. Of a noisy comparison, one reading below the bound is enough."""
+    releases = {each.name: each for each in measure.beside if each.is_release}
+    for against in result.against:
+        if against.name not in releases:
+            continue
+        target = _ratio_target(result, [releases[against.name]], RELEASE_RATIO_MIN, against.name)
+        if against.ratio is None:
+            is_behind = result.value > against.value if result.is_less_better else result.value < against.value
+            target = Target(text=target.text, reached=result.text, is_met=False)
+        else:
+            is_behind = not target.is_met and min(against.ratio, result.quotient(against) or 0) < RELEASE_RATIO_MIN
+        if is_behind:
+            yield target.model_copy(update={"rule": "release"})
 
 
 def _ratio_target(result: Result, others: Sequence[Beside], bound: float, baseline: str) -> Target:

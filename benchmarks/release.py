@@ -2,11 +2,9 @@
 
 import compileall
 import io
-import json
 import os
 import shutil
 import subprocess
-import sys
 import tarfile
 import tempfile
 from collections.abc import Iterator
@@ -17,8 +15,8 @@ from unittest import mock
 
 from host import testing
 
-VERSION: Final = "0.1.1"
-COMMIT: Final = "b5ba134"
+VERSION: Final = "0.1.2"
+COMMIT: Final = "1738df6"
 _ROOT: Final = Path(__file__).parents[1]
 _FOLDERS: Final = _ROOT / ".cache" / "release"
 
@@ -66,11 +64,3 @@ def host_process(*arguments: Any, **options: Any) -> Iterator[testing.HostProces
         with mock.patch.dict(os.environ, environment()):
             host = stack.enter_context(testing.host_process(*arguments, **options))
         yield host
-
-
-def run_benchmark(name: str, *arguments: str) -> dict[str, Any]:
-    """Run the release's own benchmark of that name, for work that is measured inside a process. Returns its output."""
-    command = [sys.executable, "-m", f"benchmarks.{name}", *arguments]
-    done = subprocess.run(command, cwd=checkout(), env=environment(), stdout=subprocess.PIPE, text=True, check=True)
-    output: dict[str, Any] = json.loads(done.stdout.splitlines()[-1])
-    return output

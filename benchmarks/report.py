@@ -5,12 +5,15 @@ from typing import Final
 
 from host.site.measurements import (
     DISAGREEMENT_MAX,
+    RELEASE_RATIO_MIN,
+    RULES,
     SYSTEMS,
     TOO_NOISY,
     Against,
     Benchmark,
     Measurements,
     Result,
+    Target,
     figure_text,
 )
 from host.site.standings import Comparison, standings
@@ -34,12 +37,15 @@ _METHOD: Final = f"""## Method
   {DISAGREEMENT_MAX - 1:.0%}. It then shows no ratio and meets no target. A target that both readings miss stays missed.
 - A shared machine changes its speed within seconds. The same code on both sides has given ratios as low as 0.87, so
   measure a narrow miss again before you look for its cause.
+- Only figures that a user feels have a target. Two rules cover the others, and this report lists each figure that
+  breaks one. A correctness count is a number such as the seats sold twice.
 - Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
 - In `latest.json`, the `ratio` of a cost to a floor is our cost divided by the floor's: the inverse of the ratio here.
 
 | command | what it does |
 | --- | --- |
 | `make bench` | runs every benchmark, each in a process of its own |
+| `make bench-quick` | prints each system's best fair comparison and the main targets in about five minutes |
 | `make bench-peers` | installs LiteLLM and Portkey, and measures the gateway beside them |
 | `python -m benchmarks --only NAME` | measures one benchmark again, and keeps the others |
 | `python -m benchmarks.NAME` | prints one benchmark's figures; the first lines of its module explain them |
@@ -68,7 +74,9 @@ def _standings(found: Measurements) -> str:
         for best, weakest, targets, missed in standings(found)
     ]
     missed = sum(target.is_met is False for _, _, target in found.targets)
-    total = f"| all | | | **{missed} of {len(found.targets)}** |"
+    rules = f"figures below {RELEASE_RATIO_MIN}× the release: {len(found.breaches('release'))}"
+    rules += f"<br>wrong correctness counts: {len(found.breaches('count'))}"
+    total = f"| all | | {rules} | **{missed} of {len(found.targets)}** |"
     return "\n".join([_STANDINGS_HEAD, "| --- | --- | --- | ---: |", *rows, total, ""])
 
 
@@ -86,21 +94,31 @@ def _summary(found: Measurements) -> Iterator[str]:
     yield f"| date | {' to '.join(dict.fromkeys((days[0], days[-1]))) if days else 'never'} |"
     yield f"| machine | {machine.cpu}, {machine.cores} cores, {machine.memory_gib:g} GiB, {machine.kernel} |"
     yield f"| commit | {', '.join(commits) or 'unknown'} |"
+    yield f"| last release then | {', '.join(sorted({each.release or 'unknown' for each in found.benchmarks}))} |"
     yield f"| in use before a benchmark began | {_busy(found)} |"
     yield f"| time | {sum(each.took_s for each in found.benchmarks) / 60:.1f} min |"
     yield f"| targets | {_verdict(found)} |\n"
     missed = [(each, result, target) for each, result, target in found.targets if target.is_met is False]
     if missed:
-        yield "Missed:\n"
-        for benchmark, result, target in missed:
-            yield f"- {benchmark.title}, {result.label}: {target.reached} (target: {target.text})"
-        yield ""
+        yield from _misses("Missed:", missed)
+    for rule, text in RULES.items():
+        if breaches := found.breaches(rule):
+            yield from _misses(f"Rule: {text}. **Broken by:**", breaches)
+        else:
+            yield f"Rule: {text}. It holds.\n"
     failed = [each for each in found.benchmarks if each.error]
     if failed:
         yield "Failed:\n"
         for benchmark in failed:
             yield f"- {benchmark.title} (`{benchmark.command}`): {_cell(benchmark.error)}"
         yield ""
+
+
+def _misses(title: str, misses: list[tuple[Benchmark, Result, Target]]) -> Iterator[str]:
+    yield f"{title}\n"
+    for benchmark, result, target in misses:
+        yield f"- {benchmark.title}, {result.label}: {target.reached} (target: {target.text})"
+    yield ""
 
 
 def _busy(found: Measurements) -> str:

@@ -17,6 +17,7 @@ from typing import Any, Final
 from benchmarks.catalogue import Entry
 from benchmarks.machine import ROOT, busy_share, commit
 from benchmarks.reading import results_of
+from benchmarks.release import VERSION
 from host.site.measurements import Benchmark
 
 LOGS: Final = ROOT / ".cache" / "benchmarks"
@@ -56,6 +57,7 @@ def run(entry: Entry, *, is_quick: bool = False) -> Benchmark:
         took_s=round(time.monotonic() - began, 1),
         load_1m=round(load_1m, 2),
         busy_share=busy,
+        release=VERSION,
         error="; ".join([ended.error, *missing] if ended.error else missing),
         results=tuple(results),
         output=dict(ended.output),

@@ -4,17 +4,15 @@ A `Measure` finds its figure in the JSON object that the benchmark prints, by na
 a ratio, because machines differ fourfold in speed. `Beside.times` bounds the ratio to one peer or floor,
 `Measure.times` that to the best peer, and `floor_times` that to every floor. `least` and `most` bound the figure
 itself, and are for figures that are ratios already.
+
+Only about twenty figures have a target: those that a user feels. Two rules need none: each `count` is exact, and no
+figure falls below `RELEASE_RATIO_MIN` of the last release.
 """
 
-from dataclasses import dataclass
-from typing import Final, Literal
-
-from benchmarks.release import VERSION
+from dataclasses import dataclass, replace
+from typing import Literal
 
 System = Literal["host", "frontrow", "raft", "liveboard", "gateway"]
-
-NO_WORSE: Final = 1 / 1.1
-"""The target beside the release for work that has no other goal: it costs at most 10 % more."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +26,7 @@ class Beside:
     path: str
     is_floor: bool = False
     times: float | None = None
+    is_release: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +34,7 @@ class Measure:
     """One figure of a benchmark. More is better, unless `is_less_better`.
 
     Each system has one headline. Its comparison with the first of `beside` opens the report.
+    `make bench-quick` measures the headlines and the goals, which are the targets that matter most.
     """
 
     label: str
@@ -48,12 +48,13 @@ class Measure:
     times: float | None = None
     floor_times: float | None = None
     is_headline: bool = False
+    is_goal: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
     """A benchmark: `python -m benchmarks.NAME ARGUMENTS`, which may take `limit_s`; `quick` are the arguments of a
-    run that only shows that all works.
+    run that only shows that all works, and `brief` those of a run that measures only its headline and goals.
     """
 
     name: str
@@ -64,6 +65,7 @@ class Entry:
     arguments: tuple[str, ...] = ()
     quick: tuple[str, ...] = ()
     limit_s: float = 120
+    brief: tuple[str, ...] = ()
 
 
 def count(label: str, path: str, exactly: float) -> Measure:
@@ -71,6 +73,19 @@ def count(label: str, path: str, exactly: float) -> Measure:
     return Measure(label, path, is_less_better=True, exactly=exactly)
 
 
-def release(path: str, times: float | None = NO_WORSE) -> Beside:
-    """The last release as a peer."""
-    return Beside(f"Quartet {VERSION}", path, times=times)
+def release(path: str) -> Beside:
+    """The last release as a peer. The report adds the version that the run was measured beside."""
+    return Beside("Quartet", path, is_release=True)
+
+
+def headlines_of(entry: Entry) -> Entry | None:
+    """The benchmark cut down to its headline, goals and counts. None if it has neither a headline nor a goal."""
+    measures = []
+    for measure in entry.measures:
+        if measure.is_headline or measure.is_goal:
+            first = measure.beside[0] if measure.is_headline else None
+            measures.append(
+                replace(measure, beside=tuple(each for each in measure.beside if each.times or each is first))
+            )
+    counts = [measure for measure in entry.measures if measure.exactly is not None]
+    return replace(entry, measures=(*measures, *counts), arguments=entry.brief) if measures else None

@@ -23,6 +23,7 @@ FRONTROW: Final = (
             count("seats sold twice", "oversold", 0),
         ),
         quick=("--runs", "3"),
+        brief=("--runs", "20"),
     ),
     Entry(
         "http_stampede",
@@ -57,7 +58,7 @@ FRONTROW: Final = (
                 "seconds",
                 "s",
                 is_less_better=True,
-                beside=(Beside("as many raw Redis commands", "redis_floor_s", is_floor=True, times=15),),
+                beside=(Beside("as many raw Redis commands", "redis_floor_s", is_floor=True),),
             ),
             Measure("attempts", "attempts_per_s", "per second", beside=(release("release.attempts_per_s"),)),
             Measure(
@@ -73,17 +74,26 @@ FRONTROW: Final = (
         "frontrow",
         "Whole purchases",
         "96 clients hold, order and pay named tickets over HTTP, in seven turns with the release. Processor time is "
-        "that of the host, Postgres and Redis, and includes webhooks, invoices and events.",
+        "that of the host, Postgres and Redis, and includes webhooks, invoices and events. The floor writes the same "
+        "rows in five durable commits per purchase, from 8 connections, without HTTP or holds.",
         (
             Measure(
                 "processor time per purchase",
                 "cpu_ms",
                 "ms",
                 is_less_better=True,
-                beside=(release("release.cpu_ms", times=1 / 0.7),),
+                beside=(Beside("plain SQL under pgbench", "pgbench.cpu_ms", is_floor=True), release("release.cpu_ms")),
             ),
-            Measure("purchases", "journeys_per_s", "per second", beside=(release("release.journeys_per_s"),)),
-            Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True),
+            Measure(
+                "purchases",
+                "journeys_per_s",
+                "per second",
+                beside=(
+                    Beside("plain SQL under pgbench", "pgbench.journeys_per_s", is_floor=True),
+                    release("release.journeys_per_s"),
+                ),
+            ),
+            Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True, beside=(release("release.p99_ms"),)),
         ),
         quick=("--seconds", "1", "--rounds", "1"),
         limit_s=300,
@@ -129,12 +139,25 @@ FRONTROW: Final = (
                 "per second",
                 beside=(
                     Beside("watchers on another process", "control.journeys_per_s", is_floor=True, times=1 / 0.95),
+                    release("release.journeys_per_s"),
                 ),
             ),
             Measure("share of a core spent on watchers", "watching_host_cpu_share", "", is_less_better=True),
-            Measure("p99 from a hold to the map", "watched.map_p99_ms", "ms", is_less_better=True),
+            Measure(
+                "p99 from a hold to the map",
+                "watched.map_p99_ms",
+                "ms",
+                is_less_better=True,
+                beside=(
+                    Beside("p99 of a purchase, watchers elsewhere", "control.purchase_p99_ms", is_floor=True, times=2),
+                    release("release.map_p99_ms"),
+                ),
+                is_goal=True,
+            ),
         ),
         quick=("--seconds", "1", "--watchers", "100", "--rounds", "1"),
+        limit_s=300,
+        brief=("--rounds", "3", "--seconds", "1.5", "--no-release"),
     ),
     Entry(
         "best_available",

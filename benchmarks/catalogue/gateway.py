@@ -7,14 +7,18 @@ from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 _RIVALS: Final = (("LiteLLM", "litellm"), ("Portkey", "portkey"))
 
 
-def _gateway(path: str, times: float | None = None) -> tuple[Beside, ...]:
-    return tuple(Beside(name, f"{key}.{path}", times=times) for name, key in _RIVALS)
+def _gateway(path: str) -> tuple[Beside, ...]:
+    return tuple(Beside(name, f"{key}.{path}") for name, key in _RIVALS)
 
 
-def _cost(label: str, path: str, *beside: Beside, unit: str = "µs", is_headline: bool = False) -> Measure:
+def _cost(
+    label: str, path: str, *beside: Beside, unit: str = "µs", is_headline: bool = False, is_goal: bool = False
+) -> Measure:
     """A figure of `gateway_requests`. The release is always among its peers."""
     beside = (*beside, release(f"release.{path}"))
-    return Measure(label, f"ours.{path}", unit, is_less_better=True, beside=beside, is_headline=is_headline)
+    return Measure(
+        label, f"ours.{path}", unit, is_less_better=True, beside=beside, is_headline=is_headline, is_goal=is_goal
+    )
 
 
 GATEWAY: Final = (
@@ -32,14 +36,16 @@ GATEWAY: Final = (
                 Beside("nginx", "nginx.agent_cpu_us", is_floor=True, times=10),
                 *_gateway("agent_cpu_us"),
                 is_headline=True,
+                is_goal=True,
             ),
             _cost(
                 "a small request",
                 "small_cpu_us",
-                Beside("smg", "smg.small_cpu_us", times=1),
+                Beside("smg", "smg.small_cpu_us"),
                 Beside("nginx", "nginx.small_cpu_us", is_floor=True),
                 Beside("smallest forwarding app", "call.small_cpu_us", is_floor=True, times=1.5),
-                *_gateway("small_cpu_us", times=3),
+                *_gateway("small_cpu_us"),
+                is_goal=True,
             ),
             Measure(
                 "a small request without Redis",
@@ -51,7 +57,8 @@ GATEWAY: Final = (
             _cost(
                 "a cache hit",
                 "hit_cpu_us",
-                Beside("smallest answering app", "answer.hit_cpu_us", is_floor=True, times=2.5),
+                Beside("smallest answering app", "answer.hit_cpu_us", is_floor=True, times=3),
+                is_goal=True,
             ),
             Measure(
                 "a cache hit without Redis",
@@ -79,6 +86,11 @@ GATEWAY: Final = (
         ),
         quick=("--seconds", "0.2", "--rounds", "1", "--starts", "1"),
         limit_s=900,
+        brief=(
+            *("--seconds", "0.5", "--rounds", "3", "--starts", "0"),
+            *("--loads", "agent", "small", "hit"),
+            *("--only", "ours", "smg", "nginx", "call", "answer"),
+        ),
     ),
     Entry(
         "gateway_streams",
@@ -91,7 +103,7 @@ GATEWAY: Final = (
             _cost(
                 "a relayed chunk, 500 streams",
                 "full.chunk_cpu_us",
-                Beside("a request to the smallest answering app", "floor.request_cpu_us", is_floor=True, times=1),
+                Beside("a request to the smallest answering app", "floor.request_cpu_us", is_floor=True),
                 Beside("nginx", "nginx.full.chunk_cpu_us", is_floor=True),
             ),
             _cost(
@@ -104,9 +116,10 @@ GATEWAY: Final = (
                     f"streams on time, of {streams}",
                     f"ours.{load}.on_time",
                     beside=(
-                        Beside("nginx", f"nginx.{load}.on_time", is_floor=True, times=1),
-                        release(f"release.{load}.on_time", times=None),
+                        Beside("nginx", f"nginx.{load}.on_time", is_floor=True, times=1 if load == "full" else None),
+                        release(f"release.{load}.on_time"),
                     ),
+                    is_goal=load == "full",
                 )
                 for load, streams in (("full", 500), ("light", 100))
             ),
@@ -117,13 +130,14 @@ GATEWAY: Final = (
                 is_less_better=True,
                 beside=(
                     Beside("nginx", "nginx.full.delay_p50_ms", is_floor=True),
-                    release("release.full.delay_p50_ms", times=None),
+                    release("release.full.delay_p50_ms"),
                 ),
             ),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
         quick=("--rounds", "1"),
         limit_s=400,
+        brief=("--rounds", "3", "--no-release"),
     ),
     Entry(
         "gateway",
@@ -137,7 +151,7 @@ GATEWAY: Final = (
                     f"{path}.cpu_us.responses_to_messages",
                     "µs",
                     is_less_better=True,
-                    beside=(Beside(f"a forwarded {what}", f"{path}.cpu_us.passed", is_floor=True, times=1.5),),
+                    beside=(Beside(f"a forwarded {what}", f"{path}.cpu_us.passed", is_floor=True),),
                 )
                 for what, path in (("request", "translated"), ("stream", "translated_stream"))
             ),
@@ -172,7 +186,7 @@ GATEWAY: Final = (
                 "ours.upstream_p99_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("smallest forwarding app", "floor.upstream_p99_ms", is_floor=True, times=1),),
+                beside=(Beside("smallest forwarding app", "floor.upstream_p99_ms", is_floor=True),),
             ),
         ),
         ("--rounds", "5"),

@@ -31,7 +31,7 @@ HOST: Final = (
                 "ours.core_percent",
                 "% of a core",
                 is_less_better=True,
-                beside=(release("release.core_percent", times=5.7),),
+                beside=(release("release.core_percent"),),
             ),
         ),
         quick=("--rounds", "1", "--seconds", "1", "--settle-seconds", "0"),
@@ -48,7 +48,8 @@ HOST: Final = (
                 "longest_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("an idle host", "idle_longest_ms", is_floor=True, times=6),),
+                beside=(Beside("an idle host", "idle_longest_ms", is_floor=True, times=3),),
+                is_goal=True,
             ),
             Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True),
         ),
@@ -86,8 +87,8 @@ HOST: Final = (
                     f"native{case}_rps",
                     "per second",
                     beside=(
-                        Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps", times=1.2),
-                        Beside("granian", f"granian{case}_rps", times=1.2),
+                        Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps", times=None if case else 1.2),
+                        Beside("granian", f"granian{case}_rps", times=1.2 if case == "_tls" else None),
                         Beside("hypercorn", f"hypercorn{case}_rps"),
                         release(f"release{case}_rps"),
                     ),
@@ -100,8 +101,8 @@ HOST: Final = (
                     ("requests answered by two workers over TLS", "_tls_2"),
                 )
             ),
-            Measure("the rate over TLS, as a share of that without", "tls_share", least=0.6),
-            Measure("the rate over TLS, as a multiple of hypercorn's", "tls_times_hypercorn", least=5),
+            Measure("the rate over TLS, as a share of that without", "tls_share"),
+            Measure("the rate over TLS, as a multiple of hypercorn's", "tls_times_hypercorn"),
             Measure(
                 "p99",
                 "native_p99_ms",
@@ -112,6 +113,7 @@ HOST: Final = (
         ),
         quick=("--rounds", "1"),
         limit_s=400,
+        brief=("--rounds", "3", "--workers", "1", "--only", "native", "--only", "uvicorn"),
     ),
     Entry(
         "workers",
@@ -120,7 +122,7 @@ HOST: Final = (
         "The whole host with 1, 2 and 4 workers: every proof of the overview, then cached answers of the gateway.",
         (
             Measure("requests per second of processor time, one worker", "per_cpu_s.1"),
-            Measure("the same with two workers, as a share of that", "efficiency.2", least=0.9),
+            Measure("the same with two workers, as a share of that", "efficiency.2"),
             Measure("the same with four workers", "efficiency.4"),
             Measure("share of the work that the busier of two workers did", "busiest_share.2", is_less_better=True),
             count("proofs that failed", "proofs_failed", 0),
@@ -139,7 +141,7 @@ HOST: Final = (
                 f"native_deliveries_per_s.{number}",
                 "per second",
                 beside=(
-                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}", times=1),
+                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}"),
                     release(f"release_deliveries_per_s.{number}"),
                 ),
             )
@@ -160,9 +162,8 @@ HOST: Final = (
                 "µs",
                 is_less_better=True,
                 beside=(Beside("httpx", f"httpx_us.{number}"), Beside("httpx's API alone", f"floor_us.{number}", True)),
-                times=times,
             )
-            for words, number, times in (("one at a time", "1", None), ("32 at once", "32", 5))
+            for words, number in (("one at a time", "1"), ("32 at once", "32"))
         ),
         quick=("--rounds", "1", "--requests", "320"),
     ),
@@ -185,7 +186,7 @@ HOST: Final = (
                 "cancel_p99_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("a busy client's request, p99", "busy_among_slow.p99_ms", is_floor=True, times=3),),
+                beside=(Beside("a busy client's request, p99", "busy_among_slow.p99_ms", is_floor=True),),
             ),
             count("slow clients cut off", "slow_clients.cut", 0),
         ),
@@ -207,7 +208,6 @@ HOST: Final = (
                     Beside("redis-py on uvloop", "clients.redis_py_uvloop.calls_per_s"),
                     Beside("one prepared buffer", "clients.raw.calls_per_s", is_floor=True),
                 ),
-                times=3,
             ),
             Measure(
                 "a call, one at a time",
@@ -218,7 +218,6 @@ HOST: Final = (
                     Beside("redis-py on asyncio", "clients.redis_py.sequential_us"),
                     Beside("redis-py on uvloop", "clients.redis_py_uvloop.sequential_us"),
                 ),
-                times=1,
             ),
         ),
         quick=("--rounds", "1"),
@@ -236,7 +235,6 @@ HOST: Final = (
                     "µs",
                     is_less_better=True,
                     beside=(Beside("psycopg on asyncio", f"one_at_a_time.{name}.psycopg_asyncio_us"),),
-                    times=1.3,
                 )
                 for words, name in (("SELECT 1", "select"), ("a conditional UPDATE", "update"))
             ),
@@ -245,7 +243,6 @@ HOST: Final = (
                 "concurrent.update.quartet_per_s",
                 "per second",
                 beside=(Beside("psycopg on asyncio", "concurrent.update.psycopg_asyncio_per_s"),),
-                times=1.3,
             ),
         ),
         ("--rounds", "15"),

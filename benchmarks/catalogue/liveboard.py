@@ -22,6 +22,7 @@ LIVEBOARD: Final = (
                         release(f"clients.{number}.release.deliveries_per_s"),
                     ),
                     is_headline=number == "1000",
+                    is_goal=number == "1000",
                 )
                 for clients, number in (("100", "100"), ("1,000", "1000"))
             ),
@@ -43,6 +44,7 @@ LIVEBOARD: Final = (
         ),
         quick=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
         limit_s=600,
+        brief=("--rounds", "1", "--clients", "1000"),
     ),
     Entry(
         "liveboard_canvas",
@@ -56,16 +58,20 @@ LIVEBOARD: Final = (
                     f"frames while {doing}",
                     f"{name}.fps",
                     "per second",
-                    beside=(Beside("the idle frame clock", "idle.fps", is_floor=True, times=1 / 0.98),),
+                    beside=(Beside("the idle frame clock", "idle.fps", is_floor=True, times=times),),
                 )
-                for doing, name in (("panning", "pan"), ("zooming", "zoom"), ("drawing", "draw"))
+                for doing, name, times in (
+                    ("panning", "pan", 1 / 0.98),
+                    ("zooming", "zoom", None),
+                    ("drawing", "draw", 1 / 0.98),
+                )
             ),
             Measure(
                 "opening a board of 50,000 strokes",
                 "large.cpu_s",
                 "s of processor time",
                 is_less_better=True,
-                beside=(release("large.release_cpu_s", times=3),),
+                beside=(release("large.release_cpu_s"),),
             ),
             Measure(
                 "waiting until that board is painted",

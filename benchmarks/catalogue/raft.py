@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from benchmarks.catalogue.entry import NO_WORSE, Beside, Entry, Measure, count, release
+from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 
 def _etcd(path: str) -> tuple[Beside, ...]:
@@ -22,7 +22,7 @@ RAFT: Final = (
                 "commits_per_s",
                 "per second",
                 beside=(
-                    Beside("PySyncObj, in memory", "pysyncobj_commits_per_s", times=2),
+                    Beside("PySyncObj, in memory", "pysyncobj_commits_per_s"),
                     release("release.commits_per_s"),
                 ),
             ),
@@ -34,13 +34,19 @@ RAFT: Final = (
                 beside=(release("release.commit_p50_ms"),),
             ),
             Measure(
-                "durable puts, 64 clients", "puts_per_s", "per second", beside=_etcd("puts_per_s"), is_headline=True
+                "durable puts, 64 clients",
+                "puts_per_s",
+                "per second",
+                beside=_etcd("puts_per_s"),
+                is_headline=True,
+                is_goal=True,
             ),
             Measure(
                 "durable puts by processor time",
                 "puts_per_cpu_s",
                 "per second of processor time",
                 beside=_etcd("puts_per_cpu_s"),
+                is_goal=True,
             ),
             Measure("one put at a time", "put_p50_ms", "ms", is_less_better=True, beside=_etcd("put_p50_ms")),
             *(
@@ -53,7 +59,7 @@ RAFT: Final = (
                         Beside("the shortest election timeout", "election_timeout_ms", is_floor=True, times=times),
                     ),
                 )
-                for words, path, times in (("median", "failover_p50_ms", 1.67), ("p99", "failover_p99_ms", 4))
+                for words, path, times in (("median", "failover_p50_ms", None), ("p99", "failover_p99_ms", 4))
             ),
             Measure(
                 "events of the checked simulation",
@@ -65,6 +71,7 @@ RAFT: Final = (
         ("--seconds", "2", "--rounds", "5"),
         quick=("--seconds", "1", "--rounds", "1", "--kills", "5"),
         limit_s=900,
+        brief=("--only", "etcd", "--seconds", "1", "--rounds", "3"),
     ),
     Entry(
         "raft_large",
@@ -86,7 +93,7 @@ RAFT: Final = (
                 "read_max_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("with a thousand keys", "small.read_max_ms", is_floor=True, times=3),),
+                beside=(Beside("with a thousand keys", "small.read_max_ms", is_floor=True),),
             ),
         ),
         quick=("--keys", "5000", "--snapshots", "1", "--snapshot-every", "200", "--floor-seconds", "1"),
@@ -97,16 +104,16 @@ RAFT: Final = (
         "raft",
         "The lab's page",
         "All processes of Chromium without a graphics processor, 1440 by 900. A healthy ring shows one round of "
-        "messages every 2 s, and a broken one shows every message. The release always shows every message.",
+        "messages every 2 s, and a broken one shows every message.",
         tuple(
             Measure(
                 f"watching {what}",
                 f"{state}.cores",
                 "cores",
                 is_less_better=True,
-                beside=(release(f"{state}.release_cores", times=times),),
+                beside=(release(f"{state}.release_cores"),),
             )
-            for what, state, times in (("a healthy cluster", "healthy", 5), ("a broken cluster", "broken", NO_WORSE))
+            for what, state in (("a healthy cluster", "healthy"), ("a broken cluster", "broken"))
         ),
         quick=("--rounds", "1", "--seconds", "1"),
         limit_s=300,

@@ -14,12 +14,14 @@ from host.base.errors import HostError
 from host.descriptors import Page
 from host.site.measurements import (
     PLACE,
+    RULES,
     SYSTEMS,
     TOO_NOISY,
     Against,
     Benchmark,
     Measurements,
     Result,
+    Target,
     figure_text,
     read_measurements,
 )
@@ -55,7 +57,10 @@ def view(found: Measurements) -> dict[str, Any]:
         "versions": found.versions,
         "commits": sorted({each.commit for each in found.benchmarks if each.commit}),
         "targets": {state: states.count(state) for state in _STATES} | {"all": len(states)},
-        "missed": list(_missed(found)),
+        "missed": [_miss(each, result, target) for each, result, target in found.targets if target.is_met is False],
+        "rules": [
+            {"text": text, "breaches": [_miss(*each) for each in found.breaches(rule)]} for rule, text in RULES.items()
+        ],
         "failed": [{"title": each.title, "anchor": each.name} for each in found.benchmarks if each.error],
         "noisy": [each.title for each in found.benchmarks if each.is_noisy],
         "headlines": [_card(each) for each in standings(found)],
@@ -65,16 +70,14 @@ def view(found: Measurements) -> dict[str, Any]:
     }
 
 
-def _missed(found: Measurements) -> Iterator[dict[str, str]]:
-    for benchmark, result, target in found.targets:
-        if target.is_met is False:
-            yield {
-                "title": benchmark.title,
-                "label": result.label,
-                "reached": target.reached,
-                "target": target.text,
-                "anchor": _anchor(benchmark, result),
-            }
+def _miss(benchmark: Benchmark, result: Result, target: Target) -> dict[str, str]:
+    return {
+        "title": benchmark.title,
+        "label": result.label,
+        "reached": target.reached,
+        "target": target.text,
+        "anchor": _anchor(benchmark, result),
+    }
 
 
 def _card(standing: Standing) -> dict[str, Any]:

@@ -28,6 +28,12 @@ BUSY_SHARE_MAX: Final = 0.1
 DISAGREEMENT_MAX: Final = 1.15
 """A ratio may differ by this factor from the quotient of its two figures. Two runs of the same code differ as much."""
 TOO_NOISY: Final = "too noisy"
+RELEASE_RATIO_MIN: Final = 0.9
+RULES: Final = {
+    "release": f"No figure is worse than {RELEASE_RATIO_MIN}× the last release",
+    "count": "Every correctness count is exact",
+}
+"""These hold for all benchmarks, and do not count as targets."""
 
 
 class _Record(BaseModel):
@@ -57,12 +63,14 @@ class Target(_Record):
     """A target and the measured result. `is_met` is None if the baseline was not measured, or is too noisy.
 
     `margin` says how many times better than the target the result is, so it is below 1 for a miss. A count has none.
+    `rule` is a key of `RULES`, or empty for a figure's own target. The release's rule is recorded only where it fails.
     """
 
     text: str
     reached: str
     is_met: bool | None
     margin: float | None = None
+    rule: Literal["", "release", "count"] = ""
 
     @property
     def state(self) -> str:
@@ -116,7 +124,8 @@ class Benchmark(_Record):
     """One benchmark, run once. `busy_share` is how much of all cores others used in the second before it; it and the
     load are None for a run of which only the output was kept.
 
-    `error` says why there are no results, or not all; `output` is the JSON object that it printed.
+    `error` says why there are no results, or not all; `output` is the JSON object that it printed. `release` is
+    the version that was the last release then.
     """
 
     name: str
@@ -129,6 +138,7 @@ class Benchmark(_Record):
     took_s: float
     load_1m: float | None
     busy_share: float | None
+    release: str = ""
     error: str = ""
     results: tuple[Result, ...] = ()
     output: Annotated[dict[str, Any], Field(repr=False)] = {}
@@ -158,12 +168,20 @@ class Measurements(_Record):
 
     @property
     def targets(self) -> list[tuple[Benchmark, Result, Target]]:
-        """Everything that was to be reached."""
+        """The figures' own targets."""
+        return self._judged("")
+
+    def breaches(self, rule: str) -> list[tuple[Benchmark, Result, Target]]:
+        """The figures that break one of `RULES`, or are too noisy to rule that out."""
+        return [(benchmark, result, target) for benchmark, result, target in self._judged(rule) if not target.is_met]
+
+    def _judged(self, rule: str) -> list[tuple[Benchmark, Result, Target]]:
         return [
             (benchmark, result, target)
             for benchmark in self.benchmarks
             for result in benchmark.results
             for target in result.targets
+            if target.rule == rule
         ]
 
     @property

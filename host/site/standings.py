@@ -29,7 +29,7 @@ def standings(found: Measurements) -> Iterator[Standing]:
         headline = Comparison(benchmark, result, result.against[0])
         rows = [(each, row) for each in found.benchmarks if each.system == benchmark.system for row in each.results]
         compared = [Comparison(each, row, against) for each, row in rows for against in row.against]
-        states = [target.is_met for _, row in rows for target in row.targets]
+        states = [target.is_met for _, row in rows for target in row.targets if not target.rule]
         yield Standing(headline, min(compared, key=_rank), len(states), states.count(False))
 
 

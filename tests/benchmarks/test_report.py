@@ -7,6 +7,7 @@ import pytest
 
 from benchmarks.catalogue import CATALOGUE
 from benchmarks.machine import REPORTS
+from benchmarks.release import VERSION
 from benchmarks.report import markdown, with_standings
 from host.site.measurements import parse_measurements
 from tests.benchmarks.cases import measured, printed
@@ -47,7 +48,7 @@ def test_report_has_figures_peers_targets_and_the_command() -> None:
     assert "| deliveries | **1,000 a second** | a peer: 400<br>raw (floor): 4,000 | 2.50×<br>0.25× |" in text
     assert "| p99 | **4 ms** | a peer: 6<br>alone (floor): 1.60 | 1.50×<br>0.40× |" in text
     assert "- A relay, p99: 0.40× (target: at least 0.50× as good as the floor)" in text
-    assert "| targets | 4 of 5 met, **1 missed** |" in text
+    assert "| targets | 3 of 4 met, **1 missed** |" in text
     assert "    python -m benchmarks.fanout\n" in text
     assert "A processor, 2 cores, 23.5 GiB" in text
     assert "noisy" not in text.partition("## This run")[2]
@@ -60,7 +61,7 @@ def test_a_row_whose_figures_contradict_its_ratio_shows_no_ratio():
 
 
 def test_the_weakest_result_is_the_lowest_ratio_of_rates_and_costs_alike():
-    assert "| **0.25×** beside the floor (raw)<br>A relay: deliveries | 1 of 5 |" in markdown(measured(printed()))
+    assert "| **0.25×** beside the floor (raw)<br>A relay: deliveries | 1 of 4 |" in markdown(measured(printed()))
     assert "| **0.10×** beside the floor (alone)<br>A relay: p99 |" in markdown(measured(printed() | {"alone_ms": 0.4}))
 
 
@@ -89,7 +90,9 @@ def test_the_run_in_the_repository_is_whole_and_has_measured_every_target() -> N
     data = ROOT / REPORTS[1]
     found = parse_measurements(data.read_text(encoding="utf-8"), data)
     assert [(each.name, each.error) for each in found.benchmarks] == [(entry.name, "") for entry in CATALOGUE]
-    assert [result.label for _, result, target in found.targets if target.state == "not measured"] == []
+    # A run beside an earlier release may lack a baseline that the catalogue has got since.
+    current = [(result, target) for each, result, target in found.targets if each.release == VERSION]
+    assert [result.label for result, target in current if target.state == "not measured"] == []
 
 
 def test_a_run_whose_load_was_not_kept_says_so() -> None:

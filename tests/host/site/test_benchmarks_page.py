@@ -73,7 +73,7 @@ async def test_what_failed_or_was_disturbed_is_told(web: Path) -> None:
 
 async def test_a_peer_that_is_not_installed_is_named(web: Path) -> None:
     page = await shown(web, measured(printed() | {"theirs": "not installed"}))
-    assert "a peer: not measured, <code>make bench-peers</code>" in page
+    assert "a peer: not measured" in page
 
 
 def test_bars_are_as_long_as_their_figures_are_large() -> None:
@@ -113,3 +113,10 @@ def test_the_chart_has_met_targets_right_of_its_middle_and_missed_ones_left() ->
     (row,) = view(measured(printed() | {"theirs": {"rate": 10, "p99_ms": 6}, "alone_ms": 1}))["chart"]
     dots = [(dot["x"], dot["state"]) for dot in row["dots"]]
     assert dots == [(52.5, "met"), (100, "met"), (55.4, "met"), (33.3, "missed")]
+
+
+async def test_a_wrong_count_is_listed_as_a_broken_rule(web: Path) -> None:
+    assert "broken" not in await shown(web, measured(printed()))
+    page = await shown(web, measured(printed() | {"lost": 2}))
+    assert "; a rule is broken" in page
+    assert 'href="#fanout-lost"' in page.partition("Rule broken: Every correctness count is exact")[2]
