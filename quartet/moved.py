@@ -305,6 +305,7 @@ MOVED_NAMES: Final = {
     "plugins.frontrow.sale.event_routes:EventRoutes.add_to": "quartet.former",
     "plugins.frontrow.sale.event_routes:OPERATIONS": "quartet.former.frontrow:EVENT_OPERATIONS",
     "plugins.frontrow.sale.order_lines:KEEP_LINES_OF_ORDER": "quartet.former.frontrow",
+    "plugins.frontrow.sale.plan_text:seats_text": "quartet.former.frontrow",
     "plugins.frontrow.sale.waiting_room_routes:OPERATIONS": "quartet.former.frontrow:WAITING_ROOM_OPERATIONS",
     "plugins.frontrow.sale.waiting_room_routes:TICKET_HEADER": "quartet.former.frontrow",
     "plugins.frontrow.sale.waiting_room_routes:WaitingRoomRoutes.add_to": "quartet.former",

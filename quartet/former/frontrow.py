@@ -28,6 +28,8 @@ from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.stripe.webhooks import StripeWebhooks
 from plugins.frontrow.outbox.webhook_routes import WebhookRoutes
 from plugins.frontrow.sale import booking_routes, event_routes, order_lines, waiting_room_routes
+from plugins.frontrow.sale.plan_text import seat_batches
+from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.seats.claims import BatchedClaims, Claim, Claimed
 from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, EndSessions, Fault, Record
 from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
@@ -235,3 +237,8 @@ def _demo_fault(fault: Fault) -> DemoFault:
 
 
 DEMO_FAULTS: Final = {fault.name: _demo_fault(fault) for fault in ALL_FAULTS if fault.demo_sentence}
+
+
+def seats_text(plan: VenuePlan) -> str:
+    """All seats of a plan in one JSON array."""
+    return f"[{','.join(batch[1:-1] for batch in seat_batches(plan))}]"

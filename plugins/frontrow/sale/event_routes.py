@@ -32,7 +32,7 @@ from plugins.frontrow.sale.plan_warnings import plan_warnings
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.search_results import SearchResults
-from plugins.frontrow.sale.venue_plan import VenuePlan
+from plugins.frontrow.sale.venue_plan import SectionPlan, VenuePlan
 from plugins.frontrow.sale.venues import SeatMap, VenueExists, Venues
 from plugins.frontrow.sale.watcher_places import WatcherPlaces
 
@@ -125,6 +125,9 @@ class EventRoutes:
         url = f"{VENUES}/{venue_id}"
         warnings = await trio.to_thread.run_sync(plan_warnings, plan, limiter=self._ctx.threads)
         document = {"id": venue_id, "name": plan.name, "url": url, "warnings": warnings}
+        sections = list(plan.sections)
+        del plan
+        await _free_in_turns(sections)
         return json_response(document, 201, {"Location": url})
 
     @Operation("GET", f"{VENUES}/{{venue_id}}", "A venue's plan", responses={200: VenuePlan, 404: "No such venue"})
@@ -163,18 +166,21 @@ class EventRoutes:
     async def create_event(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(EventRequest)
+        plan: VenuePlan | None
         if wanted.sample is not None:
             venue_id, plan, _ = await sample_venue(self._venues, wanted.sample)
         else:
             assert wanted.venue_id is not None
-            found = await self._venues.plan(wanted.venue_id)
-            if found is None:
+            venue_id, plan = wanted.venue_id, await self._venues.plan(wanted.venue_id)
+            if plan is None:
                 raise HttpProblem(404, f"there is no venue {wanted.venue_id}")
-            venue_id, plan = wanted.venue_id, found
         most = wanted.places_per_buyer_max
         event_id = await self._venues.create_event(
             venue_id, plan, wanted.name, state=wanted.state, places_per_buyer_max=most
         )
+        sections = list(plan.sections)
+        del plan
+        await _free_in_turns(sections)
         url = f"{EVENTS}/{event_id}"
         return json_response({"id": event_id, "name": wanted.name, "url": url}, 201, {"Location": url})
 
@@ -371,3 +377,10 @@ def areas_of(live: LiveSeats) -> list[dict[str, Any]]:
         }
         for area in live.event.areas
     ]
+
+
+async def _free_in_turns(sections: list[SectionPlan]) -> None:
+    """Drop the last references to a plan's sections. Freeing a whole stadium would stop the event loop for 30 ms."""
+    while sections:
+        sections.pop()
+        await trio.lowlevel.checkpoint()

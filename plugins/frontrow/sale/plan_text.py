@@ -20,8 +20,11 @@ def plan_text(plan: VenuePlan) -> str:
     return f'{head[:-1]},"sections":[{sections}]}}'
 
 
-def seats_text(plan: VenuePlan) -> str:
-    """All seats in the order of their positions: what `frontrow.places` has of each, and whether it is blocked."""
+def seat_batches(plan: VenuePlan) -> list[str]:
+    """All seats in the order of their positions, as arrays of `SEATS_AT_ONCE`.
+
+    Each seat has the columns of `frontrow.places`, and says whether it is blocked.
+    """
     seats = (
         {
             "section": place.section,
@@ -38,5 +41,5 @@ def seats_text(plan: VenuePlan) -> str:
     )
     parts = []
     while some := list(islice(seats, SEATS_AT_ONCE)):
-        parts.append(to_json(some).decode()[1:-1])
-    return f"[{','.join(parts)}]"
+        parts.append(to_json(some).decode())
+    return parts

@@ -5,6 +5,7 @@ fault in it at once; of each row it names the first faulty seat. A row lists its
 last one are and how many there are.
 """
 
+import json
 from collections import Counter
 from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self
@@ -136,6 +137,18 @@ class VenuePlan(_Strict):
     tiers: tuple[TierPlan, ...] = Field(min_length=1, max_length=100)
     sections: tuple[SectionPlan, ...] = Field((), max_length=1000)
     areas: tuple[AreaPlan, ...] = Field((), max_length=100)
+
+    @classmethod
+    def model_validate_json(cls, json_data: str | bytes | bytearray, **options: Any) -> Self:
+        """Read a plan, and let other threads run meanwhile. Pydantic's parser would stop them for a whole stadium."""
+        try:
+            text = json_data if isinstance(json_data, str) else json_data.decode()
+            # Threads can switch at each call of a Python function.
+            document = json.loads(text, object_hook=lambda members: members)
+        except (ValueError, RecursionError):
+            # Pydantic reports the fault as a `ValidationError`.
+            return super().model_validate_json(json_data, **options)
+        return cls.model_validate(document, **options)
 
     @model_validator(mode="after")
     def _is_consistent(self) -> Self:

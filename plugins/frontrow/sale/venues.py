@@ -10,7 +10,7 @@ from psycopg import errors as sql_error
 
 from host.api import HostError, Postgres, ServiceError, next_tick
 from plugins.frontrow.core.seating import Place, Seating
-from plugins.frontrow.sale.plan_text import plan_text, seats_text
+from plugins.frontrow.sale.plan_text import SEATS_AT_ONCE, plan_text, seat_batches
 from plugins.frontrow.sale.venue_plan import VenuePlan
 
 SEAT_MAPS_CACHED_MAX: Final = 8
@@ -53,19 +53,19 @@ SELECT %s, name, tier, x, y, capacity
 """
 _NEW_SEATS: Final = """
 WITH plan AS MATERIALIZED (
-    SELECT place.*
+    SELECT place.*, %(first)s::int + nth - 1 AS position
       FROM ROWS FROM (json_to_recordset(%(seats)s::json)
                       AS (section text, row_label text, number text, x real, y real, tier text, kind text,
                           aisle_after boolean, is_blocked boolean))
            WITH ORDINALITY AS place (section, row_label, number, x, y, tier, kind, aisle_after, is_blocked, nth)
 ), seat AS (
     INSERT INTO frontrow.seats (event_id, position, label, is_blocked)
-    SELECT %(event)s, nth - 1, section || ' ' || row_label || '-' || number, is_blocked FROM plan ORDER BY nth
+    SELECT %(event)s, position, section || ' ' || row_label || '-' || number, is_blocked FROM plan ORDER BY nth
     RETURNING id, position
 )
 INSERT INTO frontrow.places (seat_id, section, row_label, number, x, y, tier, kind, aisle_after)
 SELECT seat.id, section, row_label, number, x, y, tier, kind, aisle_after
-  FROM seat JOIN plan ON plan.nth - 1 = seat.position
+  FROM seat JOIN plan USING (position)
 """
 _EVENT: Final = """
 SELECT id, name, state, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample
@@ -245,7 +245,7 @@ class Venues:
         sample: str = "",
     ) -> int:
         """Make an event with all of the venue's seats free; its id. Cancelled or failed, nothing of it is left."""
-        seats = await trio.to_thread.run_sync(seats_text, plan)
+        batches = await trio.to_thread.run_sync(seat_batches, plan)
         async with self._postgres.transaction() as connection:
             stage, tiers, areas = plan.stage, plan.tiers, plan.areas
             values = [name, venue_id, state, plan.currency, stage.x, stage.y, places_per_buyer_max, plan.seats, sample]
@@ -261,7 +261,9 @@ class Venues:
                 [a.y for a in areas],
             )
             await connection.execute(_NEW_AREAS, [event_id, *area_columns, [a.capacity for a in areas]])
-            await connection.execute(_NEW_SEATS, {"event": event_id, "seats": seats})
+            for number, seats in enumerate(batches):
+                batch = {"event": event_id, "first": number * SEATS_AT_ONCE, "seats": seats}
+                await connection.execute(_NEW_SEATS, batch)
         return event_id
 
     async def state_of(self, event_id: int) -> str:

@@ -2,7 +2,10 @@
 
 import pytest
 from pydantic import ValidationError
+from pydantic_core import to_json
 
+from host.api import HttpProblem
+from host.asgi import parse_json
 from plugins.frontrow.sale.venue_plan import VenuePlan
 
 
@@ -19,6 +22,18 @@ def plan(**changes):
 def test_line_of_seats_is_worked_out():
     places = [place for place, _ in VenuePlan.model_validate(plan()).places()]
     assert [(place.number, place.x, place.y) for place in places] == [("1", 0, 1), ("2", 1, 1), ("3", 2, 1)]
+
+
+@pytest.mark.parametrize(
+    ("body", "status"),
+    [(b"{", 400), (b"\xff", 400), (b"[" * 100_000, 400), (b"[]", 422), (rb'{"name": "\ud800", "\ud800": 1}', 422)],
+    ids=["cut", "no UTF-8", "deep", "no object", "half a character"],
+)
+def test_a_file_that_is_no_plan_is_refused_with_a_message(body: bytes, status: int) -> None:
+    with pytest.raises(HttpProblem) as refused:
+        parse_json(body, VenuePlan)
+    assert refused.value.status == status
+    assert to_json(refused.value.body())
 
 
 SEAT = {"number": "1", "x": 0, "y": 0}
