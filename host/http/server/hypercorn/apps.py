@@ -15,6 +15,7 @@ import trio
 from hypercorn.config import Config
 from hypercorn.protocol.ws_stream import ASGIWebsocketState, WSStream
 
+from host.asgi import ClientDisconnected
 from host.base.redaction import redact_path
 from host.descriptors import ASGIApp, Message, Scope
 from host.http.server.engine import AnswerAborted
@@ -92,7 +93,7 @@ class Apps:
         guarded_send = self._guarded(send, is_http2=scope["http_version"] == "2")
         try:
             await app(scope, inbox.receive, guarded_send)
-        except* AnswerAborted:
+        except* (AnswerAborted, ClientDisconnected):
             await connection.reset(send)
         except* Exception:
             log.exception("an error left the app", path=redact_path(scope["path"]))

@@ -11,6 +11,7 @@ from wsgiref.handlers import format_date_time
 import structlog
 import trio
 
+from host.asgi import ClientDisconnected
 from host.base.redaction import redact_path
 from host.descriptors import ASGIApp, Receive, Scope, Send
 from host.http.server.engine import AnswerAborted
@@ -87,7 +88,7 @@ async def run_guarded(app: ASGIApp, scope: Scope, receive: Receive, send: Send) 
     try:
         await app(scope, receive, send)
         return True
-    except* AnswerAborted:
+    except* (AnswerAborted, ClientDisconnected):
         pass
     except* Exception:
         log.exception("an error left the app", path=redact_path(scope["path"]))

@@ -7,7 +7,9 @@ import struct
 import pytest
 import trio
 import trio.testing
+from structlog.testing import capture_logs
 
+from host.asgi import ClientDisconnected
 from host.descriptors import Receive, Scope, Send
 from host.http.server.limits import MIB, Limits
 from tests.host.http.server.kit import Left
@@ -157,3 +159,15 @@ async def accepting(scope: Scope, receive: Receive, send: Send) -> None:
     await send({"type": "websocket.accept"})
     while (await receive())["type"] != "websocket.disconnect":
         pass
+
+
+@every_engine
+async def test_a_client_that_leaves_is_not_logged_as_an_error(engine_name: str) -> None:
+    async def app(scope: Scope, receive: Receive, send: Send) -> None:
+        raise ClientDisconnected("the client left before its request was complete")
+
+    with capture_logs() as logs:
+        async with serving(app, engine_name=engine_name) as server, await server.connect() as peer:
+            await peer.send(GET % b"")
+            await peer.to_end()
+    assert not [line for line in logs if line["log_level"] == "error"]
