@@ -44,7 +44,10 @@ class HttpConnection(Connection):
             self.server_state.counts["crashed_connections_total"] += 1
             log.exception("connection ended by an error in the HTTP protocol")
         finally:
-            self.wire.sock.close()
+            self.wire.close()
+            # These refer back to the connection. Without them it is freed now, and not by the garbage collector.
+            self._parser.close()
+            self.cycle = self._successor = None
 
     def tick(self, now_s: float) -> None:
         """The engine's clock."""

@@ -72,6 +72,9 @@ class Http2Session:
             self._writer.write_out()
             await self._wire.flush()
             writing.cancel_scope.cancel(reason="the connection has ended")
+        # The receiver refers back to the session, and lost streams to their table.
+        del self._receiver
+        self._streams.open.clear()
         await self._linger()
 
     # The engine's side.
@@ -146,7 +149,7 @@ class Http2Session:
             if not (is_end or request.has_upgrade):
                 body_bytes = declared_length(request.headers)
         except Refusal as refusal:
-            request = refusal
+            request = refusal.with_traceback(None)
         wire = StreamWire(self._writer, self._streams, number, body_bytes)
         exchange = self._exchanges[number] = Http2Exchange(self._server_state, wire, is_head=is_head)
         if is_end:
@@ -163,7 +166,7 @@ class Http2Session:
             self._apps += 1
             await exchange.run(request, self._connection.asgi_scope(request, kind))
             self._apps -= 1
-        exchange.wire.close()
+        exchange.close()
         if exchange.wire.has_sent_headers:
             # Each answer makes up for one reset, because a busy proxy cancels a share of its requests.
             self._resets -= 1

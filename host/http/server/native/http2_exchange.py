@@ -17,6 +17,7 @@ from host.http.server.native.http2_stream import StreamWire
 from host.http.server.native.request import Refusal, Request
 from host.http.server.native.server_state import ServerState, run_guarded
 from host.http.server.native.websocket import WebSocket
+from host.http.server.native.wire import ignore_loss
 
 # A file is read so much at a time.
 _FILE_PART_BYTES = 256 * KIB
@@ -50,6 +51,12 @@ class Http2Exchange:
                 await self.refuse(Refusal(500, "the app gave no answer"))
             elif self.wire.unsent:
                 await self.wire.flush()
+
+    def close(self) -> None:
+        """Close the stream, and drop what refers back to the exchange."""
+        self.wire.close()
+        self.wire.on_lost = ignore_loss
+        self._cycle = self.websocket = None
 
     def peer_left(self) -> None:
         """Handle the client closing the connection. Earlier WebSocket data may still reach the app."""

@@ -69,15 +69,16 @@ class FrameReceiver:
         self._list_bytes_max = header_list_bytes_max(self._limits)
         self._reader = FrameReader(_HEADER_LIST_TOLERANCE * self._list_bytes_max)
         self._decoder = Decoder(_HEADER_LIST_TOLERANCE * self._list_bytes_max)
+        # Bound methods would make a reference cycle.
         self._handlers = {
-            frames.DATA: self._on_data,
-            frames.HEADERS: self._on_headers,
-            frames.PRIORITY: self._on_priority,
-            frames.RST_STREAM: self._on_reset,
-            frames.SETTINGS: self._on_settings,
-            frames.PING: self._on_ping,
-            frames.GOAWAY: self._on_goaway,
-            frames.WINDOW_UPDATE: self._on_window_update,
+            frames.DATA: FrameReceiver._on_data,
+            frames.HEADERS: FrameReceiver._on_headers,
+            frames.PRIORITY: FrameReceiver._on_priority,
+            frames.RST_STREAM: FrameReceiver._on_reset,
+            frames.SETTINGS: FrameReceiver._on_settings,
+            frames.PING: FrameReceiver._on_ping,
+            frames.GOAWAY: FrameReceiver._on_goaway,
+            frames.WINDOW_UPDATE: FrameReceiver._on_window_update,
         }
 
     def receive(self, data: bytes) -> None:
@@ -87,7 +88,7 @@ class FrameReceiver:
             # Frames of unknown types are ignored (§5.5).
             if (handle := self._handlers.get(frame.kind)) is not None:
                 try:
-                    handle(frame)
+                    handle(self, frame)
                 except Http2StreamError as error:
                     self._reset(frame.number, error)
         if not had_window and self._writer.send_window_bytes:

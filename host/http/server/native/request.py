@@ -130,6 +130,11 @@ class RequestParser:
             self._request = request
             request.is_complete = False
 
+    def close(self) -> None:
+        """Drop llhttp and the fault, whose callbacks and traceback refer back here. Nothing can be parsed after it."""
+        del self._parser
+        self.fault = None
+
     def on_message_begin(self) -> None:
         self._has_begun = True
         self._target = b""

@@ -20,6 +20,10 @@ SENDFILE_BYTES_MAX = 256 * KIB
 _NO_SENDFILE_ERRNOS = frozenset({errno.EINVAL, errno.ENOSYS, errno.EOPNOTSUPP})
 
 
+def ignore_loss() -> None:
+    """The `on_lost` of a wire whose user has ended."""
+
+
 class Wire(WatchedSocket):
     """Sends in order and whole: rather than half of a message, the connection is lost.
 
@@ -126,6 +130,11 @@ class Wire(WatchedSocket):
         with suppress(OSError):
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.lose()
+
+    def close(self) -> None:
+        """Close the socket, and drop the callbacks, which refer to the wire's owner."""
+        self.sock.close()
+        self.on_lost, self.on_ended = ignore_loss, None
 
     @property
     def holds_bytes(self) -> bool:
