@@ -1,7 +1,7 @@
 -- The limits of one key, for all hosts of one Redis. The clock is Redis's own, so the hosts' clocks need not agree.
 -- KEYS: 1 a hash of the two buckets.
 -- ARGV: 1 "charge", "return" or "bill", 2 requests a minute, 3 tokens a minute (0: no limit), 4 tokens to bill,
--- 5 requests to charge.
+-- 5 requests to charge, 6 further requests to charge in advance if both buckets stay half full.
 -- Returning gives back what was charged for a request that was not made.
 -- Charging takes as many of the requests as fit. It returns what the others lack, for how many milliseconds, and how
 -- many it took. Every verb bills the tokens first.
@@ -34,6 +34,7 @@ end
 
 local requests, tokens = tonumber(ARGV[2]), tonumber(ARGV[3])
 local billed, wanted = tonumber(ARGV[4]), tonumber(ARGV[5] or 1)
+local advance = tonumber(ARGV[6] or 0)
 
 if tokens > 0 and billed > 0 then
   take('tokens', tokens, billed)
@@ -51,10 +52,16 @@ if tokens > 0 then
   if level < 1 then
     return {'tokens', wait_ms(tokens, level), 0}
   end
+  if level < tokens / 2 then
+    advance = 0
+  end
 end
 if requests > 0 then
   local level = level_of('requests', requests)
-  local taken = math.max(0, math.min(wanted, math.floor(level)))
+  if level - wanted - advance < requests / 2 then
+    advance = 0
+  end
+  local taken = math.max(0, math.min(wanted + advance, math.floor(level)))
   if taken > 0 then
     take('requests', requests, taken)
   end
@@ -62,4 +69,4 @@ if requests > 0 then
     return {'requests', wait_ms(requests, level - taken), taken}
   end
 end
-return {'', 0, wanted}
+return {'', 0, wanted + advance}

@@ -3,7 +3,8 @@
 A request is counted when it starts. Its tokens are counted when it ends, and one task writes them to Redis. Requests in
 progress may therefore exceed a limit on tokens; the debt is waited off. Money is reserved first: see `budgets`.
 
-Redis decides on every request. The requests of one account that arrive together share one call.
+Redis counts every request before it starts. The requests of one account that arrive together share one call. For a busy
+account that is far from its limits, that call also charges the next requests in advance.
 """
 
 from collections.abc import Awaitable, Callable
@@ -19,6 +20,7 @@ from plugins.gateway.budgets.refusals import limits_unavailable
 from plugins.gateway.budgets.refusals import refusal as refusal
 from plugins.gateway.budgets.reservations import Budgets, Reservation
 from plugins.gateway.config.settings import LimitsSettings
+from plugins.gateway.core.limits import MINUTE_MS
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
 from plugins.gateway.shared_redis import FAILURES, SharedRedis
@@ -29,6 +31,10 @@ RETRY_S: Final = 1.0
 LAST_WRITE_S: Final = 1.0
 WRITE_PAUSE_S: Final = 0.02
 """Between two writes of bills, so that a busy key's bills add up."""
+ADVANCE_MS: Final = 100
+"""An advance ends after this time. It is at most what the account's bucket gains meanwhile."""
+BUSY_REQUESTS: Final = 10
+"""An account with so many requests within `ADVANCE_MS` gets an advance."""
 
 
 class LocalLimits:
@@ -88,6 +94,33 @@ class _Group:
     taken: int = 0
     lack: tuple[str, int] | None = None
     answered: trio.Event = field(default_factory=trio.Event)
+    advance: int = 0
+
+
+@dataclass(slots=True)
+class _Advance:
+    """An account's requests in one span of `ADVANCE_MS`. Redis has already counted `left` further ones."""
+
+    account: Key
+    earlier_count: int
+    count: int = 0
+    left: int = 0
+
+    def take(self) -> bool:
+        """Note a request, and return whether the advance covers it."""
+        self.count += 1
+        tokens = self.account.tokens
+        if not self.left or (tokens is not None and tokens.level * 2 < tokens.per_minute):
+            return False
+        self.left -= 1
+        return True
+
+    def wanted(self) -> int:
+        """How many requests to charge in advance now."""
+        expected, requests = max(self.count, self.earlier_count), self.account.requests
+        if expected < BUSY_REQUESTS or self.left:
+            return 0
+        return expected if requests is None else min(expected, requests.per_minute * ADVANCE_MS // MINUTE_MS)
 
 
 class SharedLimits(LocalLimits):
@@ -106,6 +139,9 @@ class SharedLimits(LocalLimits):
         self._bills: dict[str, _Bill] = {}
         self._has_bills = trio.Event()
         self._gathering: dict[str, _Group] = {}
+        self._span = 0
+        self._advances: dict[str, _Advance] = {}
+        self._earlier: dict[str, _Advance] = {}
 
     def configure(self, settings: LimitsSettings) -> None:
         self._settings = settings
@@ -123,7 +159,10 @@ class SharedLimits(LocalLimits):
         """
         limited = [account for account in key.accounts if _has_rates(account)]
         for index, account in enumerate(limited):
-            verdict = await self._charge_in_group(account)
+            advance = self._advance_of(account, now_ms)
+            if advance.take():
+                continue
+            verdict = await self._charge_in_group(account, advance)
             if verdict is None:
                 await self._charge_here(key, now_ms)
                 return
@@ -136,6 +175,17 @@ class SharedLimits(LocalLimits):
             if account.requests is not None:
                 account.requests.take(1.0, now_ms)
 
+    def _advance_of(self, account: Key, now_ms: int) -> _Advance:
+        if (span := now_ms // ADVANCE_MS) > self._span:
+            self._earlier = self._advances if span == self._span + 1 else {}
+            self._span, self._advances = span, {}
+        advance = self._advances.get(account.tenant)
+        # Changed limits come as a new account, and count at once.
+        if advance is None or advance.account is not account:
+            earlier = self._earlier.get(account.tenant)
+            advance = self._advances[account.tenant] = _Advance(account, earlier.count if earlier else 0)
+        return advance
+
     async def _charge_here(self, key: Key, now_ms: int) -> None:
         """Do without Redis, as the settings say."""
         self.unavailable_count += 1
@@ -143,7 +193,7 @@ class SharedLimits(LocalLimits):
             raise limits_unavailable()
         await super().charge(key, now_ms)
 
-    async def _charge_in_group(self, account: Key) -> tuple[str, int] | None:
+    async def _charge_in_group(self, account: Key, advance: _Advance) -> tuple[str, int] | None:
         """Charge a request in Redis. Returns the exhausted limit, or "", and the wait. None: Redis did not answer."""
         if self._redis.is_unavailable:
             return None
@@ -159,7 +209,9 @@ class SharedLimits(LocalLimits):
                 # The other requests of this scheduler pass join meanwhile.
                 await trio.lowlevel.cancel_shielded_checkpoint()
                 del self._gathering[account.tenant]
+                group.advance = advance.wanted()
                 await self._ask("charge", group)
+                advance.left += max(0, group.taken - group.count)
             finally:
                 group.answered.set()
         return ("", 0) if place < group.taken else group.lack
@@ -174,7 +226,7 @@ class SharedLimits(LocalLimits):
         try:
             # The other requests and the bill need the call even if this request is cancelled.
             with trio.move_on_after(self._settings.redis_timeout, shield=group.count > 1 or tokens > 0):
-                what, wait_ms, group.taken = await self._call(verb, group.account, tokens, group.count)
+                what, wait_ms, group.taken = await self._call(verb, group.account, tokens, group.count, group.advance)
                 group.lack = what.decode() if isinstance(what, bytes) else what, wait_ms
         except FAILURES as error:
             self._redis.failed(error)
@@ -212,9 +264,9 @@ class SharedLimits(LocalLimits):
             return False
         return True
 
-    async def _call(self, verb: str, key: Key, tokens: int = 0, count: int = 0) -> Any:
+    async def _call(self, verb: str, key: Key, tokens: int = 0, count: int = 0, advance: int = 0) -> Any:
         limits = [key.requests.per_minute if key.requests else 0, key.tokens.per_minute if key.tokens else 0]
-        return await self._script((f"{PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count))
+        return await self._script((f"{PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count, advance))
 
 
 def _has_rates(account: Key) -> bool:
