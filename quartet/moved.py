@@ -325,6 +325,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.core.accepted:fitted": "plugins.gateway.core.fitting",
     "plugins.gateway.core.chat_stream:FINISH_REASONS": "quartet.former.gateway",
     "plugins.gateway.core.counting:MEDIA_TOKENS": "plugins.gateway.core.media_tokens:PICTURE_TOKENS_MAX",
+    "plugins.gateway.core.estimate:is_plain_text": "quartet.former.gateway",
     "plugins.gateway.core.translation.answer:Collector.is_filtered": "quartet.former.gateway",
     "plugins.gateway.telemetry.counters:Telemetry.provider_p99_ms": "quartet.former.gateway",
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",

@@ -27,3 +27,8 @@ async def belong_to_others(self: store.ResponseStore, tenant: str, ids: Sequence
 def provider_p99_ms(self: Telemetry) -> float | None:
     """The 99th percentile of the last minute's answers that came from a provider."""
     return in_ms(self.durations["miss"].percentiles([0.99], self._now_ms(), self.durations["bypass"])[0])
+
+
+def is_plain_text(raw: bytes) -> bool:
+    """Whether a request surely has no media and no escaped letters. Every part with media names its type."""
+    return b'"type"' not in raw and b"\\u" not in raw

@@ -42,7 +42,7 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.cache_key import cache_key, digest_of_body
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import estimate_prompt
+from plugins.gateway.core.estimate import estimate_prompt, media_parts
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
@@ -125,6 +125,8 @@ class Api:
                 await self._serve_others(exchange, path)
         except ApiError as error:
             exchange.failed(error)
+            # The call keeps its failures, and the traceback keeps the call with its whole prompt.
+            error.__traceback__ = None
             await (
                 abort_stream(exchange, error) if exchange.has_begun else send_error(send, error, endpoint, request_id)
             )
@@ -356,19 +358,20 @@ class Api:
         self._memo_sizes.add(size_bytes)
 
     def _call(self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, parsed: ParsedRequest) -> Call:
-        headers, route = exchange.headers, parsed.route
+        headers, route, media = exchange.headers, parsed.route, media_parts(body)
         call = Call(
-            request_id=exchange.request_id,
-            endpoint=exchange.endpoint,
-            route=route,
-            body=body,
-            raw=raw,
-            stream=parsed.stream,
-            tenant=key.tenant,
+            exchange.request_id,
+            exchange.endpoint,
+            route,
+            body,
+            raw,
+            parsed.stream,
+            key.tenant,
             team=key.team_name,
             deadline_s=trio.current_time() + self._settings.clocks.total,
             forwarded=forwarded_of(headers),
-            prompt_tokens=estimate_prompt(body, raw),
+            prompt_tokens=estimate_prompt(body, raw, media),
+            media=media,
             reserve=self._limits.reserver(key),
             is_repeat=headers.get(b"x-stainless-retry-count", b"0") != b"0",
             expects_events=expects_events(exchange.endpoint, body, route),

@@ -27,6 +27,8 @@ BOOK_TIMEOUT_S: Final = 10.0
 RETRY_AFTER_MS: Final = 2000
 WAITERS_MAX: Final = 1024
 """Requests of one account that wait in one process."""
+ROUGH_SHARE: Final = 0.03
+"""Rough bounds will do while a process reserves at most this share of what an account has left."""
 STARVING_S: Final = 1.0
 """When a request has waited so long, other processes give freed room back instead of using it again."""
 
@@ -137,8 +139,11 @@ class Budgets:
         wait_s: float | None = None,
         is_optional: bool = False,
         likely: Callable[[], int] | None = None,
+        closer: Callable[[], int] | None = None,
     ) -> Reservation:
         """Set money and parallel requests aside, of every account. An optional reservation must leave half of the room.
+
+        `closer` returns a lower amount, which takes time to find. It is called only when money is short.
 
         Raises:
             ApiError: 429, a budget is used up, or there was no room within `wait_s`; 503, the book is away; 401, the
@@ -146,6 +151,8 @@ class Budgets:
         """
         if nano_usd:
             check_budgets(accounts)
+            if closer is not None and self._is_short(accounts, nano_usd):
+                nano_usd = closer()
         parts, is_first = [], True
         for account in accounts:
             money, places = _limited(account, nano_usd, requests)
@@ -165,6 +172,7 @@ class Budgets:
         self._waiters[waiter] = None
         for share, _, _ in parts:
             share.waiters += 1
+            share.awaited += nano_usd
         self._wake()
         try:
             await waiter.done.wait()
@@ -177,6 +185,14 @@ class Budgets:
         if waiter.error is not None:
             raise waiter.error
         return reservation
+
+    def _is_short(self, accounts: Sequence[Account], nano_usd: int) -> bool:
+        for account in accounts:
+            if account.spending.budget_nano_usd is not None:
+                share = self._share(account)
+                if share.money.used + share.awaited + nano_usd > share.money.room * ROUGH_SHARE:
+                    return True
+        return False
 
     def bill(self, tenant: str, nano_usd: int) -> None:
         """An account has spent so much."""
@@ -398,6 +414,7 @@ class Budgets:
             del self._waiters[waiter]
             for share, _, _ in waiter.reservation.parts:
                 share.waiters -= 1
+                share.awaited -= waiter.asked[0]
             waiter.error = error
             waiter.done.set()
 

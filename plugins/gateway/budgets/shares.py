@@ -69,6 +69,8 @@ class Share:
         self.requests = Quota(0)
         self.unwritten = 0
         self.reservations = self.waiters = 0
+        self.awaited = 0
+        """The nano-dollars that the waiters have asked for."""
         self.last = 0
         self.unlikely = 0
         """The part of the open and the planned reservations that a kill would not have cost."""

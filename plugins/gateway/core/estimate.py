@@ -1,7 +1,7 @@
 """How many tokens a request has, and its answer can have, before a provider has counted them."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from plugins.gateway.core import media_tokens
@@ -28,13 +28,16 @@ _STATE_AT_PROVIDER: Final = frozenset(
 _CLIENT_TOOLS: Final = ("function", "custom", "namespace", "local_shell", "apply_patch", "bash", "text_editor")
 """Types of tools that the client runs. With any other, the provider adds to the prompt by itself."""
 
+Media = Sequence[Mapping[str, Any]]
+"""The result of `media_parts`. A caller that has it passes it on, so that the messages are visited once."""
 
-def estimate_prompt(body: Mapping[str, Any], raw: bytes) -> int:
+
+def estimate_prompt(body: Mapping[str, Any], raw: bytes, media: Media | None = None) -> int:
     """About how many tokens a request to any endpoint has. `raw` is its normal form, or the rest of a form."""
     if isinstance(body.get("lead"), bytes):
         return _form_tokens(body["lead"], raw)
     text_bytes, tokens = len(raw), 0
-    if parts := media_parts(body):
+    if parts := media_parts(body) if media is None else media:
         counter = media_tokens.MediaCounter()
         for part in parts:
             if (encoded := _data_of(part)) is not None:
@@ -45,23 +48,18 @@ def estimate_prompt(body: Mapping[str, Any], raw: bytes) -> int:
     return tokens + estimate_tokens(max(0, text_bytes))
 
 
-def merged_bytes(body: Mapping[str, Any], raw: bytes) -> int:
+def merged_bytes(body: Mapping[str, Any], raw: bytes, media: Media | None = None) -> int:
     """By how much the bytes of a request's text exceed its tokens, at least. `raw` is its normal form."""
     if len(raw) > WEIGHED_BYTES_MAX or isinstance(body.get("lead"), bytes):
         return 0
     merged = len(raw) - json_tokens_max(raw)
-    for part in media_parts(body) if b'"type"' in raw else ():
+    for part in media_parts(body) if media is None else media:
         encoded = (_data_of(part) or "").encode()
         merged -= len(encoded) - text_tokens_max(encoded)
     return max(0, merged)
 
 
-def is_plain_text(raw: bytes) -> bool:
-    """Whether a request surely has no media and no escaped letters. Every part with media names its type."""
-    return b'"type"' not in raw and b"\\u" not in raw
-
-
-def has_unseen_input(body: Mapping[str, Any]) -> bool:
+def has_unseen_input(body: Mapping[str, Any], media: Media | None = None) -> bool:
     """Whether the provider reads more than the request shows: its state, a file elsewhere, or its tools' finds."""
     if not _STATE_AT_PROVIDER.isdisjoint(body) and any(body.get(name) is not None for name in _STATE_AT_PROVIDER):
         return True
@@ -70,7 +68,7 @@ def has_unseen_input(body: Mapping[str, Any]) -> bool:
     for tool in body.get("tools") or ():
         if isinstance(tool, dict) and not str(tool.get("type") or "function").startswith(_CLIENT_TOOLS):
             return True
-    parts = media_parts(body)
+    parts = media_parts(body) if media is None else media
     return bool(parts) and any(_MEDIA[part["type"]] == "file" and _data_of(part) == "" for part in parts)
 
 
@@ -105,7 +103,9 @@ def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
             break
         below: list[Any] = []
         for item in level:
-            if not isinstance(item, dict):
+            if type(item) is not dict:
+                continue
+            if "type" not in item and "output" not in item and type(item.get("content")) is str:
                 continue
             kind = item.get("type")
             if isinstance(kind, str) and kind in _MEDIA:

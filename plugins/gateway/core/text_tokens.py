@@ -55,7 +55,8 @@ def text_tokens_max(text: bytes) -> int:
 
 
 def json_tokens_max(raw: bytes) -> int:
-    """The most tokens of the texts in a JSON document. Its syntax stands for what a provider puts between them."""
-    return text_tokens_max(
-        raw.replace(b"\\n", b"\n").replace(b'\\"', b'"').replace(b"\\t", b"\t") if b"\\" in raw else raw
-    )
+    """The most tokens of the texts in JSON of normal form. Its syntax stands for what a provider adds."""
+    if b"\\" in raw:
+        # The normal form has only escapes that Python has too. All other bytes come back as they were.
+        raw = raw.decode("unicode_escape").encode("latin-1")
+    return text_tokens_max(raw)

@@ -6,6 +6,7 @@ is estimated, and so is the output.
 
 import math
 import time
+from functools import partial
 from typing import Final
 
 import trio
@@ -49,8 +50,8 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
         wait_s = call.deadline_s - trio.current_time()
         call.reservation = await call.reserve(cost_max(call), 1, wait_s=wait_s, likely=likely)
     else:
-        began_s = trio.current_time()
-        call.reservation = await call.reserve(cost_max(call), 1, wait_s=call.wait_s, likely=likely)
+        began_s, rough, closer = trio.current_time(), cost_max(call, is_rough=True), partial(cost_max, call)
+        call.reservation = await call.reserve(rough, 1, wait_s=call.wait_s, likely=likely, closer=closer)
         # The wait does not shorten the provider's time.
         call.deadline_s += trio.current_time() - began_s
     call.at = time.time()

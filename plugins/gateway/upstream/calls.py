@@ -9,6 +9,7 @@ from typing import Any, Final, Protocol
 from plugins.gateway.core.callers import Caller, caller_of
 from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import Failure
+from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, Target
@@ -88,6 +89,7 @@ class Call:
     """The longest wait for open reservations, where it is not `limits.wait`."""
     at: float = field(default_factory=time.time)
     """When the provider was asked, in Unix seconds. The prices of that time count."""
+    media: Media | None = None
 
     def caller(self) -> Caller:
         """The call's description for breakers and rests. The first use reads the whole request."""

@@ -5,14 +5,7 @@ from dataclasses import replace
 from typing import Any, Final, Literal, NamedTuple
 
 from plugins.gateway.core.counting import COUNTED
-from plugins.gateway.core.estimate import (
-    answer_count,
-    has_unseen_input,
-    is_plain_text,
-    media_parts,
-    merged_bytes,
-    output_limit,
-)
+from plugins.gateway.core.estimate import Media, answer_count, has_unseen_input, media_parts, merged_bytes, output_limit
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.usage import BYTES_PER_TOKEN, FEES, WRITTEN_1H, Tier, Usage, tier_of
 from plugins.gateway.providers.targets import Route, Target
@@ -50,29 +43,33 @@ class _Prompt(NamedTuple):
 
     tokens: int
     cache: Literal["", "5m", "1h"]
+    media: Media
 
 
-def cost_max(call: Call) -> int:
-    """The most that a call's open attempts can cost, in nano-dollars. A group may have two of them at once."""
+def cost_max(call: Call, *, is_rough: bool = False) -> int:
+    """The most that a call's open attempts can cost, in nano-dollars. A group may have two of them at once.
+
+    A rough bound does not read the text. It counts a token for each byte, at the price of the dearest cache write.
+    """
     if call.endpoint in COUNTED:
         return 0
-    route, body, prompt = call.route, call.body, _prompt_of(call)
-    if call.state is not None or not call.raw or not _PLAIN.issuperset(body) or not is_plain_text(call.raw):
+    route, body, prompt = call.route, call.body, _prompt_of(call, is_rough=is_rough)
+    if call.state is not None or not call.raw or prompt.media or not _PLAIN.issuperset(body):
         return _bound_of_route(call, prompt)
     # Most requests differ only in these, so the route remembers their bounds.
-    prompt = _Prompt(prompt.tokens | (TOKENS_STEP - 1), prompt.cache)
-    shape = call.endpoint, prompt, output_limit(call.endpoint, body), call.at // PRICE_STEP_S
+    tokens = prompt.tokens | (TOKENS_STEP - 1)
+    shape = call.endpoint, tokens, prompt.cache, output_limit(call.endpoint, body), call.at // PRICE_STEP_S
     bound = route.cost_bounds.get(shape)
     if bound is None:
         if len(route.cost_bounds) >= BOUNDS_KEPT_MAX:
             route.cost_bounds.clear()
-        bound = route.cost_bounds[shape] = _bound_of_route(call, prompt)
+        bound = route.cost_bounds[shape] = _bound_of_route(call, prompt._replace(tokens=tokens))
     return bound
 
 
 def free_part(call: Call) -> Route:
     """The call's route with only the targets that cost nothing. The whole route if there is none."""
-    prompt = _prompt_of(call)
+    prompt = _prompt_of(call, is_rough=False)
     free = tuple(member for member in call.route.members if not _bound(call, member.target, prompt))
     return replace(call.route, members=free, cost_bounds={}) if free else call.route
 
@@ -107,21 +104,24 @@ def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
     return min(filter(None, (limit or OUTPUT_MAX, longest, target.window))) * answer_count(body)
 
 
-def _prompt_of(call: Call) -> _Prompt:
-    raw = call.raw
-    tokens = call.prompt_tokens * BYTES_PER_TOKEN - merged_bytes(call.body, raw)
+def _prompt_of(call: Call, *, is_rough: bool) -> _Prompt:
+    raw, tokens = call.raw, call.prompt_tokens * BYTES_PER_TOKEN
+    media = media_parts(call.body) if call.media is None else call.media
+    if is_rough:
+        return _Prompt(tokens or 1, "1h", media)
+    tokens -= merged_bytes(call.body, raw, media)
     if call.state is not None and call.state.size:
         history = {"input": call.state.history()}
         written = normal_form(history)
         tokens, raw = tokens - merged_bytes(history, written), raw + written
-    return _Prompt(max(1, tokens), _cache_of(raw))
+    return _Prompt(max(1, tokens), _cache_of(raw), media)
 
 
 def _cache_of(raw: bytes) -> Literal["", "5m", "1h"]:
     """Quotes inside a text are escaped, so only members match."""
-    if b'"cache_control":' not in raw and b'"prompt_cache_' not in raw:
+    if raw.rfind(b'"cache_control":') < 0 and raw.rfind(b'"prompt_cache_') < 0:
         return ""
-    return "1h" if b'"ttl":"1h"' in raw else "5m"
+    return "1h" if raw.rfind(b'"ttl":"1h"') >= 0 else "5m"
 
 
 def _bound_of_route(call: Call, prompt: _Prompt) -> int:
@@ -130,15 +130,16 @@ def _bound_of_route(call: Call, prompt: _Prompt) -> int:
 
 def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     body = call.route.overridden(target, call.endpoint, call.body)
-    tokens = _input_max(call, target, body, prompt.tokens)
+    media = prompt.media if body is call.body else media_parts(body)
+    tokens = _input_max(call, target, body, prompt.tokens, media)
     cache = prompt.cache if body is call.body or prompt.cache == "1h" else _cache_of(normal_form(body)) or prompt.cache
     kinds: tuple[str, ...] = (WRITTEN_1H,) if cache == "1h" else ()
     # Claude writes to its cache only at a marker, or after a tool that the provider runs. Others write unasked.
-    if cache or "claude" not in target.model or has_unseen_input(body):
+    if cache or "claude" not in target.model or has_unseen_input(body, media):
         kinds += ("cache_write_tokens",)
     # A model for sound also hears its earlier answers, which a request names only by id.
     is_for_media = call.endpoint.startswith(("audio/", "images/")) or "audio" in target.model
-    if is_for_media or (call.state and call.state.size) or media_parts(body):
+    if is_for_media or (call.state and call.state.size) or media:
         kinds += MEDIA_IN
     # Rounded up, so that few lengths are looked up. Published surcharges begin above a whole step.
     length = -(-tokens // LENGTH_STEP) * LENGTH_STEP
@@ -155,7 +156,7 @@ def _tier(body: Mapping[str, Any]) -> Tier:
     return tier_of(body.get("service_tier"), body.get("speed"))
 
 
-def _input_max(call: Call, target: Target, body: Mapping[str, Any], tokens: int) -> int:
+def _input_max(call: Call, target: Target, body: Mapping[str, Any], tokens: int, media: Media) -> int:
     has_template = "tools" in body or "response_format" in body or "output_config" in body
     tokens += TOOLS_TEMPLATE_TOKENS if has_template else TEMPLATE_TOKENS
     if call.endpoint in _WITHOUT_OUTPUT or call.endpoint == "completions":
@@ -164,7 +165,7 @@ def _input_max(call: Call, target: Target, body: Mapping[str, Any], tokens: int)
         return tokens + (len(str(body.get("query")).encode()) * len(documents) if isinstance(documents, list) else 0)
     is_partial = call.state is not None and call.state.is_partial
     # This model counts a picture 33 times as high as others do.
-    has_dear_pictures = target.model.startswith("gpt-4o-mini") and bool(media_parts(body))
-    if is_partial or has_dear_pictures or has_unseen_input(body):
+    has_dear_pictures = target.model.startswith("gpt-4o-mini") and bool(media)
+    if is_partial or has_dear_pictures or has_unseen_input(body, media):
         return target.window or max(tokens, WINDOW_UNKNOWN)
     return min(tokens, max(target.window or tokens, call.prompt_tokens))

@@ -34,15 +34,15 @@ class LikelyCost:
 
     def __call__(self) -> int:
         call, reader = self.call, self.reader
-        seen = 0 if reader is None else estimate_tokens(reader.output_bytes)
-        unseen = min(int(max(0, trio.current_time() - self.began_s) * TOKENS_PER_S), UNSEEN_TOKENS_MAX)
-        output = (max(seen, unseen) // STEP_TOKENS + 2) * STEP_TOKENS
-        if not call.stream:
-            output = max(output, min(output_limit(call.endpoint, call.body) or 0, UNSEEN_TOKENS_MAX))
-        usage = (reader and reader.usage) or Usage(call.prompt_tokens)
-        if self._last[0] != (usage, output):
+        seen, reported = (0, None) if reader is None else (estimate_tokens(reader.output_bytes), reader.usage)
+        unseen = (trio.current_time() - self.began_s) * TOKENS_PER_S
+        steps = int(max(seen, min(unseen, UNSEEN_TOKENS_MAX))) // STEP_TOKENS
+        if self._last[0] != (reported, steps):
+            usage, output = reported or Usage(call.prompt_tokens), (steps + 2) * STEP_TOKENS
+            if not call.stream:
+                output = max(output, min(output_limit(call.endpoint, call.body) or 0, UNSEEN_TOKENS_MAX))
             targets = [self.target] if self.target else [member.target for member in call.route.members]
-            self._last = (usage, output), max(self._cost(target, usage, output) for target in targets)
+            self._last = (reported, steps), max(self._cost(target, usage, output) for target in targets)
         return self._last[1]
 
     def _cost(self, target: Target, usage: Usage, output: int) -> int:

@@ -236,3 +236,21 @@ async def test_a_process_that_redis_forgot_after_an_idle_day_charges_nothing_twi
         assert (await spend_in(idle, "idle-"))["a"] == 700
         await idle.settle(Batch(2, [], [Charge("idle-a", "total", 0, 50)]), [])
         assert (await spend_in(other, "idle-"))["a"] == 750
+
+
+@pytest.mark.parametrize(("own", "of_team", "rough_count"), [(10**6, None, 20), (10**6, 10_000, 3), (1000, 10**6, 0)])
+async def test_rough_bounds_take_only_a_small_share_of_a_budget(own, of_team, rough_count):
+    budgets, amounts = Budgets(MemoryBook(), Ledger(None, None)), []
+    accounts = [Key("key", spending=Spending(own)), Key("team", spending=Spending(of_team))]
+
+    async def reserve():
+        reservation = await budgets.reserve(accounts, 100, closer=lambda: 30, wait_s=30)
+        amounts.append(reservation.parts[0][1])
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(budgets.run)
+        async with trio.open_nursery() as requests:
+            for _ in range(20):
+                requests.start_soon(reserve)
+        nursery.cancel_scope.cancel()
+    assert sorted(amounts) == [30] * (20 - rough_count) + [100] * rough_count

@@ -7,7 +7,7 @@ import pytest
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.estimate import estimate_prompt
 from plugins.gateway.core.normal_form import normal_form
-from plugins.gateway.core.text_tokens import text_tokens_max
+from plugins.gateway.core.text_tokens import json_tokens_max, text_tokens_max
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.calls import Call
 from plugins.gateway.upstream.cost_bounds import cost_max
@@ -26,6 +26,7 @@ def reserved_micro_usd(model, text, more=(), **part):
     raw = normal_form(body)
     call = Call("id", "chat", TARGETS.resolve(model), body, raw, False, "key", 0)
     call.prompt_tokens = estimate_prompt(body, raw)
+    assert cost_max(call, is_rough=True) >= cost_max(call)
     return cost_max(call) / 1000
 
 
@@ -61,3 +62,8 @@ def test_only_a_marker_reserves_for_a_cache_write():
 def test_anthropics_surcharge_for_a_region_is_reserved(model, factor):
     us, anywhere = (reserved_micro_usd(model, TEXTS["prose"] * 10, {"inference_geo": geo}) for geo in ("us", "global"))
     assert us / anywhere == pytest.approx(factor, abs=0.01)
+
+
+def test_escapes_weigh_as_the_text_that_they_stand_for():
+    for text in ("".join(map(chr, range(1000))), 'C:\\new\\users\\N{x}\\u20ac "é😀"\r\n\\' * 50):
+        assert json_tokens_max(normal_form({"a": text})) == text_tokens_max(f'{{"a":"{text}"}}'.encode())
