@@ -3,8 +3,10 @@
 Bills and reservations both ask a target's `Tariff`. Times are Unix seconds.
 """
 
+from bisect import bisect_left
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from plugins.gateway.config.prices import PriceRule, PriceSettings, TokenPrices
@@ -12,6 +14,9 @@ from plugins.gateway.core.usage import FEES, NANO, WRITTEN_1H, Price, Tier, Usag
 
 if TYPE_CHECKING:
     from genai_prices.types import ModelInfo, ModelPrice
+
+    _Listed = tuple[ModelPrice, list[int], list[Price]]
+    """A model's prices in one minute, the prompt lengths above which they rise, and the rates of each range."""
 
 SAMPLE_TOKENS: Final = 1000
 """So many tokens of a kind are priced to learn what one costs."""
@@ -94,13 +99,15 @@ class ListedTariff(Tariff):
     """A model of a price list."""
 
     model: "ModelInfo" = field(hash=False)
+    _minutes: dict[object, "_Listed"] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     @property
     def takes_reported_cost(self) -> bool:
         return True
 
     def rates(self, prompt_tokens: int, tier: Tier, at: float) -> Price:
-        return _rates(self.prices(tier, at), prompt_tokens)
+        _, starts, rates = self._listed(tier, at)
+        return rates[bisect_left(starts, prompt_tokens)]
 
     def cost(self, usage: Usage, tier: Tier, at: float) -> int:
         prices = self.prices(tier, at)
@@ -110,7 +117,7 @@ class ListedTariff(Tariff):
             cost = cost_by_library(prices, usage)
             if cost is not None:
                 return cost
-        return _rates(prices, usage.input_tokens).nano_usd(usage)
+        return self.rates(usage.input_tokens, tier, at).nano_usd(usage)
 
     def is_exact(self, usage: Usage, at: float) -> bool:
         if any(vars(self.prices((), at)).get(f"{kind}_kcount") is None for kind, _ in _fees(usage)):
@@ -120,7 +127,17 @@ class ListedTariff(Tariff):
 
     def prices(self, tier: Tier, at: float) -> "ModelPrice":
         """All prices of the model, under the library's names."""
-        return self.model.get_prices(datetime.fromtimestamp(at, UTC), dict(tier))
+        return self._listed(tier, at)[0]
+
+    def _listed(self, tier: Tier, at: float) -> "_Listed":
+        shape = tier, at // PRICE_STEP_S
+        if shape not in self._minutes:
+            if len(self._minutes) >= CEILINGS_KEPT_MAX:
+                self._minutes.clear()
+            prices = self.model.get_prices(datetime.fromtimestamp(at, UTC), dict(tier))
+            starts = sorted({step.start for price in vars(prices).values() for step in getattr(price, "tiers", ())})
+            self._minutes[shape] = prices, starts, [_rates(prices, start + 1) for start in (-1, *starts)]
+        return self._minutes[shape]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -133,6 +150,13 @@ class OwnTariff(Tariff):
 
     def rates(self, prompt_tokens: int, tier: Tier, at: float) -> Price:
         rule = self._rule(prompt_tokens, tier, at)
+        return self._as_given if rule is None and self.listed is None else self._derived(rule, prompt_tokens, tier, at)
+
+    @cached_property
+    def _as_given(self) -> Price:
+        return self._derived(None, 0, (), 0.0)
+
+    def _derived(self, rule: PriceRule | None, prompt_tokens: int, tier: Tier, at: float) -> Price:
         own: TokenPrices = rule or self.given
         named = served = _CLAUDE if self.is_claude else Price(1.0, 1.0)
         if self.listed is not None:
