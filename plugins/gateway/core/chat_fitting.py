@@ -30,8 +30,7 @@ def fit_chat(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> N
                 message[accepted.reasoning_member] = thought
         if variant is not None:
             _simplify(message, left_out)
-        calls = _calls(message)
-        for holder in (message, *_parts(message), *calls, *(call.get("function") or {} for call in calls)):
+        for holder in _holders(message):
             for name in accepted.dropped_of_messages:
                 if holder.pop(name, None) and name not in _BOOKKEEPING:
                     left_out.append(f"messages.{name}")
@@ -42,9 +41,30 @@ def fit_chat(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> N
         _VARIANTS[variant](body, left_out)
 
 
+def may_change_chat(messages: list[Any], accepted: Accepted) -> bool:
+    """Whether `fit_chat` may have work to do on a request with these messages."""
+    if accepted.variant is not None:
+        return True
+    names = {*accepted.dropped_of_messages, *(_REASONING if accepted.reasoning_member else ())}
+    if not names:
+        return False
+    try:
+        return not all(names.isdisjoint(holder.keys()) for message in messages for holder in _holders(message))
+    except (AttributeError, TypeError):
+        return True
+
+
 def lacking(what: str, code: str, param: str) -> ApiError:
     """The error for a feature that this target lacks."""
     return ApiError(400, code, f"{what} is not supported by this model's provider", param=param)
+
+
+def _holders(message: dict[str, Any]) -> list[dict[str, Any]]:
+    """A message, its parts, its calls and their functions."""
+    holders = [message, *_parts(message)]
+    for call in _calls(message):
+        holders += call, call.get("function") or {}
+    return holders
 
 
 def _parts(message: Mapping[str, Any]) -> list[dict[str, Any]]:

@@ -11,14 +11,21 @@ from dataclasses import replace
 from typing import Any, Final
 
 import orjson
+from pydantic_core import from_json
 
 from plugins.gateway.core.callers import OUTPUT_LIMITS
-from plugins.gateway.core.chat_fitting import fit_chat, lacking
+from plugins.gateway.core.chat_fitting import fit_chat, lacking, may_change_chat
+from plugins.gateway.core.dialects.openai import PassedOn
 from plugins.gateway.core.model_rules import Accepted, spellings_of
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
 from plugins.gateway.core.translation.efforts import EFFORTS
 
 _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*(\d{1,20})')
+LONG_BYTES: Final = 2048
+"""The prompt of a longer request is set aside, so that it is neither searched nor parsed again."""
+_PROMPT: Final = ("messages", "input", "system", "instructions", "tools")
+_CHAT_PATHS: Final = ("", "/chat/completions")
 _DEFAULTS: Final[Mapping[str, Any]] = {
     "modalities": ["text"],
     "parallel_tool_calls": True,
@@ -36,6 +43,24 @@ def fit(outgoing: Outgoing, accepted: Accepted) -> None:
     Raises:
         ApiError: 400, with a code if this model lacks what the request needs.
     """
+    whole = outgoing.content
+    if len(whole) > LONG_BYTES and isinstance(outgoing, PassedOn) and (prompt := _untouched(outgoing, accepted)):
+        rest = outgoing.content = normal_form(outgoing.body | dict.fromkeys(prompt))
+        _fit_content(outgoing, accepted)
+        outgoing.content = whole if outgoing.content is rest else normal_form(from_json(outgoing.content) | prompt)
+    else:
+        _fit_content(outgoing, accepted)
+
+
+def _untouched(outgoing: PassedOn, accepted: Accepted) -> dict[str, Any]:
+    """The members of the prompt that no rule concerns."""
+    body, messages = outgoing.body, outgoing.body.get("messages")
+    if outgoing.path in _CHAT_PATHS and isinstance(messages, list) and may_change_chat(messages, accepted):
+        return {}
+    return {name: body[name] for name in _PROMPT if name in body and b'"%b"' % name.encode() not in accepted.names}
+
+
+def _fit_content(outgoing: Outgoing, accepted: Accepted) -> None:
     if "stream_options" in accepted.dropped and outgoing.content.endswith(WITH_USAGE):
         # The gateway appended this, and a plain stream needs no parsing.
         outgoing.content = outgoing.content.removesuffix(WITH_USAGE) + b"}"
@@ -51,7 +76,7 @@ def fit(outgoing: Outgoing, accepted: Accepted) -> None:
         # The other names of parameters are those of OpenAI's APIs.
         is_messages = outgoing.path.startswith("/messages")
         _fit_parameters(body, replace(accepted, renamed={}) if is_messages else accepted, left_out)
-        if isinstance(body.get("messages"), list) and outgoing.path in ("", "/chat/completions"):
+        if isinstance(body.get("messages"), list) and outgoing.path in _CHAT_PATHS:
             fit_chat(body, accepted, left_out)
         after = orjson.dumps(body)
     if after != before:

@@ -5,7 +5,7 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.foreign_history import for_claude
-from plugins.gateway.core.dialects.openai import with_model
+from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.reading import (
     Malformed,
     Outgoing,
@@ -45,7 +45,7 @@ class MessagesCodec:
         left_out = left_out_of(body, own)
         if bool(body.get("stream")) != stream:
             own = own | {"stream": stream}
-        return Outgoing("/messages", with_model(own, raw, model), (VERSION,), left_out)
+        return passed_on("/messages", own, model, VERSION, left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)

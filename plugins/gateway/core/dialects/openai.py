@@ -4,6 +4,7 @@ Requests and whole answers pass as they are, unknown members included; streams a
 looks whole.
 """
 
+from dataclasses import dataclass
 from typing import Any, Final
 
 from pydantic_core import to_json
@@ -35,6 +36,21 @@ def with_model(body: dict[str, Any], raw: bytes, model: str) -> bytes:
     return normal_form(body | {"model": model})
 
 
+@dataclass(slots=True, kw_only=True)
+class PassedOn(Outgoing):
+    """A request in the client's own dialect. `body` is its content, parsed. It shares its members with the call."""
+
+    body: dict[str, Any]
+
+
+def passed_on(
+    path: str, body: dict[str, Any], model: str, *headers: tuple[bytes, bytes], left_out: tuple[str, ...] = ()
+) -> PassedOn:
+    """The request for this model."""
+    body = body | {"model": model}
+    return PassedOn(path, normal_form(body), headers, left_out, body=body)
+
+
 class ChatCodec:
     """Chat Completions. The usage of a stream is always asked for, and shown to those who asked themselves."""
 
@@ -45,12 +61,12 @@ class ChatCodec:
         if not stream:
             if body.get("stream"):
                 body = {name: value for name, value in body.items() if name not in ("stream", "stream_options")}
-            return Outgoing(self.path, with_model(body, raw, model))
+            return passed_on(self.path, body, model)
         options = body.get("stream_options")
         options = options if isinstance(options, dict) else {}
         if body.get("stream") is not True or options.get("include_usage") is not True:
             body = body | {"stream": True, "stream_options": options | {"include_usage": True}}
-        return Outgoing(self.path, with_model(body, raw, model))
+        return passed_on(self.path, body, model)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)
@@ -129,7 +145,7 @@ class EmbeddingsCodec(WholeCodec):
     member = "data"
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        return Outgoing(self.path, with_model(body, raw, model))
+        return passed_on(self.path, body, model)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)
@@ -164,7 +180,7 @@ class ResponsesCodec:
         left_out = () if own is body else ("input.reasoning",)
         if bool(body.get("stream")) != stream:
             own = own | {"stream": stream}
-        return Outgoing("/responses", with_model(own, raw, model), left_out=left_out)
+        return passed_on("/responses", own, model, left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)

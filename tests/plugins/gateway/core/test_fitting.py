@@ -1,13 +1,17 @@
 """What the gateway changes for one model, and what it tells the client. The SDKs' types say only what is allowed."""
 
 import json
+from itertools import product
 from typing import Any
 
 import pytest
 
 from plugins.gateway.core.accepted import accepted_by, fitted
+from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.fitting import LONG_BYTES, fit
 from plugins.gateway.core.needs import needs_of
+from plugins.gateway.core.reading import Outgoing
 from tests.plugins.gateway.sdk_types.gateway import Target, sent
 
 HI = {"role": "user", "content": "hi"}
@@ -162,3 +166,31 @@ def test_a_picture_in_a_tools_result_and_a_schema_of_messages_are_needs() -> Non
     result = {"role": "user", "content": [{"type": "tool_result", "content": [{"type": "image"}]}]}
     body = {"messages": [result], "output_config": {"format": {"type": "json_schema"}}}
     assert needs_of(body) == {"images", "structured_output"}
+
+
+@pytest.mark.parametrize(
+    "target",
+    [OSS, "openai/gpt-4o", "openai/gpt-5", "anthropic/claude-sonnet-4-5", "ollama/m", "mistral/m", "xai/grok-4"],
+)
+def test_setting_a_long_prompt_aside_changes_neither_the_result_nor_the_clients_request(target):
+    def result(outgoing):
+        try:
+            fit(outgoing, accepted_by(*target.split("/", 1)))
+        except ApiError as error:
+            return error.message
+        return outgoing.content, outgoing.left_out
+
+    places = [("/chat/completions", "messages"), ("/messages", "messages"), ("/responses", "input")]
+    turns = [{}, {"reasoning": "hm"}, {"tool_calls": [CALL | {"index": 0}]}, {"tool_calls": [CALL]}]
+    parameters = [
+        {},
+        {"max_tokens": 10**6, "temperature": 2, "top_p": 0.5},
+        {"reasoning": {"effort": "max"}, "reasoning_effort": "max"},
+        {"logit_bias": {"1": 1}, "tools": [{"type": "function", "function": {"name": "look"}}]},
+        {"seed": 2**70, "stream_options": {"include_usage": True}},
+    ]
+    for (path, member), turn, more in product(places, turns, parameters):
+        body = {"model": "m", member: [HI, {"role": "assistant", "content": "x" * LONG_BYTES, **turn}], **more}
+        before, outgoing = json.dumps(body), passed_on(path, body, "m")
+        assert result(Outgoing(path, outgoing.content)) == result(outgoing)
+        assert json.dumps(body) == before
