@@ -249,6 +249,9 @@ class Dispatcher:
             with limit:
                 try:
                     await entry.app(scope, receive, exchange.app_send)
+                except trio.Cancelled:
+                    # Raised again from a variable, it would form a reference cycle with all frames of the request.
+                    raise
                 except BaseException as error:
                     await self._end_with(error, owner, scope, exchange)
                 else:
@@ -358,6 +361,8 @@ class Dispatcher:
             with limit:
                 try:
                     await entry.app(scope, receive, watched_send)
+                except trio.Cancelled:
+                    raise
                 except BaseException as error:
                     if _is_quiet(error):
                         return

@@ -1,8 +1,8 @@
 """Cancels a request when its client disconnects.
 
-A task that waits for a disconnect costs as much as parsing and routing a request. The watcher therefore starts one
-only for requests that last longer than `WATCH_AFTER_S`. It notices earlier disconnects at that point. From then on,
-`api.keepalive` looks after the request too.
+A task that waits for a disconnect costs as much as parsing and routing a request. The native HTTP/1 engine needs none,
+because it cancels the handler itself. Elsewhere the watcher starts one for requests that last longer than
+`WATCH_AFTER_S`, and notices earlier disconnects at that point.
 """
 
 from collections.abc import Awaitable, Callable
@@ -15,7 +15,10 @@ from host.api import ClientDisconnected
 from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.api.keepalive import KeepAlive
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.upstream.calls import RELAYED
 
+CANCEL_AT_DISCONNECT: Final = "quartet.cancel_at_disconnect"
+"""In the scope: a function that has the engine cancel the handler as soon as the client leaves."""
 WATCH_AFTER_S: Final = 0.01
 FAREWELL_S: Final = 0.5
 """How long a stream that is cut by the stop of the gateway may take to say so."""
@@ -43,7 +46,7 @@ class DisconnectWatcher:
                     await trio.sleep(WATCH_AFTER_S)
                     for stay in stays:
                         if not stay.is_over:
-                            nursery.start_soon(stay.watch, self._keepalive)
+                            nursery.start_soon(stay.watch)
                 self._has_new = trio.Event()
 
     async def during(self, exchange: Exchange, run: Callable[[], Awaitable[None]]) -> None:
@@ -54,23 +57,37 @@ class DisconnectWatcher:
         Raises:
             ClientDisconnected: the client left.
         """
+        if exchange.stream or exchange.endpoint in RELAYED:
+            self._keepalive.add(exchange)
+        try:
+            if (cancel_at_disconnect := exchange.scope.get(CANCEL_AT_DISCONNECT)) is None:
+                await self._watch(exchange, run)
+            else:
+                cancel_at_disconnect()
+                await run()
+        except ClientDisconnected:
+            raise
+        except BaseException as error:
+            if is_leaving(error) and self._draining.is_set() and exchange.has_begun:
+                farewell = ApiError(503, "shutting_down", "the gateway is stopping", retry_after_s=1.0)
+                with trio.move_on_after(FAREWELL_S, shield=True):
+                    await abort_stream(exchange, farewell)
+            raise
+        finally:
+            self._keepalive.remove(exchange)
+            exchange.call = None
+            if exchange.comment is not None:
+                await _finish_comment(*exchange.comment)
+
+    async def _watch(self, exchange: Exchange, run: Callable[[], Awaitable[None]]) -> None:
         stay = _WatchedRequest(exchange)
         self._new.append(stay)
         self._has_new.set()
         try:
             with stay.scope:
                 await run()
-        except BaseException as error:
-            if is_leaving(error) and self._draining.is_set() and exchange.has_begun and not stay.is_left:
-                farewell = ApiError(503, "shutting_down", "the gateway is stopping", retry_after_s=1.0)
-                with trio.move_on_after(FAREWELL_S, shield=True):
-                    await abort_stream(exchange, farewell)
-            raise
         finally:
             stay.end()
-            exchange.call = None
-            if exchange.comment is not None:
-                await _finish_comment(*exchange.comment)
         if stay.is_left and not exchange.status:
             raise ClientDisconnected("the client left before its answer was complete")
 
@@ -93,20 +110,17 @@ class _WatchedRequest:
         self._exchange = exchange
         self._watch: trio.CancelScope | None = None
 
-    async def watch(self, keepalive: KeepAlive) -> None:
+    async def watch(self) -> None:
         """Wait for its leaving, and cancel what runs for it."""
         with trio.CancelScope() as self._watch:
             if self.is_over:
                 return
-            keepalive.add(self._exchange)
             try:
                 while (await self._exchange.receive())["type"] != "http.disconnect":
                     pass
             except Exception:
                 # One request's fault: it must end no other's watch.
                 log.exception("watching for a disconnect failed", request_id=self._exchange.request_id)
-            finally:
-                keepalive.remove(self._exchange)
             if not self.is_over:
                 self.is_left = True
                 self.scope.cancel("the client has left")

@@ -29,8 +29,6 @@ class Exchange:
 
     status = attempts = 0
     stream = is_form = has_begun = has_early_head = False
-    has_null_usage = False
-    """Whether every chunk says that the usage is still to come."""
     is_stranger = True
     """Until the request has shown a valid key, or has proved to be the administrator's."""
     cache = "bypass"
@@ -38,11 +36,9 @@ class Exchange:
     raw = b""
     cost_nano_usd = 0
     content_type = EVENTS
-    first_token_us = keepalive_s = quiet_s = 0.0
+    first_token_us = keepalive_s = 0.0
     call: Call | None = None
-    comment: tuple[trio.CancelScope, trio.Event] | None = None
     usage: Usage | None = None
-    send_now: Callable[[bytes], bool] | None = None
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, endpoint: str, request_id: str) -> None:
         self.began_ns = time.perf_counter_ns()
@@ -52,6 +48,12 @@ class Exchange:
         self.endpoint = endpoint
         self.request_id = request_id
         self.headers = headers_by_name(scope["headers"])
+        # Every chunk reads these, and CPython reads an attribute more slowly if the class has a default for it.
+        self.quiet_s = 0.0
+        self.comment: tuple[trio.CancelScope, trio.Event] | None = None
+        self.send_now: Callable[[bytes], bool] | None = None
+        self.has_null_usage = False
+        """Whether every chunk says that the usage is still to come."""
 
     def set_request(self, parsed: ParsedRequest) -> None:
         """Record the parsed request's model, its stream flag and why it bypasses the cache."""

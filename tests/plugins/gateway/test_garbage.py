@@ -15,6 +15,7 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], int]] = {
     "messages": ("messages", CHAT | {"max_tokens": 9, "stream": True}, 200),
     "responses": ("responses", {"model": "a/m", "input": "hello", "stream": True}, 200),
     "fallback": ("chat/completions", CHAT | {"model": "ba"}, 200),
+    "refused": ("chat/completions", CHAT | {"model": "b/m"}, 400),
     "left": ("chat/completions", CHAT | {"model": "c/m", "stream": True}, 200),
     "unknown model": ("chat/completions", CHAT | {"model": "none"}, 404),
     "malformed": ("chat/completions", CHAT | {"messages": 1}, 400),

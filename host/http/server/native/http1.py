@@ -17,6 +17,9 @@ from host.http.server.native.websocket import WebSocket
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
+# In a request's scope. After an app has called it, the app is cancelled as soon as its client leaves.
+CANCEL_AT_DISCONNECT = "quartet.cancel_at_disconnect"
+
 
 class HttpConnection(Connection):
     """A connection from its acceptance to its end. `run` is its task."""
@@ -25,7 +28,7 @@ class HttpConnection(Connection):
         super().__init__(server_state, sock, client, server)
         # The exchange whose app runs.
         self.cycle: Http1Cycle | None = None
-        self._has_expired = False
+        self._has_expired = self._cancels_at_once = False
         self.wire.on_ended = self.peer_left
         # What took the connection over, and the clock and the drain with it.
         self._successor: WebSocket | Http2Session | None = None
@@ -71,7 +74,10 @@ class HttpConnection(Connection):
             self._successor.peer_left()
         elif self.cycle is not None:
             self.cycle.client_left()
-            self.server_state.nursery.start_soon(self._lose_soon)
+            if self._cancels_at_once and not self.cycle.is_complete:
+                self.wire.lose()
+            else:
+                self.server_state.nursery.start_soon(self._lose_soon)
 
     def begin_drain(self) -> None:
         """Begin the drain of this connection: it ends now when it idles, else with its answer."""
@@ -97,6 +103,9 @@ class HttpConnection(Connection):
         cycle = Http1Cycle(self, request)
         cycle.keep_alive = False
         return cycle
+
+    def _cancel_at_disconnect(self) -> None:
+        self._cancels_at_once = True
 
     async def _lose_soon(self) -> None:
         await trio.sleep(LEAVE_S)
@@ -132,7 +141,10 @@ class HttpConnection(Connection):
             cycle = self.cycle = Http1Cycle(self, request)
             if self.wire.has_ended:
                 self.peer_left()
-            await run_guarded(server_state.app, self.asgi_scope(request, "http"), cycle.receive, cycle.send)
+            scope = self.asgi_scope(request, "http")
+            scope[CANCEL_AT_DISCONNECT] = self._cancel_at_disconnect
+            await run_guarded(server_state.app, scope, cycle.receive, cycle.send)
+            self._cancels_at_once = False
             is_whole = cycle.is_complete and cycle.keep_alive and request.is_complete
             if (not is_whole or self.wire.unsent) and not await self._finish(cycle):
                 return
