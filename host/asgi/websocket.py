@@ -40,6 +40,17 @@ class WebSocketFrame:
         return cls(payload, encode_frame(BINARY, payload), kind)
 
 
+@dataclass(frozen=True, slots=True)
+class JoinedFrames(WebSocketFrame):
+    """Messages of one kind that share an entry in a socket's queue. The peer gets them as separate messages."""
+
+    parts: tuple[WebSocketFrame, ...] = ()
+
+    @classmethod
+    def of(cls, parts: tuple[WebSocketFrame, ...]) -> Self:
+        return cls(b"", b"".join([part.encoded for part in parts]), parts[0].kind, parts)
+
+
 class WebSocketClosed(Exception):
     """The peer has left, or either side has closed; `code` says how (RFC 6455 §7.4)."""
 
@@ -135,7 +146,8 @@ class WebSocket:
         Raises:
             trio.WouldBlock: the line is full and the mount's policy is "wait".
         """
-        frame = _framed(frame)
+        if not isinstance(frame, WebSocketFrame):
+            frame = _framed(frame)
         if self._extension is not None:
             return bool(self._extension["send_nowait"](frame.encoded, frame.kind))
         return self._send_queue is not None and self._send_queue.send_nowait(frame)
@@ -169,6 +181,7 @@ class _SendQueue(FrameLine):
 
     async def __aexit__(self, *error: Any) -> None:
         self._is_open = False
+        self._notify()
         self._nursery.cancel_scope.cancel(reason="the WebSocket's block has ended")
         # The error goes its own way: closing the nursery around it would wrap it.
         await self._manager.__aexit__(None, None, None)
@@ -183,7 +196,7 @@ class _SendQueue(FrameLine):
         size = len(frame.encoded)
         if not self._is_open or (self._is_full(size) and not self._make_room(size)):
             return False
-        self._frames.append((frame.encoded, frame.kind, frame.payload))
+        self._frames.append((frame.encoded, frame.kind, frame.parts if isinstance(frame, JoinedFrames) else (frame,)))
         self._bytes += size
         self._notify()
         return True
@@ -205,8 +218,9 @@ class _SendQueue(FrameLine):
                 await self._changed.wait()
                 continue
             frame = self._frames[0]
-            encoded, _, payload = frame
-            await self._send(_message(payload))
+            encoded, _, parts = frame
+            for part in parts:
+                await self._send(_message(part))
             if self._frames and self._frames[0] is frame:
                 self._frames.popleft()
                 self._bytes -= len(encoded)

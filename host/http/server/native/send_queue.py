@@ -65,11 +65,16 @@ class SendQueue(FrameLine):
         Raises:
             trio.WouldBlock: the line is full, and the policy is to wait.
         """
-        if not self.is_open or (self._is_full(len(frame)) and not self._make_room(len(frame))):
+        size = len(frame)
+        # This runs once per message and client, so the usual case calls no other method.
+        if not self.is_open or (
+            self._bytes + size > self._high_water_bytes and self._frames and not self._make_room(size)
+        ):
             return False
         self._frames.append((frame, kind))
-        self._bytes += len(frame)
-        self._schedule_write()
+        self._bytes += size
+        if not self._is_scheduled:
+            self._schedule_write()
         return True
 
     async def send(self, frame: bytes, kind: str = "") -> None:
@@ -78,7 +83,8 @@ class SendQueue(FrameLine):
         A cancellation leaves the frame in line when it was put there, and otherwise unsent: never a part of it.
         """
         while self.is_open and self._is_full(len(frame)) and self._policy.when_full == "wait":
-            self._has_room = trio.Event()
+            if self._has_room.is_set():
+                self._has_room = trio.Event()
             await self._has_room.wait()
         if self.is_open and not self._frames and not self._wire.unsent:
             # There is nothing to send it with.
