@@ -66,7 +66,7 @@ POINTS: Final = 50
 JOINS: Final = 5
 JOIN_TURNS: Final = 6
 """For each round. A turn of `JOINS` joins takes about 40 ms."""
-RELEASE_PROTOCOL_VERSION: Final = 2
+RELEASE_PROTOCOL_VERSION: Final = 3
 """The clients speak the protocol of each host's own page."""
 SETTINGS: Final = {"operations_per_s": 1e6, "operations_burst": 1_000_000, "operations_max": 2_000_000}
 # Who does not draw here does not ping, either.

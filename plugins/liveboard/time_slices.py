@@ -1,6 +1,6 @@
 """Splits long work into time slices, so that the event loop serves other requests in between.
 
-Decoding a stroke takes about 50 µs, and a client may send thousands at once. Tasks call `take` before each small piece
+Checking a stroke can take 50 µs, and a client may send thousands at once. Tasks call `take` before each small piece
 of work. Together they get `SLICE_S` per round of the loop.
 """
 

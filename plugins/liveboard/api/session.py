@@ -355,7 +355,7 @@ class Session:
         for data, receipt in operations:
             await self.rooms.slices.take(self._visitor)
             try:
-                entry = entry_of(data)
+                entry = entry_of(data, with_points=False)
             except CodecError as error:
                 raise Goodbye(f.ByeReason.PROTOCOL, f"an operation is malformed: {error}"[:250]) from None
             refusal = self._refusal(entry, receipt)

@@ -29,7 +29,7 @@ from plugins.liveboard.core import operations as o
 from plugins.liveboard.core import property_codec
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.octets import Reader, Writer
-from plugins.liveboard.core.points import read_points, write_points
+from plugins.liveboard.core.points import read_points, skip_points, write_points
 from plugins.liveboard.core.targets import read_next_site, read_seqs, read_targets, write_seqs, write_targets
 
 C: Final = o.COORDINATE_MAX
@@ -73,8 +73,8 @@ def encode_operation(operation: o.Operation) -> bytes:
     return data
 
 
-def decode_operation(data: bytes) -> o.Operation:
-    """The operation that these bytes are.
+def decode_operation(data: bytes, *, with_points: bool = True) -> o.Operation:
+    """The operation that these bytes are. Without `with_points`, a stroke's points are checked and left out.
 
     Raises:
         CodecError: they are none, or not in the one form, or longer than `OPERATION_BYTES_MAX`.
@@ -89,7 +89,7 @@ def decode_operation(data: bytes) -> o.Operation:
     site = reader.raw(o.SITE_BYTES)
     seq = reader.varint(1, name="seq")
     lamport = reader.varint(1, name="lamport")
-    body = read(reader, seq)
+    body = _read_stroke(reader, seq, with_points) if read is _read_stroke else read(reader, seq)
     reader.finish()
     return o.Operation(site, seq, lamport, body)
 
@@ -140,9 +140,13 @@ def _write_stroke(writer: Writer, body: o.Stroke) -> None:
     write_points(writer, body.points, body.pressures)
 
 
-def _read_stroke(reader: Reader, seq: int) -> o.Stroke:
+def _read_stroke(reader: Reader, seq: int, with_points: bool = True) -> o.Stroke:
     tool = _name_of(o.STROKE_TOOLS, reader.byte(), "tool")
-    return o.Stroke(tool, _read_style(reader), *read_points(reader))
+    style = _read_style(reader)
+    if with_points:
+        return o.Stroke(tool, style, *read_points(reader))
+    skip_points(reader)
+    return o.Stroke(tool, style, ())
 
 
 def _write_shape(writer: Writer, body: o.Shape) -> None:

@@ -17,7 +17,6 @@ Marks that stand in for others are the server's, which never takes back that it 
 """
 
 from collections.abc import Iterable, Set
-from dataclasses import replace
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.codec import encode_operation
@@ -86,17 +85,9 @@ def pruning(datas: Iterable[bytes], floor: int, retired: Set[bytes]) -> tuple[in
 
     Raises `CodecError`. Takes a second for 20,000 strokes.
     """
-    board = OperationSet(_without_points(entry_of(data)) for data in datas)
+    board = OperationSet(entry_of(data, with_points=False) for data in datas)
     floor = max(floor, stable_floor(board, retired))
     return floor, [pruned(entry) for entry in prunable(board, board.lamport_max, retired)]
-
-
-def _without_points(entry: Entry) -> Entry:
-    """Drop a stroke's points, unused here. In memory a stroke takes forty times its encoded size."""
-    operation = entry.operation
-    if not isinstance(operation.body, o.Stroke):
-        return entry
-    return replace(entry, operation=replace(operation, body=replace(operation.body, points=(), pressures=None)))
 
 
 def compact(board: OperationSet, floor: int, retired: Set[bytes]) -> list[Entry]:

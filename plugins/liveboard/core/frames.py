@@ -280,7 +280,7 @@ def _many(pair: Pair, count_max: int) -> Pair:
             pair[0](w, value)
 
     def read(r: Reader) -> tuple[Any, ...]:
-        return tuple(pair[1](r) for _ in range(r.varint(0, count_max, "a count")))
+        return tuple([pair[1](r) for _ in range(r.varint(0, count_max, "a count"))])
 
     return write, read
 
@@ -379,7 +379,7 @@ def decode_frame(data: bytes) -> Any:
     if known is None:
         raise CodecError(f"frame {data[0]} is not known")
     kind, pairs = known
-    frame = kind(*(pair[1](reader) for pair in pairs))
+    frame = kind(*[pair[1](reader) for pair in pairs])
     reader.finish()
     return frame
 

@@ -79,14 +79,19 @@ class Reader:
             self.at += 1
             return value
         value = shift = 0
+        data, at, end = self.data, start, self.end
         while True:
-            byte = self.byte()
+            if at >= end:
+                raise CodecError(f"it ends at byte {end}, in the middle")
+            byte = data[at]
+            at += 1
             value |= (byte & 0x7F) << shift
             if byte < 0x80:
                 break
             shift += 7
             if shift >= 7 * _VARINT_BYTES_MAX:
                 raise CodecError(f"the number at byte {start} is longer than {_VARINT_BYTES_MAX} bytes")
+        self.at = at
         if byte == 0 and shift:
             raise CodecError(f"the number at byte {start} is not in its shortest form")
         if not low <= value <= high:

@@ -45,9 +45,9 @@ class Evidence:
     refused: bytes
 
 
-def entry_of(data: bytes) -> Entry:
-    """The entry of an operation's bytes. Raises `CodecError`."""
-    operation = decode_operation(data)
+def entry_of(data: bytes, *, with_points: bool = True) -> Entry:
+    """The entry of an operation's bytes, as `decode_operation` reads them. Raises `CodecError`."""
+    operation = decode_operation(data, with_points=with_points)
     body = operation.body
     return Entry(operation, data, body.hash if isinstance(body, Pruned) else digests.leaf_hash(data))
 

@@ -12,6 +12,9 @@ from plugins.liveboard.core.operations import COORDINATE_MAX, POINTS_MAX, check_
 
 _ZIGZAG: Final = [-(coded + 1 >> 1) if coded & 1 else coded >> 1 for coded in range(1 << 14)]
 """The signed number of each varint of one byte or two."""
+_SHORT_MAX: Final = -min(_ZIGZAG)
+_BYTE_CLASSES: Final = b"0" + b"." * 127 + b"+" * 128
+"""For `bytes.translate`: a varint goes on after "+", and ends with "0" or "."."""
 
 
 def write_points(writer: Writer, points: tuple[int, ...], pressures: tuple[int, ...] | None) -> None:
@@ -37,10 +40,7 @@ def write_points(writer: Writer, points: tuple[int, ...], pressures: tuple[int, 
 
 def read_points(reader: Reader) -> tuple[tuple[int, ...], tuple[int, ...] | None]:
     """Points and pressures as `write_points` writes them. Raises `CodecError`."""
-    flags = reader.byte()
-    if flags > 1:
-        raise CodecError(f"the flags of a stroke are {flags}, not 0 or 1")
-    count = reader.varint(1, POINTS_MAX, "the number of points")
+    flags, count = _read_head(reader)
     width = 2 + flags
     numbers = _read_signed_run(reader, count * width)
     xs, ys = _second_sums(numbers[0::width]), _second_sums(numbers[1::width])
@@ -54,6 +54,33 @@ def read_points(reader: Reader) -> tuple[tuple[int, ...], tuple[int, ...] | None
         if max(pressures) > 255 or min(pressures) < 0:
             raise CodecError("a pressure is not from 0 to 255")
     return tuple(points), pressures
+
+
+def skip_points(reader: Reader) -> None:
+    """Pass over the points, and raise what `read_points` would.
+
+    The lengths of their numbers prove that most strokes stay on the board. `read_points` decides about the others.
+    """
+    start = reader.at
+    flags, count = _read_head(reader)
+    x, y = _read_signed_run(reader, 2)
+    classes = reader.data[reader.at : reader.end].translate(_BYTE_CLASSES)
+    are_short = b"++" not in classes and b"+0" not in classes and not classes.endswith(b"+")
+    are_all = not flags and len(classes) - classes.count(b"+") == 2 * (count - 1)
+    # Step k is the sum of k changes.
+    reach = _SHORT_MAX * count * (count - 1) // 2
+    if are_short and are_all and max(abs(x), abs(y)) + reach <= COORDINATE_MAX:
+        reader.at = reader.end
+    else:
+        reader.at = start
+        read_points(reader)
+
+
+def _read_head(reader: Reader) -> tuple[int, int]:
+    flags = reader.byte()
+    if flags > 1:
+        raise CodecError(f"the flags of a stroke are {flags}, not 0 or 1")
+    return flags, reader.varint(1, POINTS_MAX, "the number of points")
 
 
 def _read_signed_run(reader: Reader, count: int) -> list[int]:

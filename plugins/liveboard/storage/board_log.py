@@ -20,8 +20,7 @@ class BoardLog:
 
     def __init__(self, room: str, secret: bytes) -> None:
         self.board = Ledger()
-        self._context = b"receipt\x00" + room.encode() + b"\x00"
-        self._secret = secret
+        self._receipts = hmac.new(secret, b"receipt\x00" + room.encode() + b"\x00", "sha256")
         self._digests = [0]
         self._digest = 0
 
@@ -57,7 +56,9 @@ class BoardLog:
 
     def receipt(self, leaf: bytes) -> bytes:
         """The server's word that it had the operation of this hash. Nobody else can give it."""
-        return hmac.digest(self._secret, self._context + leaf, "sha256")[:RECEIPT_BYTES]
+        mac = self._receipts.copy()
+        mac.update(leaf)
+        return mac.digest()[:RECEIPT_BYTES]
 
     def receipt_of(self, rev: int) -> bytes:
         """The receipt of a revision."""
@@ -68,8 +69,8 @@ class BoardLog:
 
     def page(self, rev: int, bytes_max: int) -> tuple[bytes, int]:
         """A `Committed` frame of the operations from `rev` on, about `bytes_max` long, and its last revision."""
-        size, last = 0, rev - 1
-        while last < min(self.rev, rev + PAGE_OPERATIONS_MAX) and (size == 0 or size < bytes_max):
+        size, last, end = 0, rev - 1, min(self.rev, rev + PAGE_OPERATIONS_MAX)
+        while last < end and (size == 0 or size < bytes_max):
             last += 1
             size += len(self.data(last))
         return self._frame(rev, range(rev, last + 1)), last

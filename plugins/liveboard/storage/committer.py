@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Callable, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 import trio
 
@@ -22,6 +22,9 @@ from plugins.liveboard.storage.board_log import BoardLog
 from plugins.liveboard.storage.store import Store
 from plugins.liveboard.storage.usage import OPERATION_ROW_BYTES
 from plugins.liveboard.time_slices import TimeSlices
+
+# A socket's reader and its session take turns, in random order. A busy client can be silent for two whole turns.
+_SILENT_TURNS: Final = 3
 
 
 @dataclass(slots=True)
@@ -107,6 +110,7 @@ class Committer:
             await self._wanted.wait()
             self._wanted = trio.Event()
             while self.waiting:
+                await self._gather()
                 started = trio.current_time()
                 batch = [self.waiting.popleft() for _ in range(min(len(self.waiting), self._batch_max))]
                 self._room_made.set()
@@ -115,6 +119,15 @@ class Committer:
                 await self._save(batch)
                 self._saving = ()
                 await trio.sleep_until(started + self.settings.commit_interval * self.interval_factor())
+
+    async def _gather(self) -> None:
+        """Let the rest of a burst join the batch, for at most one interval. Each commit costs a write per client."""
+        until = trio.current_time() + self.settings.commit_interval * self.interval_factor()
+        count = 1
+        while count < len(self.waiting) < self._batch_max and trio.current_time() < until:
+            count = len(self.waiting)
+            for _ in range(_SILENT_TURNS):
+                await trio.lowlevel.checkpoint()
 
     async def catch_up(self, rev: int | None = None) -> None:
         """Fetch what others have saved, when the database is said to be at `rev`; None is unknown.

@@ -1,6 +1,7 @@
 """The encoding: one form for each operation, and nothing else is read."""
 
 from dataclasses import replace
+from itertools import product
 from random import Random
 from typing import Any
 
@@ -131,3 +132,36 @@ def test_even_stroke_costs_two_bytes_a_point() -> None:
         points += [x, y]
     size = len(encode_operation(replace(GOOD, body=replace(STROKE, points=tuple(points), pressures=None))))
     assert size < 230
+
+
+def stroke_bytes(flags: int, count: int, x: int, y: int, rest: bytes) -> bytes:
+    writer = Writer()
+    writer.byte(flags)
+    writer.varint(count)
+    writer.signed(x)
+    writer.signed(y)
+    return encode_operation(replace(GOOD, body=o.Stroke("pen", STROKE.style, (0, 0))))[:-4] + writer.data + rest
+
+
+def verdict(data: bytes, *, with_points: bool) -> o.Operation | str:
+    try:
+        operation = decode_operation(data, with_points=with_points)
+    except CodecError as error:
+        return str(error)
+    return replace(operation, body=replace(operation.body, points=(), pressures=None)) if with_points else operation
+
+
+def test_skipped_points_are_checked_like_read_points() -> None:
+    numbers = (b"", b"\x00", b"\x7f", b"\x80", b"\xff\x7f", b"\xff\xff\xff\xff\x7f")
+    for flags, count, *rest in product((0, 1), (1, 2, 3), *[numbers] * 4):
+        data = stroke_bytes(flags, count, 1, -300, b"".join(rest))
+        assert verdict(data, with_points=False) == verdict(data, with_points=True)
+
+
+@pytest.mark.parametrize("count", [1, 2, 3, 500, 600])
+def test_skipped_points_may_reach_the_edge_and_no_further(count: int) -> None:
+    start, fastest = 8192 * sum(range(count)) - o.COORDINATE_MAX, b"\xff\x7f" * 2 * (count - 1)
+    decode_operation(stroke_bytes(0, count, start, start, fastest), with_points=False)
+    for x, y in ((start - 1, start), (start, start - 1)):
+        with pytest.raises(CodecError, match="beyond"):
+            decode_operation(stroke_bytes(0, count, x, y, fastest), with_points=False)
