@@ -2,7 +2,8 @@
 
 import socket
 from collections.abc import Callable
-from queue import SimpleQueue
+from contextlib import suppress
+from queue import Empty, SimpleQueue
 from typing import Final
 
 import trio
@@ -12,6 +13,8 @@ from quartet_raft.core.node import Node
 from quartet_raft.storage import Storage
 
 NOTE_APPLIED_S: Final = 0.1
+BLOCK_S_MAX: Final = 0.001
+"""The longest that the loop waits for the disk. A disk counts as quick while its last batch took less."""
 
 
 class DiskWriter:
@@ -23,12 +26,30 @@ class DiskWriter:
         self._persisted = persisted
         self._queue: SimpleQueue[list[Persist]] = SimpleQueue()
         self._applied: tuple[int, int] | None = None
-        self._token = 0
+        self._token = self._reported = self._asked = 0
+        self._written: SimpleQueue[None] = SimpleQueue()
+        self._is_quick = self._is_awaited = False
         self._is_closed = False
 
     def write(self, persists: list[Persist]) -> None:
         """Have these written after all earlier ones."""
+        if persists:
+            self._asked = persists[-1].token
         self._queue.put(persists)
+
+    def write_and_wait(self, persists: list[Persist]) -> None:
+        """As `write`, but block for up to `BLOCK_S_MAX` if the disk is quick and idle, and call `persisted` if it ends.
+
+        On such a disk, waking the loop and sharing the interpreter with it cost more than the fsync.
+        """
+        self._is_awaited = self._is_quick and self._reported == self._asked
+        self.write(persists)
+        if self._is_awaited:
+            with suppress(Empty):
+                self._written.get(timeout=BLOCK_S_MAX)
+            # The thread sets the token before it reads this flag, so either it wakes the loop or we see the token.
+            self._is_awaited = False
+            self._report_token()
 
     def note_applied(self, node: Node) -> None:
         """Have the last applied entry noted for the next start."""
@@ -60,16 +81,18 @@ class DiskWriter:
             self.note_applied(node)
 
     async def _report(self, receiver: socket.socket) -> None:
-        reported = 0
         with receiver:
             receiver.setblocking(False)
             while True:
                 await trio.lowlevel.wait_readable(receiver.fileno())
                 if not receiver.recv(256):
                     return
-                if self._token > reported:
-                    reported = self._token
-                    self._persisted(reported)
+                self._report_token()
+
+    def _report_token(self) -> None:
+        if self._token > self._reported:
+            self._reported = self._token
+            self._persisted(self._reported)
 
     def _write_all(self, sender: socket.socket) -> None:
         queue, storage = self._queue, self._storage
@@ -81,10 +104,15 @@ class DiskWriter:
             is_closed = self._is_closed
             if persists and not is_closed:
                 batch = storage.prepare(persists)
+                before_s = storage.sync_s
                 storage.write(batch)
+                self._is_quick = storage.sync_s - before_s < BLOCK_S_MAX
                 self._token = batch.token
-                try:  # noqa: SIM105 - `suppress` would cost each commit three more calls
-                    sender.send(b"\0")
+                try:
+                    if self._is_awaited:
+                        self._written.put(None)
+                    else:
+                        sender.send(b"\0")
                 except OSError:
                     pass  # A full socket wakes the loop as well, and a closed one means that the node stops.
                 del batch, persists  # They may hold a whole snapshot.

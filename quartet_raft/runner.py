@@ -1,6 +1,6 @@
 """Runs a `core` node on Trio, with its timer, disk, state machine and clients.
 
-Only `work` feeds the core. It never waits and never runs twice at once, so there is no other order of events than that
+Only `work` feeds the core. It never yields and never runs twice at once, so there is no other order of events than that
 in which they were fed (hashicorp/raft #695 is what comes of two). The runner's own task calls it for whatever is
 queued. The disk and the network call it directly, which saves each step of a commit a turn of the loop.
 """
@@ -332,7 +332,10 @@ class NodeRunner:
             return
         self._is_working = True
         try:
+            persisted = self.persisted
             self._pass()
+            if self.persisted != persisted:
+                self._pass()  # The disk has already answered.
         except Exception as error:
             self._failure = error
         finally:
@@ -356,8 +359,11 @@ class NodeRunner:
             self.snapshots.start_if_due()
         # While a snapshot cannot keep up, the log waits for it as for a slow disk, and so the writers do.
         if self._persists and not self.snapshots.is_overdue:
-            self._disk.write(self._persists)
-            self._persists = []
+            persists, self._persists = self._persists, []
+            if self._in_background and len(persists) == len(persists[0].entries) == 1 and not inbox.events:
+                self._disk.write_and_wait(persists)
+            else:
+                self._disk.write(persists)
         if clock.true_us(deadline_us) < self._timer_us:
             self._timer.cancel(reason="the deadline is earlier")
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import trio
 
-from quartet_raft import snapshot_task
+from quartet_raft import disk_task, snapshot_task
 from quartet_raft.clock import Clock
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.messages import COMMAND, AppendEntries, Entry
@@ -178,3 +178,24 @@ async def test_large_state_waits_for_more_entries_only_by_default(
                 await runner.propose(KIB, 30)
             await eventually(lambda: runner.node.snapshot.index == index)  # noqa: B023
         assert machine.snapshots == snapshots
+
+
+async def test_lone_entry_on_a_quick_disk_commits_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(disk_task, "BLOCK_S_MAX", 20)
+    async with running(tmp_path, Blob()) as runner:
+        call, syncs = Call(), runner.storage.syncs
+        runner.submit(KIB, call.finish, 0)
+        runner.work()
+        assert (call.outcome, runner.storage.syncs) == (Outcome.APPLIED, syncs + 1)
+
+
+async def test_quick_disk_that_hangs_delays_only_the_commit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(disk_task, "BLOCK_S_MAX", 0.05)
+    async with running(tmp_path, Blob()) as runner:
+        call = Call()
+        gate = runner.storage.files.gate = trio.Event()
+        runner.submit(KIB, call.finish, 0)
+        runner.work()
+        gate.set()
+        assert not call.is_done
+        await call.wait(20)
