@@ -12,7 +12,7 @@ from plugins.frontrow.door.service import open_door
 from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
 from plugins.frontrow.office.app.attention_pages import sentence_of
-from plugins.frontrow.office.attention import Area, read_attention
+from plugins.frontrow.office.attention import Area, Survey, read_attention
 from plugins.frontrow.office.service import Office, open_office
 from plugins.frontrow.orders.service import Orders, open_orders
 from plugins.frontrow.outbox.kafka import kafka_module
@@ -81,6 +81,7 @@ class Plugin:
         self.ctx = ctx
         self.settings: Settings = ctx.config
         self.router = Router()
+        self._survey = Survey()
         self._front_row: FrontRow | None = None
         if self.settings.kafka_brokers:
             kafka_module()
@@ -112,7 +113,8 @@ class Plugin:
 
     async def check_attention(self, area: Area) -> None:
         """The office's list has no entry of this area. Health checks are public, so the error names no buyer."""
-        entries = await read_attention(self.ctx.postgres, self.settings, self.front_row.office, area)
+        sources = self.ctx.postgres, self.settings, self.front_row.office
+        entries = await read_attention(*sources, area, await self._survey.kinds(*sources))
         # Cash can wait at the desk for months. An alert for it would hide all others.
         entries = [each for each in entries if each.kind != "refund_at_desk"]
         if lines := dict.fromkeys(sentence_of(each) + (f" ({each.cause})" if each.cause else "") for each in entries):

@@ -3,10 +3,12 @@
 Entries are read from the queues and books themselves, so an entry goes away when its cause does.
 """
 
+from collections.abc import Container
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, Literal
 
+import trio
 from psycopg.types.json import Jsonb
 
 from host.api import Postgres
@@ -86,6 +88,11 @@ _KINDS: Final[dict[Area, dict[str, str]]] = {
     },
 }
 AREAS: Final = tuple(_KINDS)
+_ANY_ROWS: Final = " UNION ALL ".join(
+    f"(SELECT '{kind}' FROM ({sql}) AS found (size) WHERE size > 0 LIMIT 1)"
+    for kinds in _KINDS.values()
+    for kind, sql in kinds.items()
+)
 
 _MENDS: Final = {
     "dismiss e-mails": "UPDATE frontrow.mails SET is_dismissed = true WHERE booking_id = %s AND state = 'given_up'",
@@ -115,8 +122,32 @@ class Entry:
     more: int = 0
 
 
-async def read_attention(postgres: Postgres, settings: Settings, office: Office, area: Area) -> list[Entry]:
-    """The entries of an area. Asks the database only."""
+class Survey:
+    """Asks in one statement which kinds may have entries. The health checks run together, and share that statement."""
+
+    def __init__(self) -> None:
+        self._turn = trio.Lock()
+        self._begun = self._answered = 0
+        self._kinds: set[str] = set()
+
+    async def kinds(self, postgres: Postgres, settings: Settings, office: Office) -> set[str]:
+        """The answer of a statement that began after this call."""
+        before = self._begun
+        async with self._turn:
+            if self._answered <= before:
+                self._begun += 1
+                has_stripe = office.orders.payment_status.provider == "stripe"
+                # With parameters, Postgres may plan the prepared statement anew each time.
+                sql = _ANY_ROWS % {"has_stripe": has_stripe, "has_mail": bool(settings.mail_server)}
+                self._kinds = {kind for (kind,) in await postgres.fetch_all(sql)}
+                self._answered = self._begun
+            return self._kinds
+
+
+async def read_attention(
+    postgres: Postgres, settings: Settings, office: Office, area: Area, kinds: Container[str] | None = None
+) -> list[Entry]:
+    """The entries of an area. Asks the database only. `kinds`, from a `Survey`, spares the other kinds' statements."""
     payments, problems = office.orders.payment_status, {}
     if area == "payments" and payments.provider != "simulated":
         problems = {
@@ -127,6 +158,8 @@ async def read_attention(postgres: Postgres, settings: Settings, office: Office,
     entries = [Entry(kind, cause=cause) for kind, cause in problems.items() if cause]
     has_stripe = payments.provider == "stripe" and not problems.get("webhooks_refused")
     for kind, sql in _KINDS[area].items():
+        if kinds is not None and kind not in kinds:
+            continue
         rows = await postgres.fetch_all(sql, {"has_stripe": has_stripe, "has_mail": bool(settings.mail_server)})
         entries += [Entry(kind, *row) for row in rows[:ROWS_MAX] if row[0]]
         if len(rows) > ROWS_MAX:
