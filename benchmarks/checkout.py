@@ -81,7 +81,9 @@ class Buyer:
 
     def read(self) -> None:
         """Take what came; when it is a whole answer, take the next step."""
-        self._data += self.sock.recv(READ_BYTES)
+        if not (data := self.sock.recv(READ_BYTES)):
+            raise SystemExit("the host closed a buyer's connection")
+        self._data += data
         if end_of(self._data) is None:
             return
         status, body = int(self._data[9:12]), json.loads(self._data.partition(b"\r\n\r\n")[2])
@@ -224,14 +226,19 @@ def _shop(
         event_id, seats = new_arena(host)
         ids = iter(seats)
         port = int(host.url.rpartition(":")[2])
-        sockets = [stack.enter_context(connect(port)) for _ in range(arguments.at_once)]
-        buyers = [Buyer(sock, event_id, ids, is_named=not arguments.unnamed) for sock in sockets]
+        buyers = [Buyer(connect(port), event_id, ids, is_named=not arguments.unnamed) for _ in range(arguments.at_once)]
+        stack.callback(lambda: [buyer.sock.close() for buyer in buyers])
         _buy_and_finish(buyers, 1)
         yield _Shop(prefix, urls, host, buyers)
 
 
 def _turn(shop: _Shop, seconds: float, rounds: Rounds) -> float:
     """Record the figures of one turn. Returns the seconds until the last purchase."""
+    # The host closes idle connections, and the other contestants may have taken that long.
+    for buyer in shop.buyers:
+        buyer.sock.close()
+        buyer.sock = connect(int(shop.host.url.rpartition(":")[2]))
+    time.sleep(0.2)
     before = cpu_seconds_of_all(shop.urls, shop.host.pid)
     for buyer in shop.buyers:
         buyer.waits_ms.clear()

@@ -9,6 +9,7 @@ import tarfile
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from functools import cache
 from pathlib import Path
 from typing import Any, Final
 from unittest import mock
@@ -27,6 +28,8 @@ def checkout(commit: str = COMMIT) -> Path:
     Raises:
         SystemExit: this checkout lacks the commit.
     """
+    # Under PYTHONDONTWRITEBYTECODE, only this checkout would compile its source at every start.
+    _compile(_ROOT)
     folder = _FOLDERS / commit
     if folder.is_dir():
         return folder
@@ -40,8 +43,7 @@ def checkout(commit: str = COMMIT) -> Path:
         with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
             archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python has it since 3.11.4.
             archive.extractall(unfinished)
-        for package in ("host", "plugins", "quartet", "quartet_raft"):
-            compileall.compile_dir(unfinished / package, quiet=1)
+        _compile(unfinished)
         unfinished.chmod(0o755)
         unfinished.rename(folder)
     except OSError:
@@ -50,6 +52,12 @@ def checkout(commit: str = COMMIT) -> Path:
     finally:
         shutil.rmtree(unfinished, ignore_errors=True)
     return folder
+
+
+@cache
+def _compile(folder: Path) -> None:
+    for package in ("host", "plugins", "quartet", "quartet_raft"):
+        compileall.compile_dir(folder / package, quiet=1)
 
 
 def environment() -> dict[str, str]:
