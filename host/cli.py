@@ -10,6 +10,8 @@ FAILURE = 1
 INTERRUPTED = 130
 GC_THRESHOLD_OBJECTS = 50_000
 """New container objects between two collections during the start (CPython's default: 700 to 2,000)."""
+SWITCH_INTERVAL_S = 0.0005
+"""How long the event loop waits for a computing thread, after each of its system calls (CPython's default: 5 ms)."""
 
 
 def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
@@ -31,6 +33,7 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
             normalise_process()
         if "run" in words[:1]:
             _hold_back_signals()
+            sys.setswitchinterval(SWITCH_INTERVAL_S)
         if argv is None:
             # Its thread inherits the blocked signals.
             HANGUP.watch()
