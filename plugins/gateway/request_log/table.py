@@ -1,15 +1,19 @@
 """The log of requests in Postgres: `gateway.requests`."""
 
 from collections.abc import Iterable, Mapping
+from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
 import orjson
+import trio
 
 from plugins.gateway.request_log.entries import COLUMNS, Logged, Search
 
 if TYPE_CHECKING:
     from host.api import Postgres
 
+ROWS_PER_TURN: Final = 256
+"""Rows that are encoded before streams get their turn. After an outage, 50,000 may wait."""
 _LISTED: Final = ", ".join(name for name in COLUMNS if name not in ("prompt", "answer"))
 _COPY: Final = f"COPY gateway.requests ({', '.join(COLUMNS)}) FROM STDIN (FORMAT csv, NULL 'null')"
 _CONDITIONS: Final[Mapping[str, str]] = {
@@ -32,9 +36,13 @@ async def insert(postgres: "Postgres", requests: Iterable[Logged]) -> None:
 
 async def insert_rows(postgres: "Postgres", rows: Iterable[tuple[Any, ...]]) -> None:
     """Write rows with the values of `COLUMNS`, all or none."""
-    lines = b"\n".join(map(_line, rows))
+    lines, parts = map(_line, rows), list[bytes]()
+    while part := b"\n".join(islice(lines, ROWS_PER_TURN)):
+        parts.append(part + b"\n")
+        await trio.lowlevel.checkpoint()
     async with postgres.transaction() as connection, connection.cursor().copy(_COPY) as copy:
-        await copy.write(lines)
+        for part in parts:
+            await copy.write(part)
 
 
 async def fetch_some(postgres: "Postgres", search: Search) -> list[Logged]:

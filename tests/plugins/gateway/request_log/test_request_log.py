@@ -1,10 +1,14 @@
 """The log of requests: found by what administrators look for, and with prompts only if they are to be kept."""
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
+import trio
 
+from plugins.gateway.request_log.entries import COLUMNS
+from plugins.gateway.request_log.table import insert_rows
 from plugins.gateway.simulated.faults import Fault
 from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import House, open_house
@@ -151,3 +155,19 @@ async def test_postgres_keeps_every_text_as_it_is(tmp_path: Path, postgres_url: 
         found = await search(house)
         assert [each["model"] for each in reversed(found)] == names
         assert (await house.http.get(f"{LOG}/{found[0]['number']}")).json()["prompt"] is None
+
+
+async def test_a_backlog_is_encoded_in_turns_and_written_whole(tmp_path: Path, postgres_url: str) -> None:
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True) as house:
+        await house.chat("first")
+        [first] = await search(house)
+        postgres, has_turned = house.gateway.request_log._postgres, trio.Event()
+        assert postgres is not None
+
+        def rows() -> Iterator[tuple[Any, ...]]:
+            trio.lowlevel.current_trio_token().run_sync_soon(has_turned.set)
+            yield from [tuple(map(first.get, COLUMNS))] * 2000
+            assert has_turned.is_set()
+
+        await insert_rows(postgres, rows())
+        assert await postgres.fetch_value("SELECT count(*) FROM gateway.requests") == 2001
