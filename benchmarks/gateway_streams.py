@@ -13,6 +13,8 @@ behind gets several chunks per read, and so looks cheaper per chunk. Slow machin
 - `chunk_cpu_us`: the processor time of host, Postgres and Redis per chunk, with the start and end of each stream;
 - `on_time`: whole streams in which every chunk arrived before the upstream sent the next one;
 - `delay_p50_ms`, `delay_p99_ms`: a chunk's way from the upstream's socket to the client's;
+- `first_chunk_max_ms`: the longest wait from a request to its first chunk, of which the upstream takes 20 ms. It shows
+  a relay that keeps its streams on time by starting them late;
 - `broken`: the gateway's streams that lacked a chunk or their end, in all rounds.
 """
 
@@ -68,6 +70,7 @@ def measure_streams(rounds: Rounds, path: str, port: int, pid: int, count: int) 
     rounds.add(f"{path}.on_time", sum(max(stream.delays_ms) <= http_peer.INTERVAL_S * 1000 for stream in whole))
     rounds.add(f"{path}.delay_p50_ms", median(delays))
     rounds.add(f"{path}.delay_p99_ms", delays[int(len(delays) * 0.99)])
+    rounds.add(f"{path}.first_chunk_max_ms", max(stream.first_chunk_ms for stream in streams))
     return count - len(whole)
 
 

@@ -139,6 +139,8 @@ class Stream:
     sock: socket.socket
     is_whole: bool = False
     delays_ms: list[float] = field(default_factory=list)
+    began_ns: int = field(default_factory=time.monotonic_ns)
+    first_chunk_ms: float = 0.0
     _rest: bytes = b""
 
     def read(self) -> bool:
@@ -150,6 +152,8 @@ class Stream:
         self.delays_ms += [
             (now_ns - int(sent_ns)) / 1e6 for sent_ns in _STAMP.findall(text[: len(text) - len(self._rest)])
         ]
+        if not self.first_chunk_ms and self.delays_ms:
+            self.first_chunk_ms = (now_ns - self.began_ns) / 1e6
         self.is_whole = self.is_whole or b"data: [DONE]" in text
         return not data or text.endswith(b"\r\n0\r\n\r\n")
 
