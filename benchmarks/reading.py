@@ -111,6 +111,12 @@ def _ratio_target(result: Result, others: Sequence[Beside], bound: float, baseli
     names = {each.name for each in others}
     ratios = {each: times for each in result.against if each.name in names and (times := result.times_as_good(each))}
     goal = f"{ratio_text(bound)} as good as {baseline}"
+    if (
+        not result.value
+        and not result.is_less_better
+        and any(each.value for each in result.against if each.name in names)
+    ):
+        return _target("at least", bound, 0, goal, result.text)
     if not ratios or len(ratios) < len(names):
         return _target("at least", bound, None, goal, "")
     strongest, ratio = min(ratios.items(), key=lambda pair: pair[1])

@@ -157,7 +157,7 @@ FRONTROW: Final = (
         ),
         quick=("--seconds", "1", "--watchers", "100", "--rounds", "1"),
         limit_s=300,
-        brief=("--rounds", "3", "--seconds", "1.5", "--no-release"),
+        brief=("--rounds", "2", "--seconds", "1.5", "--no-release"),
     ),
     Entry(
         "best_available",

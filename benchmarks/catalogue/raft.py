@@ -71,7 +71,7 @@ RAFT: Final = (
         ("--seconds", "2", "--rounds", "5"),
         quick=("--seconds", "1", "--rounds", "1", "--kills", "5"),
         limit_s=900,
-        brief=("--only", "etcd", "--seconds", "1", "--rounds", "3"),
+        brief=("--only", "etcd", "--seconds", "1", "--rounds", "2"),
     ),
     Entry(
         "raft_large",

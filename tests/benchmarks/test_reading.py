@@ -61,3 +61,8 @@ def test_beside_nothing_there_is_no_ratio() -> None:
     found = by_label(printed() | {"theirs": {"rate": 0, "p99_ms": 6}})["deliveries"]
     assert [(each.value, each.ratio) for each in found.against] == [(0, None), (4000, 0.25)]
     assert [target.is_met for target in found.targets] == [True, None]
+
+
+def test_a_rate_of_nothing_misses_its_target() -> None:
+    found = by_label(printed() | {"ours": {"rate": 0, "p99_ms": 4}})["deliveries"]
+    assert [target.state for target in found.targets] == ["missed", "missed"]
