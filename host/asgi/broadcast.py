@@ -73,6 +73,6 @@ class Broadcast:
             await socket.send(part)
 
 
-def _joined(frames: list[WebSocketFrame]) -> list[JoinedFrames]:
+def _joined(frames: list[WebSocketFrame]) -> list[WebSocketFrame]:
     """Join only neighbours of one kind, because a policy drops whole queue entries by their kind."""
     return [JoinedFrames.of(tuple(run)) for _, run in groupby(frames, lambda frame: frame.kind)]

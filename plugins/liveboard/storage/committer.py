@@ -25,6 +25,8 @@ from plugins.liveboard.time_slices import TimeSlices
 
 # A socket's reader and its session take turns, in random order. A busy client can be silent for two whole turns.
 _SILENT_TURNS: Final = 3
+# Fewer at a time come from people who draw, and waiting for more would only delay their strokes.
+_BURST_OPERATIONS: Final = 8
 
 
 @dataclass(slots=True)
@@ -123,8 +125,8 @@ class Committer:
     async def _gather(self) -> None:
         """Let the rest of a burst join the batch, for at most one interval. Each commit costs a write per client."""
         until = trio.current_time() + self.settings.commit_interval * self.interval_factor()
-        count = 1
-        while count < len(self.waiting) < self._batch_max and trio.current_time() < until:
+        count = 0
+        while count + _BURST_OPERATIONS <= len(self.waiting) < self._batch_max and trio.current_time() < until:
             count = len(self.waiting)
             for _ in range(_SILENT_TURNS):
                 await trio.lowlevel.checkpoint()

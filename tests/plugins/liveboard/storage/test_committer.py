@@ -13,16 +13,16 @@ from plugins.liveboard.storage.committer import Committer, Offered
 from plugins.liveboard.time_slices import TimeSlices
 
 
-@pytest.mark.parametrize(("turn_s", "is_one_commit"), [(0, True), (0.002, False)])
-async def test_burst_shares_a_commit_for_one_interval(autojump_clock, turn_s: float, is_one_commit: bool) -> None:
-    log, entries = BoardLog("room", bytes(32)), random_board(1, 40)
+@pytest.mark.parametrize(("size", "turn_s", "is_one"), [(10, 0, True), (10, 0.002, False), (1, 0, False)])
+async def test_burst_shares_a_commit_for_one_interval(autojump_clock, size: int, turn_s: float, is_one: bool) -> None:
+    log, entries = BoardLog("room", bytes(32)), random_board(1, 200)
     committer = Committer("room", log, AsyncMock(), Settings(), Mock(), Rules(), Mock(), lambda: 1, TimeSlices())
     with trio.move_on_after(1):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(committer.run)
-            for at in range(0, len(entries), 2):
-                await committer.offer([Offered(entry, Mock(), Mock(), None) for entry in entries[at : at + 2]])
+            for at in range(0, len(entries), size):
+                await committer.offer([Offered(entry, Mock(), Mock(), None) for entry in entries[at : at + size]])
                 autojump_clock.jump(turn_s)
                 await trio.lowlevel.checkpoint()
     assert log.board.datas() == [entry.data for entry in entries]
-    assert (committer.counts.commits == 1) == is_one_commit
+    assert (committer.counts.commits == 1) == is_one
