@@ -45,7 +45,7 @@ _METHOD: Final = f"""## Method
 | command | what it does |
 | --- | --- |
 | `make bench` | runs every benchmark, each in a process of its own |
-| `make bench-quick` | prints each system's best fair comparison and the main targets in about five minutes |
+| `make bench-quick` | prints each system's best fair comparison and the main targets |
 | `make bench-peers` | installs LiteLLM and Portkey, and measures the gateway beside them |
 | `python -m benchmarks --only NAME` | measures one benchmark again, and keeps the others |
 | `python -m benchmarks.NAME` | prints one benchmark's figures; the first lines of its module explain them |
