@@ -61,3 +61,12 @@ async def test_advance_ends(tmp_path, redis_url, reason):
             one.bill(key, Usage(600), 0, 0)
         key = key_of() if reason == "new limits" else key
         assert await passed(one, key, 1, ADVANCE_MS if reason == "time" else 0) == 0
+
+
+async def test_key_near_its_limit_gets_no_advance(tmp_path, redis_url):
+    async with two_hosts(tmp_path, redis_url) as (redis, one, _):
+        key = key_of(600)
+        assert await passed(one, key, 570) == 570
+        before = (await redis.info("commandstats"))["cmdstat_time"]["calls"]
+        assert await passed(one, key, 20) == 20
+        assert (await redis.info("commandstats"))["cmdstat_time"]["calls"] - before >= 20
