@@ -249,10 +249,10 @@ class Dispatcher:
             with limit:
                 try:
                     await entry.app(scope, receive, exchange.app_send)
-                except trio.Cancelled:
-                    # Raised again from a variable, it would form a reference cycle with all frames of the request.
-                    raise
                 except BaseException as error:
+                    if crash_in(error)[0] is None:
+                        # Raised again from a variable, it would form a reference cycle with all frames of the request.
+                        raise
                     await self._end_with(error, owner, scope, exchange)
                 else:
                     if not exchange.has_begun:
@@ -361,9 +361,9 @@ class Dispatcher:
             with limit:
                 try:
                     await entry.app(scope, receive, watched_send)
-                except trio.Cancelled:
-                    raise
                 except BaseException as error:
+                    if crash_in(error)[0] is None:
+                        raise
                     if _is_quiet(error):
                         return
                     problem = problem_from(error)
