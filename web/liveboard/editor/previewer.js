@@ -40,10 +40,20 @@ export class Previewer {
 
   /** Presence may arrive after the operations that it announced; those must not count twice. @returns {Operation[][]} */
   #theirs() {
-    const { others, replica } = this.#editor.board;
+    const { others } = this.#editor.board;
     return [...others.previews].flatMap(([person, { operations }]) => {
       const [first] = operations;
-      return !first || replica.saved.get(first) || others.people.get(person)?.role === 0 ? [] : [operations];
+      const { role, site } = others.people.get(person) ?? {};
+      return !first || role === 0 || this.#isSaved(first, site) ? [] : [operations];
     });
+  }
+
+  /** A new text has no name yet, so its author and its place identify it. @param {Operation} preview @param {string} [site] */
+  #isSaved(preview, site) {
+    const { board, stage } = this.#editor;
+    if (preview.site !== UNNAMED || preview.kind !== "text") return Boolean(board.replica.saved.get(preview));
+    const { x, y } = preview;
+    const near = stage.scene.in({ x0: x - 1, y0: y - 1, x1: x + 1, y1: y + 1 });
+    return near.some(({ operation }) => operation.kind === "text" && operation.site === site && operation.x === x && operation.y === y);
   }
 }
