@@ -4,9 +4,8 @@
 
 Messages of 200 bytes, 100 and 1,000 clients. Each relay runs alone on one core, the clients on the other; the sender
 keeps a bounded number of messages ahead of the average receiver. Deliveries are counted by their bytes. The relays take
-turns. `native` sends batches through a `Broadcast`, as Node's relay does by itself. `loop` calls `send_nowait` for each
-message and client, and `release` is the last release's own relay. Node's ws is installed by npm into
-`benchmarks/.peers` (ignored by git); without Node the JSON says so. Prints a line per turn, then one JSON object.
+turns; `release` is the native engine of the last release. Node's ws is installed by npm into `benchmarks/.peers`
+(ignored by git); without Node the JSON says so. Prints one line for each turn, then one JSON object.
 """
 
 import argparse
@@ -43,26 +42,15 @@ _HANDSHAKE = (
 _MESSAGE = bytes((0x82, 0x80 | 126)) + MESSAGE_BYTES.to_bytes(2, "big") + bytes(4) + b"x" * MESSAGE_BYTES
 
 
-def serve_native(name: str = "native") -> None:
-    """A relay as a plugin would write it: with a `Broadcast`, or with a "loop" over the sockets."""
+def serve_native() -> None:
+    """A relay as a plugin would write it."""
     import trio
 
-    from host.api import Broadcast, WebSocket, WebSocketFrame
+    from host.api import WebSocket, WebSocketFrame
     from host.http.server.engine import bind, engine_named
     from host.http.server.limits import Limits
 
-    broadcast = Broadcast()
-    sockets = broadcast.sockets
-
-    async def send_to_each(frame: WebSocketFrame, *, but: WebSocket | None = None) -> None:
-        for other in list(sockets):
-            if other is not but:
-                try:
-                    other.send_nowait(frame)
-                except trio.WouldBlock:
-                    await other.send(frame)
-
-    send_to_all = send_to_each if name == "loop" else broadcast.send
+    sockets: set[WebSocket] = set()
 
     async def relay(scope: Any, receive: Any, send: Any) -> None:
         async with WebSocket(scope, receive, send) as socket:
@@ -70,7 +58,13 @@ def serve_native(name: str = "native") -> None:
             try:
                 async for message in socket:
                     assert isinstance(message, bytes)
-                    await send_to_all(WebSocketFrame.binary(message), but=socket)
+                    frame = WebSocketFrame.binary(message)
+                    for other in list(sockets):
+                        if other is not socket:
+                            try:
+                                other.send_nowait(frame)
+                            except trio.WouldBlock:
+                                await other.send(frame)
             finally:
                 sockets.discard(socket)
 
@@ -78,9 +72,7 @@ def serve_native(name: str = "native") -> None:
         pin(0)
         listeners = bind("127.0.0.1", 0)
         print(listeners[0].getsockname()[1], flush=True)
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(broadcast.run)
-            await engine_named("native").serve(relay, listeners, Limits(), drain=trio.Event())
+        await engine_named("native").serve(relay, listeners, Limits(), drain=trio.Event())
 
     trio.run(run)
 
@@ -88,8 +80,8 @@ def serve_native(name: str = "native") -> None:
 @contextmanager
 def served(name: str) -> Iterator[int]:
     """A relay in a process of its own; its port."""
-    if name in ("native", "loop", "release"):
-        command = [sys.executable, "-m", "benchmarks.fanout", "--serve", *([] if name == "release" else [name])]
+    if name in ("native", "release"):
+        command = [sys.executable, "-m", "benchmarks.fanout", "--serve"]
     else:
         command = [*on_core(0), "node", str(Path(__file__).with_name("fanout_node.mjs")), str(PEERS)]
     checkout = release.checkout() if name == "release" else None
@@ -175,14 +167,14 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=1, help="how long each turn sends")
     parser.add_argument("--rounds", type=int, default=7)
-    parser.add_argument("--serve", nargs="?", const="native", help=argparse.SUPPRESS)
+    parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.serve:
-        serve_native(options.serve)
+        serve_native()
         return
     pin(1)
     missing = install_ws()
-    relays = ["native", "loop", "release", *([] if missing else ["node_ws"])]
+    relays = ["native", "release", *([] if missing else ["node_ws"])]
     rounds = Rounds()
     ratios = {}
     for clients in CLIENTS:

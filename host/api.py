@@ -38,7 +38,6 @@ from host.asgi import read_json as read_json
 from host.asgi import send_json as send_json
 from host.asgi import send_problem as send_problem
 from host.asgi import text_response as text_response
-from host.asgi.broadcast import Broadcast as Broadcast
 from host.asgi.json_file import read_json_file as read_json_file
 from host.asgi.router import operations_of as operations_of
 from host.asgi.router import routes_of as routes_of

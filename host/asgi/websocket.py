@@ -40,17 +40,6 @@ class WebSocketFrame:
         return cls(payload, encode_frame(BINARY, payload), kind)
 
 
-@dataclass(frozen=True, slots=True)
-class JoinedFrames(WebSocketFrame):
-    """Messages of one kind that share an entry in a socket's queue. The peer gets them as separate messages."""
-
-    parts: tuple[WebSocketFrame, ...] = ()
-
-    @classmethod
-    def of(cls, parts: tuple[WebSocketFrame, ...]) -> Self:
-        return cls(b"", b"".join([part.encoded for part in parts]), parts[0].kind, parts)
-
-
 class WebSocketClosed(Exception):
     """The peer has left, or either side has closed; `code` says how (RFC 6455 §7.4)."""
 
@@ -196,7 +185,7 @@ class _SendQueue(FrameLine):
         size = len(frame.encoded)
         if not self._is_open or (self._is_full(size) and not self._make_room(size)):
             return False
-        self._frames.append((frame.encoded, frame.kind, frame.parts if isinstance(frame, JoinedFrames) else (frame,)))
+        self._frames.append((frame.encoded, frame.kind, frame.payload))
         self._bytes += size
         self._notify()
         return True
@@ -218,9 +207,8 @@ class _SendQueue(FrameLine):
                 await self._changed.wait()
                 continue
             frame = self._frames[0]
-            encoded, _, parts = frame
-            for part in parts:
-                await self._send(_message(part))
+            encoded, _, payload = frame
+            await self._send(_message(payload))
             if self._frames and self._frames[0] is frame:
                 self._frames.popleft()
                 self._bytes -= len(encoded)

@@ -7,7 +7,7 @@ import pytest
 import trio
 import trio.testing
 
-from host.api import Broadcast, WebSocket, WebSocketFrame, WebSocketPolicy
+from host.api import WebSocket, WebSocketFrame, WebSocketPolicy
 from host.descriptors import Receive, Scope, Send
 from host.http.server.limits import MIB, Limits
 from tests.host.http.server.kit import connected, frame, websocket_echo
@@ -158,28 +158,6 @@ async def test_a_broadcast_reaches_all_in_order(engine_name: str) -> None:
             received = (await peer.until(b"\x82\x040199")).partition(b"\r\n\r\n")[2]
             assert received.replace(b"\x89\x00", b"") == b"".join(b"\x82\x04" + payload for payload in sent)
         sockets.clear()
-
-
-@every_engine_and_tls
-async def test_a_batch_arrives_as_single_messages_without_ones_own(engine_name: str) -> None:
-    broadcast = Broadcast()
-
-    async def app(scope: Scope, receive: Receive, send: Send) -> None:
-        async with WebSocket(scope, receive, send) as socket:
-            broadcast.sockets.add(socket)
-            async for _ in socket:
-                await broadcast.send(WebSocketFrame.text("a"), but=socket)
-                await broadcast.send(WebSocketFrame.binary(b"b"))
-                await broadcast.send(WebSocketFrame.binary(b"c", "cursor"))
-
-    async with serving(app, engine_name=engine_name) as server, trio.open_nursery() as nursery:
-        nursery.start_soon(broadcast.run)
-        async with connected(server) as other, connected(server) as sender:
-            await sender.send(frame(b"go"))
-            for peer, first in ((other, b"\x81\x01a"), (sender, b"")):
-                received = (await peer.until(b"\x82\x01c")).partition(b"\r\n\r\n")[2]
-                assert received.replace(b"\x89\x00", b"") == first + b"\x82\x01b\x82\x01c"
-        nursery.cancel_scope.cancel()
 
 
 @every_engine_and_tls
