@@ -46,6 +46,8 @@ class SendQueue(FrameLine):
     def close(self) -> None:
         """Close the queue to all but `send_control`, and wake tasks waiting for room."""
         self.is_open = False
+        # A closed queue cannot overflow, and the callback would keep the WebSocket in a reference cycle.
+        self._close_full = lambda: None
         self._has_room.set()
 
     def end(self) -> None:

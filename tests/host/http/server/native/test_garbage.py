@@ -9,11 +9,14 @@ import trio
 from host.descriptors import Receive, Scope, Send
 from tests.garbage import counted_garbage
 from tests.host.http.server.http2_peer import h2_connected, status_of
+from tests.host.http.server.kit import connected, frame, websocket_echo
 from tests.host.http.serving import CERTIFICATE, GET, Server, hello, serving
 
 
 async def app(scope: Scope, receive: Receive, send: Send) -> None:
-    if scope["path"] == "/endless":
+    if scope["type"] == "websocket":
+        await websocket_echo(scope, receive, send)
+    elif scope["path"] == "/endless":
         await send({"type": "http.response.start", "status": 200, "headers": []})
         await send({"type": "http.response.body", "body": b"first", "more_body": True})
         await trio.sleep_forever()
@@ -35,6 +38,12 @@ async def leave_a_stream(server: Server) -> None:
         await peer.until(b"first")
 
 
+async def use_a_websocket(server: Server) -> None:
+    async with connected(server) as peer:
+        await peer.send(frame(b"echo"))
+        await peer.until(b"echo")
+
+
 async def use_http2(server: Server) -> None:
     async with h2_connected(server) as peer:
         assert await status_of(peer, "/") == "200"
@@ -42,7 +51,7 @@ async def use_http2(server: Server) -> None:
         await peer.until(h2.events.DataReceived, stream=await peer.ask("/endless"))
 
 
-@pytest.mark.parametrize("visit", [ask, be_refused, leave_a_stream, use_http2])
+@pytest.mark.parametrize("visit", [ask, be_refused, leave_a_stream, use_a_websocket, use_http2])
 async def test_a_connection_is_freed_without_the_collector(visit: Callable[[Server], Awaitable[None]]) -> None:
     async with serving(app, engine_name="native", tls=CERTIFICATE) as server:
         with counted_garbage() as garbage:
