@@ -70,3 +70,14 @@ async def test_key_near_its_limit_gets_no_advance(tmp_path, redis_url):
         before = (await redis.info("commandstats"))["cmdstat_time"]["calls"]
         assert await passed(one, key, 20) == 20
         assert (await redis.info("commandstats"))["cmdstat_time"]["calls"] - before >= 20
+
+
+async def test_key_with_few_tokens_left_gets_no_advance(tmp_path, redis_url):
+    async with two_hosts(tmp_path, redis_url) as (redis, one, two):
+        key, other = key_of(), key_of()
+        two.bill(other, Usage(950), 0, 0)
+        assert await passed(two, other, 1) == 1
+        assert await passed(one, key, 50) == 50
+        before = (await redis.info("commandstats"))["cmdstat_time"]["calls"]
+        assert await passed(one, key, 20) == 20
+        assert (await redis.info("commandstats"))["cmdstat_time"]["calls"] - before >= 20
