@@ -1,6 +1,6 @@
 """One board with 100 and with 1,000 clients: durable operations and presence to every screen, beside Node's ws.
 
-    python -m benchmarks.liveboard [--clients 100,1000] [--seconds N] [--rounds N]
+    python -m benchmarks.liveboard [--clients 100,1000] [--seconds N] [--rounds N] [--deliveries-only]
 
 A host as users run it, with Liveboard alone, on embedded Postgres and Redis (fsync on), pinned to one core; the clients
 are raw sockets in this process (`liveboard_load`), on the other. Node's `ws` relays the same operations with the
@@ -33,7 +33,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from statistics import median
 from typing import Any, Final
@@ -379,14 +379,16 @@ def main() -> None:
     parser.add_argument("--clients", default="100,1000", help="how many, with commas between; default 100,1000")
     parser.add_argument("--seconds", type=float, default=2, help="how long each load lasts")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--deliveries-only", action="store_true", help="leave out the release, latencies and joins")
     options = parser.parse_args()
     pin(1)
     missing = install_ws()
     results: dict[str, Any] = {}
-    with servers() as urls, servers() as release_urls:
+    names = ["ours", *([] if options.deliveries_only else ["release"]), *([] if missing else ["node"])]
+    with servers() as urls, nullcontext(urls) if options.deliveries_only else servers() as release_urls:
         for clients in map(int, options.clients.split(",")):
             rounds = Rounds()
-            for name in rounds.turns(["ours", "release", *([] if missing else ["node"])], options.rounds):
+            for name in rounds.turns(names, options.rounds):
                 if name == "node":
                     found = {"node_deliveries_per_s": measure_node(clients, options.seconds)}
                 elif name == "release":
@@ -395,7 +397,8 @@ def main() -> None:
                     found = measure_board(urls, clients, options.seconds)
                 rounds.add_all("release." if name == "release" else "", found)
                 print(f"{clients} clients, {name}: {json.dumps(found)}", flush=True)
-            measure_latencies(rounds, urls, release_urls, clients, options.seconds, options.rounds)
+            if not options.deliveries_only:
+                measure_latencies(rounds, urls, release_urls, clients, options.seconds, options.rounds)
             others = {
                 "node_deliveries_per_s": None,
                 "ratio": None if missing else rounds.ratio("deliveries_per_s", "node_deliveries_per_s"),

@@ -27,7 +27,7 @@ GATEWAY: Final = (
         "gateway",
         "The cost of a request",
         "Processor time of the whole process tree, with 32 connections and an upstream that answers at once. Ours has "
-        "a key with rate limits and a budget, a request log, Postgres and Redis. The others only forward.",
+        "a key with rate limits and an ample budget, a request log, Postgres and Redis. The others only forward.",
         (
             _cost(
                 "an agent's request of 125 kB",

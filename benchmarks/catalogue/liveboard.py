@@ -44,7 +44,7 @@ LIVEBOARD: Final = (
         ),
         quick=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
         limit_s=600,
-        brief=("--rounds", "1", "--seconds", "1", "--clients", "1000"),
+        brief=("--rounds", "1", "--seconds", "1", "--clients", "1000", "--deliveries-only"),
     ),
     Entry(
         "liveboard_canvas",
