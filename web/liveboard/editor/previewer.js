@@ -54,6 +54,8 @@ export class Previewer {
     if (preview.site !== UNNAMED || preview.kind !== "text") return Boolean(board.replica.saved.get(preview));
     const { x, y } = preview;
     const near = stage.scene.in({ x0: x - 1, y0: y - 1, x1: x + 1, y1: y + 1 });
-    return near.some(({ operation }) => operation.kind === "text" && operation.site === site && operation.x === x && operation.y === y);
+    return near.some(
+      ({ operation }) => operation.kind === "text" && operation.site === site && operation.x === x && operation.y === y,
+    );
   }
 }
