@@ -130,8 +130,9 @@ class Servers:
             host = httpx.get(f"{self.url}/-/plugins.json", trust_env=False, verify=False).json()["host"]
         except (httpx.HTTPError, ValueError, KeyError):
             return []
-        is_ready = any(plugin["name"] == "frontrow" and plugin["state"] == "ready" for plugin in host["plugins"])
-        return [worker["pid"] for worker in host.get("workers", [host])] if is_ready else []
+        state = next((plugin["state"] for plugin in host["plugins"] if plugin["name"] == "frontrow"), None)
+        # A refund that keeps failing marks FrontRow as degraded, and it still serves.
+        return [worker["pid"] for worker in host.get("workers", [host])] if state in ("ready", "degraded") else []
 
     def _kill(self, after_s: float, nth: int) -> None:
         assert self._host is not None
