@@ -4,9 +4,7 @@ import ctypes
 import gc
 import os
 import signal
-import sys
 import threading
-import time
 from collections.abc import Callable
 
 import structlog
@@ -27,14 +25,12 @@ HARMLESS = (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
 HARD_STOP_S = 20.0
 """How long after the first signal, beyond the connections' grace period, the process is ended, whatever still runs."""
 
-GC_THRESHOLD_OBJECTS = 10_000
+GC_THRESHOLD_OBJECTS = 50_000
 """New container objects before the youngest are looked through (CPython's default: 700 to 2,000)."""
-GC_YOUNG_PASSES = 0
-"""Every second pass includes the survivors of the one before. More survivors would make a longer pause."""
-GC_MIDDLE_PASSES = 150
-"""Passes over the survivors before a full one, unless `FullPasses` asks for it earlier."""
-GC_GROWTH = 1.25
-GC_GROWTH_S = 60.0
+GC_YOUNG_PASSES = 5
+"""Passes over the youngest before those that survived one are looked through (CPython's default: 10)."""
+GC_MIDDLE_PASSES = 10
+"""Passes over these before all are. Connections that lasted a while end up there, in circles."""
 
 
 async def handle_signals(
@@ -92,31 +88,6 @@ async def handle_signals(
                 os._exit(EXIT_FORCED)
 
 
-class FullPasses:
-    """A callback of the collector. It asks for a full pass when the heap stays `GC_GROWTH` times as large as it was.
-
-    A full pass stops the event loop for as long as the heap is large. So the growth must last for `GC_GROWTH_S`: a
-    large request frees its objects before that, and garbage in reference cycles stays.
-    """
-
-    def __init__(self) -> None:
-        self._least_blocks = sys.getallocatedblocks()
-        self._grown_at_s: float | None = None
-
-    def __call__(self, phase: str, info: dict[str, int]) -> None:
-        if phase != "stop" or not info["generation"]:
-            return
-        blocks = sys.getallocatedblocks()
-        if info["generation"] == 2 or blocks < self._least_blocks:
-            self._least_blocks = blocks
-        if blocks <= self._least_blocks * GC_GROWTH:
-            self._grown_at_s = None
-        elif self._grown_at_s is None:
-            self._grown_at_s = time.monotonic()
-        is_due = self._grown_at_s is not None and time.monotonic() - self._grown_at_s >= GC_GROWTH_S
-        gc.set_threshold(*gc.get_threshold()[:2], 0 if is_due else GC_MIDDLE_PASSES)
-
-
 def spare_the_collector() -> None:
     """Take what start-up built, which stays, out of the garbage collector's sight, and let it run more rarely.
 
@@ -126,8 +97,6 @@ def spare_the_collector() -> None:
     gc.collect()
     gc.freeze()
     gc.set_threshold(GC_THRESHOLD_OBJECTS, GC_YOUNG_PASSES, GC_MIDDLE_PASSES)
-    if not any(isinstance(each, FullPasses) for each in gc.callbacks):
-        gc.callbacks.append(FullPasses())
 
 
 def collect_a_run() -> None:
