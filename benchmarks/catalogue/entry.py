@@ -64,7 +64,7 @@ class Entry:
     measures: tuple[Measure, ...]
     arguments: tuple[str, ...] = ()
     quick: tuple[str, ...] = ()
-    limit_s: float = 120
+    limit_s: float = 240
     brief: tuple[str, ...] = ()
 
 

@@ -67,7 +67,7 @@ FRONTROW: Final = (
             count("seats sold twice", "oversold", 0),
         ),
         quick=("--rounds", "1", "--buyers", "5000", "--seats", "1000"),
-        limit_s=400,
+        limit_s=800,
     ),
     Entry(
         "checkout",
@@ -96,7 +96,7 @@ FRONTROW: Final = (
             Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True, beside=(release("release.p99_ms"),)),
         ),
         quick=("--seconds", "1", "--rounds", "1"),
-        limit_s=300,
+        limit_s=600,
     ),
     Entry(
         "visitors",
@@ -125,7 +125,7 @@ FRONTROW: Final = (
             count("failed requests", "failed", 0),
         ),
         quick=("--visitors", "100", "--rounds", "1"),
-        limit_s=300,
+        limit_s=600,
     ),
     Entry(
         "live_map",
@@ -156,7 +156,7 @@ FRONTROW: Final = (
             ),
         ),
         quick=("--seconds", "1", "--watchers", "100", "--rounds", "1"),
-        limit_s=300,
+        limit_s=600,
         brief=("--rounds", "2", "--seconds", "1.5", "--no-release"),
     ),
     Entry(

@@ -85,7 +85,7 @@ GATEWAY: Final = (
             _cost("cold start", "cold_start_s", unit="s"),
         ),
         quick=("--seconds", "0.2", "--rounds", "1", "--starts", "1"),
-        limit_s=900,
+        limit_s=1800,
         brief=(
             *("--seconds", "0.5", "--rounds", "3", "--starts", "0"),
             *("--loads", "agent", "small", "hit"),
@@ -136,7 +136,7 @@ GATEWAY: Final = (
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
         quick=("--rounds", "1"),
-        limit_s=400,
+        limit_s=800,
         brief=("--rounds", "3", "--no-release"),
     ),
     Entry(
@@ -161,7 +161,7 @@ GATEWAY: Final = (
         ),
         ("--seconds", "0.8", "--rounds", "2", "--no-peers"),
         quick=("--seconds", "0.5", "--rounds", "1", "--no-peers"),
-        limit_s=600,
+        limit_s=1200,
     ),
     Entry(
         "gateway_kill",

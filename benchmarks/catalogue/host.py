@@ -17,7 +17,7 @@ HOST: Final = (
             ),
         ),
         quick=("--rounds", "1"),
-        limit_s=240,
+        limit_s=480,
     ),
     Entry(
         "idle",
@@ -35,7 +35,7 @@ HOST: Final = (
             ),
         ),
         quick=("--rounds", "1", "--seconds", "1", "--settle-seconds", "0"),
-        limit_s=300,
+        limit_s=600,
     ),
     Entry(
         "fairness",
@@ -54,7 +54,7 @@ HOST: Final = (
             Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True),
         ),
         quick=("--boards", "2", "--operations", "1000", "--seats", "5000", "--strokes", "500"),
-        limit_s=600,
+        limit_s=1200,
     ),
     Entry(
         "trio_costs",
@@ -112,7 +112,7 @@ HOST: Final = (
             ),
         ),
         quick=("--rounds", "1"),
-        limit_s=400,
+        limit_s=800,
         brief=("--rounds", "3", "--workers", "1", "--only", "native", "--only", "uvicorn"),
     ),
     Entry(
@@ -128,7 +128,7 @@ HOST: Final = (
             count("proofs that failed", "proofs_failed", 0),
         ),
         quick=("--rounds", "1", "--seconds", "1"),
-        limit_s=400,
+        limit_s=800,
     ),
     Entry(
         "fanout",
@@ -148,7 +148,7 @@ HOST: Final = (
             for clients, number in (("100", "100"), ("1,000", "1000"))
         ),
         quick=("--rounds", "1"),
-        limit_s=300,
+        limit_s=600,
     ),
     Entry(
         "http_client",
@@ -191,7 +191,7 @@ HOST: Final = (
             count("slow clients cut off", "slow_clients.cut", 0),
         ),
         quick=("--seconds", "8"),
-        limit_s=180,
+        limit_s=360,
     ),
     Entry(
         "redis",

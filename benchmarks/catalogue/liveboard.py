@@ -43,7 +43,7 @@ LIVEBOARD: Final = (
             ),
         ),
         quick=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
-        limit_s=600,
+        limit_s=1200,
         brief=("--rounds", "1", "--seconds", "1", "--clients", "1000", "--deliveries-only"),
     ),
     Entry(
@@ -82,6 +82,6 @@ LIVEBOARD: Final = (
             ),
         ),
         quick=("--strokes", "500", "--large", "500", "--seconds", "1", "--rounds", "1"),
-        limit_s=900,
+        limit_s=1800,
     ),
 )

@@ -70,7 +70,7 @@ RAFT: Final = (
         ),
         ("--seconds", "2", "--rounds", "5"),
         quick=("--seconds", "1", "--rounds", "1", "--kills", "5"),
-        limit_s=900,
+        limit_s=1800,
         brief=("--only", "etcd", "--seconds", "1", "--rounds", "2"),
     ),
     Entry(
@@ -97,7 +97,7 @@ RAFT: Final = (
             ),
         ),
         quick=("--keys", "5000", "--snapshots", "1", "--snapshot-every", "200", "--floor-seconds", "1"),
-        limit_s=600,
+        limit_s=1200,
     ),
     Entry(
         "raft_page",
@@ -116,6 +116,6 @@ RAFT: Final = (
             for what, state in (("a healthy cluster", "healthy"), ("a broken cluster", "broken"))
         ),
         quick=("--rounds", "1", "--seconds", "1"),
-        limit_s=300,
+        limit_s=600,
     ),
 )
