@@ -88,7 +88,7 @@ autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
 ## bench: run every benchmark (about an hour on an idle machine), report in docs/reports/benchmarks.md and on /benchmarks
-## bench-quick: measure and print the headline rows; the report stays as it is
+## bench-quick: measure and print the headline rows (about five minutes); the report stays as it is
 bench bench-quick: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd
