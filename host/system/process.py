@@ -30,7 +30,7 @@ GC_THRESHOLD_OBJECTS = 50_000
 GC_YOUNG_PASSES = 5
 """Passes over the youngest before those that survived one are looked through (CPython's default: 10)."""
 GC_MIDDLE_PASSES = 10
-"""Passes over these before all are. Connections that lasted a while end up there, in circles."""
+"""Passes over the survivors before a full pass, which frees long-lived objects in reference cycles."""
 
 
 async def handle_signals(
