@@ -54,6 +54,7 @@ from host.system.process import (
     HARD_STOP_S,
     collect_a_run,
     end_if_it_hangs,
+    freeze_imports,
     handle_signals,
     spare_the_collector,
 )
@@ -136,6 +137,8 @@ class Application:
     async def _run(self, task_status: trio.TaskStatus["Application"]) -> None:
         began_s = trio.current_time()
         inventory = take_valid_inventory(self.settings, safe_mode=self.options.safe_mode)
+        if self.options.owns_process:
+            freeze_imports()
         limits = self.settings.server.limits.to_limits()
         link = self.options.link
         sockets = self._systemd.sockets() if link is None else link.sockets()

@@ -37,7 +37,7 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
         if argv is None:
             # Its thread inherits the blocked signals.
             HANGUP.watch()
-        _collect_rarely()
+        _collect_rarely(is_host=argv is None and "run" in words[:1])
         raise_descriptor_limit()
         from host.commands.command_line import carry_out
 
@@ -46,11 +46,16 @@ def main(argv: list[str] | tuple[str, ...] | None = None) -> int:
         return INTERRUPTED
 
 
-def _collect_rarely() -> None:
-    """Run the garbage collector rarely: the imports make many objects and hardly any garbage."""
+def _collect_rarely(*, is_host: bool) -> None:
+    """Run the garbage collector rarely: the imports make many objects and hardly any garbage.
+
+    A host does not collect at all until it has imported its plugins and calls `freeze_imports`.
+    """
     import gc
 
     gc.set_threshold(GC_THRESHOLD_OBJECTS)
+    if is_host:
+        gc.disable()
 
 
 def _hold_back_signals() -> None:

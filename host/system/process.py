@@ -88,6 +88,12 @@ async def handle_signals(
                 os._exit(EXIT_FORCED)
 
 
+def freeze_imports() -> None:
+    """Turn on the garbage collector, and let it skip what the imports built. Scanning that is a tenth of a start."""
+    gc.freeze()
+    gc.enable()
+
+
 def spare_the_collector() -> None:
     """Take what start-up built, which stays, out of the garbage collector's sight, and let it run more rarely.
 

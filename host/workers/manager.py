@@ -25,7 +25,7 @@ from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.services.embedded.directories import socket_folder
 from host.system.listeners import bind_configured, trusts_machine
-from host.system.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, handle_signals
+from host.system.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, freeze_imports, handle_signals
 from host.system.start_report import TRUSTED, plugin_lines, ready_line
 from host.system.systemd import Systemd
 from host.workers.link import Assignment, Start
@@ -81,6 +81,8 @@ class Manager:
     async def _run(self) -> None:
         began_s = trio.current_time()
         inventory = take_valid_inventory(self.settings, safe_mode=self._options.safe_mode)
+        if self._options.owns_process:
+            freeze_imports()
         self._keep_config(self.settings)
         self._sockets += self._systemd.sockets()
         if not self._sockets:
