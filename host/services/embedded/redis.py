@@ -31,6 +31,9 @@ SETTINGS: Mapping[str, str] = {
     # A subscriber that does not read is cut off: hard limit, soft limit, seconds above the soft one.
     "client-output-buffer-limit": "pubsub 32mb 8mb 60",
     "maxclients": "1000",
+    # The default of 10 ticks a second is an eighth of what an idle host costs. Keys still expire to the millisecond,
+    # but on an idle server a blocking command may time out one tick late.
+    "hz": "5",
     "loglevel": "notice",
 }
 _POLL_S = 0.003
