@@ -1,6 +1,6 @@
 """How long `/livez` waits while visitors ask for large things, beside an idle host on the same machine.
 
-    python -m benchmarks.fairness [--boards N] [--operations N] [--seats N] [--clients N] [--strokes N]
+    python -m benchmarks.fairness [--rounds N] [--boards N] [--operations N] [--seats N] [--clients N] [--strokes N]
 
 Two hosts are asked for `/livez` every 100 ms by a process of its own. One is idle: its longest wait is what the machine
 does to anybody. The other serves FrontRow and Liveboard, and meets, one after another:
@@ -15,7 +15,8 @@ does to anybody. The other serves FrontRow and Liveboard, and meets, one after a
 
 `longest_ms` is the longest wait of the busy host and `idle_longest_ms` that of the idle one, over all of it and for
 each step; `more_ms` is the difference. `rss_mb` is the busy host's memory with the boards open, and after they closed.
-Prints a line for each step, then one JSON object.
+One stall of the machine decides a longest wait, so each round has new hosts, and the medians count. `steps` and
+`rss_mb` are those of the last round. Prints a line for each step, then one JSON object.
 """
 
 import argparse
@@ -40,6 +41,7 @@ import psycopg
 
 from benchmarks.liveboard import Writer, offer, rss_kb
 from benchmarks.liveboard_load import Crowd, Screen, handshake
+from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
 from host.testing import HostProcess, host_process
 
@@ -271,14 +273,21 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, folder: Path) -
 def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.fairness", description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--boards", type=int, default=10)
     parser.add_argument("--operations", type=int, default=50_000, help="of each board")
     parser.add_argument("--seats", type=int, default=100_000)
     parser.add_argument("--clients", type=int, default=20)
     parser.add_argument("--strokes", type=int, default=5000, help="of each client")
     arguments = parser.parse_args()
-    with servers() as urls, tempfile.TemporaryDirectory() as folder:
-        print(json.dumps(measure(urls, arguments, Path(folder))))
+    rounds = Rounds()
+    found: dict[str, Any] = {}
+    for _ in range(arguments.rounds):
+        with servers() as urls, tempfile.TemporaryDirectory() as folder:
+            found = measure(urls, arguments, Path(folder))
+        for name in ("longest_ms", "idle_longest_ms", "more_ms"):
+            rounds.add(name, found[name])
+    print(json.dumps(rounds.output(found)))
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ HOST: Final = (
             ),
             Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True),
         ),
-        quick=("--boards", "2", "--operations", "1000", "--seats", "5000", "--strokes", "500"),
+        quick=("--rounds", "1", "--boards", "2", "--operations", "1000", "--seats", "5000", "--strokes", "500"),
         limit_s=1200,
     ),
     Entry(
