@@ -217,7 +217,10 @@ async def _redis_pause(targets: Targets, live: LiveRun, pid: int, record: Record
 async def _redis_cut(targets: Targets, live: LiveRun, pid: int, record: Record) -> None:
     assert targets.redis_link is not None
     targets.redis_link.cancel("a fault cuts the connection")
-    await trio.lowlevel.checkpoint()
+    # The connection closes a few turns of the loop later. Until then, buyers would still reach Redis.
+    with suppress(ServiceError):
+        while True:
+            await targets.redis.ping()
     record.update(connection="closed")
 
 

@@ -1,6 +1,7 @@
 """A run says how many buyers each layer stopped. Redis and Postgres count for themselves, and must agree."""
 
 import pytest
+import trio
 
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.visitors import client_of, only_loopback
@@ -52,3 +53,18 @@ async def test_layers_of_a_run_are_what_the_servers_counted(site, fault, seats, 
     }
     assert run["layers"].items() <= run["timeline"][-1].items()
     assert all(point["booked"] + point["stopped_at_postgres"] <= point["passed_redis"] for point in run["timeline"])
+
+
+async def test_nobody_reaches_redis_after_a_cut_that_takes_a_moment(site, monkeypatch):
+    async def close_late(redis, link, *, task_status):
+        async with trio.open_nursery() as nursery:
+            await nursery.start(redis.run)
+            task_status.started()
+            with link:
+                await trio.sleep_forever()
+            await trio.sleep(0.2)
+            nursery.cancel_scope.cancel()
+
+    monkeypatch.setattr("plugins.frontrow.stampede.demo.stand._run_link", close_late)
+    run, _, refused = await witnessed(site, buyers=BUYERS, fault="redis-cut")
+    assert (refused, run["layers"]["passed_redis"]) == (9, 41)
