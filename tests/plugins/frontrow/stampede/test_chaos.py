@@ -35,9 +35,9 @@ def servers():
 
 @pytest.fixture
 async def front_row(servers, tmp_path):
-    async with open_front_row(
-        servers["postgres_url"], servers["redis_url"], tmp_path, breaker_pause=0.05, breaker_pause_max=0.2
-    ) as opened:
+    """Its buyers outlast a slow recovery of Postgres."""
+    urls = servers["postgres_url"], servers["redis_url"]
+    async with open_front_row(*urls, tmp_path, breaker_pause=0.05, breaker_pause_max=0.2, claim_patience=60) as opened:
         yield opened
 
 

@@ -14,6 +14,8 @@ from plugins.frontrow.stampede.chaos.faults import FAULTS, HOST_KILL, is_ours
 pytestmark = pytest.mark.chaos
 
 CHAOS = "/api/frontrow/chaos"
+# Buyers must outlast a recovery of Postgres, however slow the disk is. One who gives up leaves a seat unsold.
+SECTION = {"samples": False, "breaker_pause": "50ms", "claim_patience": "60s"}
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +24,7 @@ def http():
     folder = Path(tempfile.mkdtemp(prefix="quartet-chaos-"))
     folder.chmod(0o755)
     with (
-        host_process({"frontrow": {"samples": False, "breaker_pause": "50ms"}}, data_dir=folder) as host,
+        host_process({"frontrow": SECTION}, data_dir=folder) as host,
         httpx.Client(base_url=host.url, timeout=120) as client,
     ):
         yield client
