@@ -8,7 +8,7 @@ EVERY_CORE := --numprocesses logical --dist loadfile --no-loadscope-reorder
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-slow test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-quick bench-peers clean autobahn audit soak soak-life soak-month soak-cluster
+.PHONY: run test test-slow test-long test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-quick bench-peers clean autobahn audit soak soak-life soak-month soak-cluster
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -18,9 +18,13 @@ run: $(VENV)/.run
 test: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/python -m pytest $(EVERY_CORE) -m "not slow"
 
-## test-slow: all other tests: further browser tests, soaks, long simulations, all generated examples and installations on a clean machine
+## test-slow: further browser tests, short soaks, simulations and all generated examples
 test-slow: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) -m "slow or hypothesis"
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m "(slow or hypothesis) and not long"
+
+## test-long: all other tests, which take minutes each
+test-long: setup
+	@$(BIN)/python -m pytest $(EVERY_CORE) -m long
 
 ## test-quick: the tests of `make test` that need no browser and are not marked `chaos`
 test-quick: setup
@@ -28,7 +32,7 @@ test-quick: setup
 
 ## test-pythons: all tests on every Python that is supported, each in an environment of its own
 test-pythons:
-	@for version in 3.11 3.12 3.13 3.14; do $(MAKE) --no-print-directory test test-slow PYTHON=python$$version || exit 1; done
+	@for version in 3.11 3.12 3.13 3.14; do $(MAKE) --no-print-directory test test-slow test-long PYTHON=python$$version || exit 1; done
 
 ## test-hypercorn: all tests, with every host on hypercorn
 test-hypercorn: setup
@@ -102,7 +106,7 @@ bench-peers: setup $(VENV)/.benchmarks
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.lock
-	@$(MAKE) --no-print-directory test test-slow
+	@$(MAKE) --no-print-directory test test-slow test-long
 
 ## test-newest, test-lowest: the services and all four plugins on both ends of the dependencies' ranges
 test-newest test-lowest: $(VENV)/.ready

@@ -1,4 +1,4 @@
-"""What a test needs of the machine. Without it, it is skipped aloud; in CI, where nothing may be left out, it fails."""
+"""What a test needs of the machine. Without it, it is skipped aloud; in CI it fails."""
 
 import os
 import shutil

@@ -12,6 +12,7 @@ pytestmark = pytest.mark.browser
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.long
 def test_door_and_office_stay_right_for_a_season(browser, tmp_path):
     if find_library() is None:
         missing(HOW_TO_INSTALL)

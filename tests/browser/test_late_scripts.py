@@ -22,6 +22,7 @@ USELESS = f"""[...document.querySelectorAll("{SCRIPTED}")]
 
 
 @pytest.mark.parametrize("stop", STOPS, ids=lambda stop: stop.name)
+@pytest.mark.long
 def test_no_button_leads_astray_before_its_script_is_there(browser: Browser, host_url: str, stop: Stop) -> None:
     context = browser.new_context(base_url=host_url, **FRUGAL)
     context.set_default_timeout(TIMEOUT_MS)

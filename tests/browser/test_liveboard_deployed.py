@@ -27,7 +27,7 @@ from tests.soak.cluster.programs import Program
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
 PATIENCE_MS = 90_000
-SITES = [("nginx", ""), ("caddy", "/quartet")]
+SITES = [("nginx", ""), pytest.param(("caddy", "/quartet"), marks=pytest.mark.long)]
 if os.environ.get("QUARTET_TEST_PROXIES") == "all":
     SITES += [("nginx", "/quartet"), ("caddy", "")]
 # A worker writes to its cache only when it has fetched all files.

@@ -82,7 +82,7 @@ def judge_session(open_page: Open, seed: int, room: str, *without: str) -> list[
     return typists.pages
 
 
-@pytest.mark.parametrize("seed", [3, 5])
+@pytest.mark.parametrize("seed", [3, pytest.param(5, marks=pytest.mark.long)])
 def test_typists_keep_their_letters_carets_and_runs(open_page: Open, tmp_path: Path, seed: int) -> None:
     pages = judge_session(open_page, seed, f"typists-{seed}")
 

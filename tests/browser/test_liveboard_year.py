@@ -181,6 +181,7 @@ def heap_bytes(page: Page) -> int:
     return usage["usedSize"] + usage.get("backingStorageSize", 0)
 
 
+@pytest.mark.long
 def test_last_week_is_like_the_first(team: Team) -> None:
     # Both tabs stay open all year. The wall draws only once.
     owner, wall = team.join("owner"), team.join("edit")

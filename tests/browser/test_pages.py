@@ -91,6 +91,7 @@ def test_nothing_moves_while_the_page_comes_alive(arrival: Arrival) -> None:
 
 
 @of_its_own
+@pytest.mark.long
 def test_nothing_moves_in_narrower_and_wider_windows(arrival: Arrival) -> None:
     browser = arrival.page.context.browser
     assert browser is not None

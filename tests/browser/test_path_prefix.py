@@ -108,6 +108,7 @@ def assert_below(visit: Visit, site: Site) -> None:
 
 
 @pytest.mark.parametrize("stop", STOPS, ids=lambda stop: stop.name)
+@pytest.mark.long
 def test_each_page_works_below_a_path(context: BrowserContext, site: Site, stop: Stop) -> None:
     visit = visit_to(context, site.below + stop.at(site.direct).removeprefix(PREFIX))
     ready(visit.page)

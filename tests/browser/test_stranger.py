@@ -134,6 +134,7 @@ def use(page: Page, url: str, faults: list[str]) -> list[str]:
     return page.evaluate("stranger.links()")
 
 
+@pytest.mark.long
 def test_no_link_or_button_refuses_fails_or_loses_the_focus(blocking: BrowserContext, host_url: str) -> None:
     links, kinds = [f"{host_url}/"], set()
     faults: list[str] = []

@@ -15,6 +15,7 @@ TABS = 20
 PATIENCE_MS = 60_000
 
 
+@pytest.mark.long
 def test_twenty_tabs_load_and_stay_live_when_one_closes_and_the_host_restarts(
     browser: Browser, postgres_url: str, redis_server_url: str, tmp_path: Path
 ) -> None:

@@ -44,6 +44,7 @@ def manual_commands(heading):
     return [line.strip() for line in re.search(r"(?:^    .*\n)+", section, re.MULTILINE)[0].splitlines()]
 
 
+@pytest.mark.long
 def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.copy(built.wheel, f"/srv/{built.wheel.name}")
     machine.log_in_as_new_user()
@@ -75,6 +76,7 @@ def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.run("pip install pytest pytest-trio && pytest weather")
 
 
+@pytest.mark.long
 def test_pipx_installs_from_a_git_url(machine, built):
     needed("pipx", "apt install pipx")
     needed("git", "apt install git")
@@ -88,6 +90,7 @@ def test_pipx_installs_from_a_git_url(machine, built):
         assert_four_proofs_pass(client)
 
 
+@pytest.mark.long
 def test_commands_of_the_container_file_build_and_serve(machine, built):
     """No container engine runs here: each stage is a clean machine, which has this Python instead of the image's."""
     text = (built.source / "deploy" / "Containerfile").read_text().replace("\\\n", "")

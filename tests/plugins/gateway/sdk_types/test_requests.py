@@ -87,6 +87,7 @@ def test_generated_conversations_fit_every_provider(client: str, data: st.DataOb
 @pytest.mark.parametrize("client", CLIENTS)
 @settings(SEEDED, max_examples=examples(200))
 @given(st.data())
+@pytest.mark.long
 def test_many_generated_conversations_fit_every_provider(client: str, data: st.DataObject) -> None:
     judge_conversation(data, client)
 
