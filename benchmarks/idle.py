@@ -1,6 +1,6 @@
 """The processor time of a host that nobody uses: all four plugins, the defaults, embedded Postgres and Redis.
 
-    python -m benchmarks.idle [--rounds 5] [--seconds 10] [--settle-seconds 15]
+    python -m benchmarks.idle [--rounds 15] [--seconds 10] [--settle-seconds 15]
 
 This checkout and the release run side by side, and each round reads both over the same seconds. `core_percent` is the
 share of one core that a host's whole process tree takes. The rounds begin when the work of the start is over.
@@ -38,7 +38,7 @@ def measure(pids: dict[str, int], count: int, seconds: float) -> Rounds:
 def main() -> None:
     """Start both hosts, leave them alone, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.idle", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--seconds", type=float, default=10, help="of a round; the slowest frequent timers take 10 s")
     parser.add_argument("--settle-seconds", type=float, default=15, help="between the start and the first round")
     given = parser.parse_args()

@@ -31,7 +31,7 @@ def start(folder: Path, *, is_release: bool = False) -> tuple[float, float]:
 def main() -> None:
     """Start it, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.start_up", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=15)
     count = parser.parse_args().rounds
     rounds = Rounds()
     with tempfile.TemporaryDirectory() as ours, tempfile.TemporaryDirectory() as released:

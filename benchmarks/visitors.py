@@ -152,7 +152,7 @@ def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.visitors", description=__doc__)
     parser.add_argument("--visitors", type=int, default=1000)
-    parser.add_argument("--rounds", type=int, default=11)
+    parser.add_argument("--rounds", type=int, default=31)
     arguments = parser.parse_args()
     # The host inherits the limit. The usual 1,024 open files are too few for it.
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

@@ -103,7 +103,7 @@ FRONTROW: Final = (
         "frontrow",
         "A crowd on one page",
         "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment. The "
-        "host, the release and the floor take five turns each. Processor time includes Postgres and Redis.",
+        "host, the release and the floor take turns. Processor time includes Postgres and Redis.",
         (
             Measure(
                 "processor time per request",
