@@ -21,7 +21,6 @@ def test_scripts_of_the_pages_pass_their_own_tests(script: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("script", SEEDED + LONG, ids=lambda script: script.name)
-@pytest.mark.long
 def test_scripts_of_the_pages_pass_their_long_tests(script: Path) -> None:
     run_tests(script)
 

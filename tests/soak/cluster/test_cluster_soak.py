@@ -27,7 +27,6 @@ SEED = 1
 @pytest.mark.timeout(900)
 # Who leaves in the middle of an answer leaves httpx's generators to the collector. The hosts are other processes.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")
-@pytest.mark.long
 def test_the_deployment_serves_again_and_loses_nothing() -> None:
     if nginx_program() is None or pgbouncer.program() is None:
         missing("this soak needs nginx and PgBouncer: apt install nginx pgbouncer")
