@@ -122,7 +122,8 @@ $(VENV)/.run: run.lock pyproject.toml
 	@$(PYTHON) -c 'import sys; sys.exit("Quartet does not run on Windows: use WSL" if sys.platform == "win32" else None)'
 	@$(PYTHON) -c 'import sys; sys.exit("Quartet needs Python 3.11 or later, found " + sys.version.split()[0]) if sys.version_info < (3, 11) else None'
 	@echo "Setting up $(VENV) (once) ..."
-	@$(PYTHON) -m venv $(VENV)
+	@# An environment keeps its Python. Another one would pair its own standard library with the old interpreter.
+	@$(PIP) --version >/dev/null 2>&1 || $(PYTHON) -m venv $(VENV)
 	@$(PIP) install --require-hashes --requirement run.lock
 	@$(PIP) install --no-deps --no-build-isolation --editable .
 	@touch $@
