@@ -58,6 +58,8 @@ ALONE: Final = 2000
 """Requests one at a time, and for how many seconds of them at the most."""
 ALONE_S: Final = 10.0
 SERIAL: Final = "0" * 20
+SMALL_KEY: Final = f"{KEY}-small"
+"""The key with a budget of $20. The gateway weighs its long prompts, to reserve no more than they can cost."""
 _HELLO: Final = {"max_tokens": 100, "messages": [{"role": "user", "content": "hello"}]}
 TRANSLATIONS: Final[Mapping[str, tuple[str, Mapping[str, Any], bytes]]] = {
     "passed": ("/v1/chat/completions", {"model": "bench/m", **_HELLO}, b"[DONE]"),
@@ -95,6 +97,11 @@ key = {{ env = "BENCH_KEY" }}
 requests_per_minute = 100_000_000
 tokens_per_minute = 100_000_000_000
 budget_usd = 1_000_000
+[plugins.gateway.virtual_keys.small]
+key = {{ env = "BENCH_SMALL_KEY" }}
+requests_per_minute = 100_000_000
+tokens_per_minute = 100_000_000_000
+budget_usd = 20
 [plugins.gateway.simulated]
 enabled = "off"
 """
@@ -128,7 +135,7 @@ def gateway(
         others = [each.parent.name for each in plugins.glob("*/__init__.py") if each.parent.name != "gateway"]
         off = "\n".join(f"[plugins.{name}]\nenabled = false" for name in others)
         config.write_text(CONFIG.format(data=folder, port=upstream_port) + off)
-        keys = os.environ | {"BENCH_KEY": KEY, "BENCH_UPSTREAM_KEY": "sk-upstream"}
+        keys = os.environ | {"BENCH_KEY": KEY, "BENCH_SMALL_KEY": SMALL_KEY, "BENCH_UPSTREAM_KEY": "sk-upstream"}
         began = time.perf_counter()
         command = [sys.executable, "-m", "host.cli", "run", "--config", str(config)]
         command += ["--set", "overview.prove_at_start=false"]

@@ -21,14 +21,15 @@ def total_{number}(order: Order, rates: dict[str, float]) -> float:
 _TEST: Final = "tests/shop/test_orders.py::test_total_{number}_of_a_paid_order_is_converted ✓ passed in 0.02 s\n"
 
 
-def agent_body(model: str) -> bytes:
-    """The request for Chat Completions."""
+def agent_body(model: str, news: str = "") -> bytes:
+    """The request for Chat Completions. `news` goes into the last tool result, which is new in each turn."""
     messages: list[dict[str, Any]] = [
         {"role": "system", "content": "You are a coding agent.\n" + _RULE * 100},
         {"role": "user", "content": "The totals of some orders are wrong. Find the cause and repair it."},
     ]
     for number in range(TOOL_CALLS):
         messages += _turn(number)
+    messages[-1]["content"] += news
     tools = [_tool(number) for number in range(TOOLS)]
     body = {"messages": messages, "model": model, "max_tokens": 4096, "tool_choice": "auto", "tools": tools}
     return json.dumps(body, ensure_ascii=False, separators=(",", ":")).encode()

@@ -12,6 +12,7 @@ Prints one JSON object with the medians of each contestant, or the reason why it
 - `agent_cpu_us`, `small_cpu_us`, `stream_cpu_us`, `hit_cpu_us`, `miss_cpu_us`: the processor time of the whole process
   tree per request. The loads are `benchmarks.gateway_agent`, a greeting, a greeting answered by 50 chunks at once, a
   cache hit, and a miss that is cached. `..._rps` are their rates.
+- `budget_cpu_us`: the agent's request on a budget of $20, with a new last tool result in each request.
 - `added_us`, `added_first_token_us`: the median time of one greeting at a time, minus that of the upstream alone.
 - `cold_start_s`: from the start of the process to its first answer, with a new database. `rss_mb`: the host's memory
   after its first 2,500 requests.
@@ -27,7 +28,7 @@ from statistics import median
 from typing import Final
 
 from benchmarks import http_peer, release
-from benchmarks.gateway import ALONE, ALONE_S, AT_ONCE, SERIAL, chat, floor, gateway, rss_mb
+from benchmarks.gateway import ALONE, ALONE_S, AT_ONCE, SERIAL, SMALL_KEY, chat, floor, gateway, rss_mb
 from benchmarks.gateway_agent import agent_body
 from benchmarks.gateway_rivals import KEY, NGINX, RIVALS, SMG, RivalMissing
 from benchmarks.http_load import LoadError, ask, connect, many_at_once, one_at_a_time, post
@@ -40,11 +41,14 @@ LATENCY_REQUESTS: Final = 300
 LATENCY_S: Final = 0.5
 LATENCY_TURNS: Final = 6
 """Each round's requests and seconds are spread over this many turns, because latency drifts within a second."""
+_NEWS: Final = "#" * 20
+"""Each request has its own number here. The agent's call ids contain `SERIAL`, and must stay as they are."""
 _HOSTS: Final = ("ours", "release", "local")
 _OTHERS: Final = {rival.name: rival for rival in (NGINX, SMG, *RIVALS)}
 _FORWARDING: Final = ("ours", "release", *_OTHERS)
 LOADS: Final = {
     "agent": (*_FORWARDING, "local"),
+    "budget": ("ours", "release"),
     "small": (*_FORWARDING, "local", "call"),
     "stream": _FORWARDING,
     "hit": (*_HOSTS, "answer"),
@@ -70,6 +74,9 @@ class Contestant:
         if kind == "agent":
             request = post("/v1/chat/completions", agent_body(model), authorization=f"Bearer {KEY}", **self.headers)
             return request, b'"hi"', b""
+        if kind == "budget":
+            request = post("/v1/chat/completions", agent_body(model, _NEWS), authorization=f"Bearer {SMALL_KEY}")
+            return request, b'"hi"', _NEWS.encode()
         if kind == "hit":
             return chat(model, "cached", store=True), b"x-quartet-cache: hit" if is_host else b'"hi"', b""
         if kind == "miss":
@@ -145,7 +152,7 @@ def main() -> None:
     """Parse the arguments, measure, and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=0.8, help="how long each turn lasts")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=7)
     parser.add_argument("--starts", type=int, default=15, help="rounds of cold starts")
     parser.add_argument("--only", nargs="+", choices=CONTESTANTS, default=CONTESTANTS, metavar="CONTESTANT")
     kinds = (*LOADS, "latency")

@@ -38,6 +38,7 @@ GATEWAY: Final = (
                 is_headline=True,
                 is_goal=True,
             ),
+            _cost("an agent's next turn on a budget of $20", "budget_cpu_us"),
             _cost(
                 "a small request",
                 "small_cpu_us",
