@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from plugins.gateway.core import media_tokens
-from plugins.gateway.core.text_tokens import json_tokens_max, text_tokens_max
+from plugins.gateway.core.prompt_blocks import encoded_tokens_max, prompt_tokens_max
 from plugins.gateway.core.usage import estimate_tokens
 
 NESTING_MAX: Final = 4
@@ -52,10 +52,10 @@ def merged_bytes(body: Mapping[str, Any], raw: bytes, media: Media | None = None
     """By how much the bytes of a request's text exceed its tokens, at least. `raw` is its normal form."""
     if len(raw) > WEIGHED_BYTES_MAX or isinstance(body.get("lead"), bytes):
         return 0
-    merged = len(raw) - json_tokens_max(raw)
+    merged = len(raw) - prompt_tokens_max(raw)
     for part in media_parts(body) if media is None else media:
         encoded = (_data_of(part) or "").encode()
-        merged -= len(encoded) - text_tokens_max(encoded)
+        merged -= len(encoded) - encoded_tokens_max(encoded)
     return max(0, merged)
 
 
