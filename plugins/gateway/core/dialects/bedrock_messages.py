@@ -6,11 +6,10 @@ The streams of InvokeModel carry the very events of Messages, each as base64 in 
 from base64 import b64decode
 from typing import Any, Final
 
-from pydantic_core import to_json
-
 from plugins.gateway.core.dialects.anthropic import MessagesCodec, MessagesReader, left_out_of
 from plugins.gateway.core.dialects.bedrock_errors import raise_if_exception
 from plugins.gateway.core.dialects.foreign_history import for_claude
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import Outgoing, Reader, Seed, Whole, parse_object
 from plugins.gateway.core.translation.codec import TranslatingCodec
 from plugins.gateway.core.translation.converse_requests import is_claude, path_of
@@ -45,7 +44,7 @@ class MessagesOverBedrockCodec:
             left_out += (f"messages.{_PER_MESSAGE}",)
         kept = {name: value for name, value in own.items() if name not in _ELSEWHERE}
         operation = "invoke-with-response-stream" if stream else "invoke"
-        content = to_json({"anthropic_version": VERSION, **kept})
+        content = normal_form({"anthropic_version": VERSION, **kept})
         return Outgoing(path_of(model, operation), content, left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:

@@ -7,6 +7,7 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import Outgoing, Reader, Seed, UpstreamError, Whole, parse_object
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.translation.answer import AnswerReader, Collector
@@ -71,7 +72,7 @@ class TranslatingCodec:
                 error.param = "input"
             raise
         left_out = tuple(dict.fromkeys((*conversation.left_out, *_lost_hints(self.api, conversation, model))))
-        return Outgoing(path, to_json(request), self._headers, left_out, conversation.names)
+        return Outgoing(path, normal_form(request), self._headers, left_out, conversation.names)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         answer = Collector()
