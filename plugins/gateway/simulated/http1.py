@@ -25,6 +25,9 @@ class Request:
 
     def feed(self, data: bytes) -> None:
         self._parser.feed_data(data)
+        if self.is_complete:
+            # The parser refers back to the request. The cycle would keep the prompt until a garbage collection.
+            del self._parser
 
     def on_url(self, url: bytes) -> None:
         self.path += url.decode("latin-1")

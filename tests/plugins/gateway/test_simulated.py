@@ -3,12 +3,14 @@
 import errno
 import socket
 import time
+import weakref
 
 import pytest
 import trio
 import trio.testing
 from pydantic_core import to_json
 
+from plugins.gateway.simulated.http1 import Request
 from plugins.gateway.simulated.server import SimulatedProvider
 
 
@@ -63,3 +65,12 @@ async def test_a_client_that_resets_before_its_turn_does_not_end_the_provider(
             await stream.send_all(request_of("the next"))
             assert (await stream.receive_some()).startswith(b"HTTP/1.1 200")
         nursery.cancel_scope.cancel()
+
+
+def test_a_complete_request_is_freed_without_the_garbage_collector():
+    request = Request()
+    request.feed(request_of("Hello"))
+    assert b"Hello" in request.body
+    kept = weakref.ref(request)
+    del request
+    assert kept() is None
