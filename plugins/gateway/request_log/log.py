@@ -96,6 +96,8 @@ class RequestLog:
         self._writing = trio.Lock()
         self._number = 0
         self._bodies_bytes = 0
+        self._dropped = 0
+        """Requests that left the full queue since the last write."""
 
     def configure(self, settings: RequestLogSettings) -> None:
         """Go by these settings from now on."""
@@ -126,6 +128,7 @@ class RequestLog:
         most = settings.entries_max if self._postgres is None else UNWRITTEN_MAX
         while len(self._noted) > most or self._bodies_bytes > BODIES_BYTES_MAX:
             self._bodies_bytes -= self._noted.popleft().size_bytes
+            self._dropped += 1
 
     def append_of_stranger(self, record: Record, scope: Scope) -> None:
         """A request without a valid key has ended. Only some of these are logged, and never their bodies."""
@@ -207,6 +210,9 @@ class RequestLog:
             self._noted.extendleft(reversed(taken))
             self._bodies_bytes += sum(noted.size_bytes for noted in taken)
             raise
+        if self._dropped:
+            log.warning("requests are missing in the log, because too many waited for Postgres", count=self._dropped)
+            self._dropped = 0
 
     def _newest_first(self) -> Iterator[Noted]:
         return heapq.merge(reversed(self._noted), reversed(self._of_strangers), key=_NUMBER, reverse=True)

@@ -6,7 +6,9 @@ from typing import Any
 
 import pytest
 import trio
+from structlog.testing import capture_logs
 
+from plugins.gateway.request_log import log as request_log
 from plugins.gateway.request_log.entries import COLUMNS
 from plugins.gateway.request_log.table import insert_rows
 from plugins.gateway.simulated.faults import Fault
@@ -171,3 +173,18 @@ async def test_a_backlog_is_encoded_in_turns_and_written_whole(tmp_path: Path, p
 
         await insert_rows(postgres, rows())
         assert await postgres.fetch_value("SELECT count(*) FROM gateway.requests") == 2001
+
+
+async def test_requests_that_a_full_queue_drops_are_reported_once(tmp_path, postgres_url, monkeypatch):
+    monkeypatch.setattr(request_log, "UNWRITTEN_MAX", 2)
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True) as house:
+        with capture_logs() as logs:
+            async with house.gateway.request_log._writing:
+                for number in range(5):
+                    await house.chat(f"question {number}")
+                await house.settled()
+            assert len(await search(house)) == 2
+            await house.chat("one more")
+            await house.settled()
+            assert len(await search(house)) == 3
+    assert [each["count"] for each in logs if "missing in the log" in each["event"]] == [3]
