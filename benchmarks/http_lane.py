@@ -164,7 +164,7 @@ def main() -> None:
     # The release is closest in speed, so its turn comes right beside ours.
     names = ["release", *SERVERS]
     parser.add_argument("--seconds", type=int, default=1, help="how long each round loads each server")
-    parser.add_argument("--rounds", type=int, default=11)
+    parser.add_argument("--rounds", type=int, default=19)
     parser.add_argument("--only", choices=names, action="append", help="leave the other servers out; may be repeated")
     parser.add_argument("--workers", type=int, action="append", help="1 and 2 by default; may be repeated")
     options = parser.parse_args()

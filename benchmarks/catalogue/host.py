@@ -112,7 +112,7 @@ HOST: Final = (
             ),
         ),
         quick=("--rounds", "1"),
-        limit_s=800,
+        limit_s=1200,
         brief=("--rounds", "3", "--workers", "1", "--only", "native", "--only", "uvicorn"),
     ),
     Entry(
