@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from plugins.gateway.core import media_tokens
-from plugins.gateway.core.prompt_blocks import encoded_tokens_max, prompt_tokens_max
+from plugins.gateway.core.prompt_blocks import Weight, cache_markers, encoded_tokens_max, weigh_prompt
 from plugins.gateway.core.usage import estimate_tokens
 
 NESTING_MAX: Final = 4
@@ -48,15 +48,16 @@ def estimate_prompt(body: Mapping[str, Any], raw: bytes, media: Media | None = N
     return tokens + estimate_tokens(max(0, text_bytes))
 
 
-def merged_bytes(body: Mapping[str, Any], raw: bytes, media: Media | None = None) -> int:
-    """By how much the bytes of a request's text exceed its tokens, at least. `raw` is its normal form."""
+def weigh_request(body: Mapping[str, Any], raw: bytes, tokens: int, media: Media | None = None) -> Weight:
+    """Lower `tokens`, which has one for each byte of a request's text, by reading it. `raw` is its normal form."""
     if len(raw) > WEIGHED_BYTES_MAX or isinstance(body.get("lead"), bytes):
-        return 0
-    merged = len(raw) - prompt_tokens_max(raw)
+        return Weight(tokens, cache_markers(raw))
+    whole = weigh_prompt(raw)
+    merged = len(raw) - whole.tokens
     for part in media_parts(body) if media is None else media:
         encoded = (_data_of(part) or "").encode()
         merged -= len(encoded) - encoded_tokens_max(encoded)
-    return max(0, merged)
+    return Weight(tokens - max(0, merged), whole.markers)
 
 
 def has_unseen_input(body: Mapping[str, Any], media: Media | None = None) -> bool:

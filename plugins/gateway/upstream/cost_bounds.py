@@ -5,8 +5,16 @@ from dataclasses import replace
 from typing import Any, Final, Literal, NamedTuple
 
 from plugins.gateway.core.counting import COUNTED
-from plugins.gateway.core.estimate import Media, answer_count, has_unseen_input, media_parts, merged_bytes, output_limit
+from plugins.gateway.core.estimate import (
+    Media,
+    answer_count,
+    has_unseen_input,
+    media_parts,
+    output_limit,
+    weigh_request,
+)
 from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.prompt_blocks import ASKS_TO_CACHE, NAMES_AN_HOUR, cache_markers
 from plugins.gateway.core.usage import BYTES_PER_TOKEN, FEES, WRITTEN_1H, Tier, Usage, tier_of
 from plugins.gateway.providers.targets import Route, Target
 from plugins.gateway.providers.tariffs import MEDIA_IN, PRICE_STEP_S
@@ -105,23 +113,22 @@ def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
 
 
 def _prompt_of(call: Call, *, is_rough: bool) -> _Prompt:
-    raw, tokens = call.raw, call.prompt_tokens * BYTES_PER_TOKEN
+    tokens = call.prompt_tokens * BYTES_PER_TOKEN
     media = media_parts(call.body) if call.media is None else call.media
     if is_rough:
         return _Prompt(tokens or 1, "1h", media)
-    tokens -= merged_bytes(call.body, raw, media)
+    tokens, markers = weigh_request(call.body, call.raw, tokens, media)
     if call.state is not None and call.state.size:
         history = {"input": call.state.history()}
-        written = normal_form(history)
-        tokens, raw = tokens - merged_bytes(history, written), raw + written
-    return _Prompt(max(1, tokens), _cache_of(raw), media)
+        tokens, earlier = weigh_request(history, normal_form(history), tokens)
+        markers |= earlier
+    return _Prompt(max(1, tokens), _cache_of(markers), media)
 
 
-def _cache_of(raw: bytes) -> Literal["", "5m", "1h"]:
-    """Quotes inside a text are escaped, so only members match."""
-    if raw.rfind(b'"cache_control":') < 0 and raw.rfind(b'"prompt_cache_') < 0:
+def _cache_of(markers: int) -> Literal["", "5m", "1h"]:
+    if not markers & ASKS_TO_CACHE:
         return ""
-    return "1h" if raw.rfind(b'"ttl":"1h"') >= 0 else "5m"
+    return "1h" if markers & NAMES_AN_HOUR else "5m"
 
 
 def _bound_of_route(call: Call, prompt: _Prompt) -> int:
@@ -132,7 +139,9 @@ def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     body = call.route.overridden(target, call.endpoint, call.body)
     media = prompt.media if body is call.body else media_parts(body)
     tokens = _input_max(call, target, body, prompt.tokens, media)
-    cache = prompt.cache if body is call.body or prompt.cache == "1h" else _cache_of(normal_form(body)) or prompt.cache
+    cache = prompt.cache
+    if body is not call.body and cache != "1h":
+        cache = _cache_of(cache_markers(normal_form(body))) or cache
     kinds: tuple[str, ...] = (WRITTEN_1H,) if cache == "1h" else ()
     # Claude writes to its cache only at a marker, or after a tool that the provider runs. Others write unasked.
     if cache or "claude" not in target.model or has_unseen_input(body, media):
