@@ -55,6 +55,8 @@ LOADS: Final = {
     "miss": ("ours", "release"),
 }
 """The contestants of each load."""
+ROUNDS_FACTORS: Final = {"budget": 4}
+"""This load is close to the release, so seven rounds cannot tell on which side of the bound it is."""
 CONTESTANTS: Final = (*_HOSTS, *_OTHERS, "call", "answer")
 
 
@@ -170,7 +172,8 @@ def main() -> None:
             for kind, names in LOADS.items():
                 if kind in options.loads:
                     contestants = [each for each in running if each.name in names]
-                    measure_costs(rounds, kind, contestants, options.seconds, options.rounds)
+                    count = options.rounds * ROUNDS_FACTORS.get(kind, 1)
+                    measure_costs(rounds, kind, contestants, options.seconds, count)
             if "latency" in options.loads:
                 forwarding = [each for each in running if each.name in _FORWARDING]
                 measure_latency(rounds, forwarding, Contestant("upstream", upstream_port, 0), options.rounds)

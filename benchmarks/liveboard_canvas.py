@@ -183,7 +183,7 @@ def main() -> None:
     parser.add_argument("--strokes", type=int, default=10_000)
     parser.add_argument("--large", type=int, default=50_000)
     parser.add_argument("--seconds", type=float, default=6.0)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=5)
     options = parser.parse_args()
     rounds = Rounds()
     with ExitStack() as stack:
