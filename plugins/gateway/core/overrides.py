@@ -95,15 +95,19 @@ class Overrides:
 
     def of_provider(self, content: bytes) -> bytes:
         """The outgoing JSON without the removed parameters, and with the provider's own ones changed."""
+        if _COMMON.issuperset((*self.forced, *self.defaults, *self.removed)):
+            return content
+        return orjson.dumps(self.with_own(orjson.loads(content)))
+
+    def with_own(self, body: Mapping[str, Any]) -> dict[str, Any]:
+        """A copy of a request with the provider's own parameters set, defaulted or removed."""
         forced, defaults = (
             {name: value for name, value in given.items() if name not in _COMMON}
             for given in (self.forced, self.defaults)
         )
         removed = self.removed - _COMMON
-        if not (forced or defaults or removed):
-            return content
-        body = {name: value for name, value in orjson.loads(content).items() if name not in removed}
-        return orjson.dumps(_merged(_merged(defaults, body), forced))
+        kept = {name: value for name, value in body.items() if name not in removed}
+        return _merged(_merged(defaults, kept), forced)
 
 
 def common_name(name: str) -> str:

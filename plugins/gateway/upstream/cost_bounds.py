@@ -89,7 +89,7 @@ def cost_of(call: Call, target: Target, usage: Usage) -> int:
     if call.endpoint.startswith("images/") and "output_image_tokens" not in dict(usage.kinds):
         usage = usage._replace(kinds=(*usage.kinds, ("output_image_tokens", usage.output_tokens)))
     # The tier that the answer names counts. The request's counts where the answer names none.
-    asked = _tier(body := call.route.overridden(target, call.endpoint, call.body))
+    asked = _tier(body := _priced_body(call, target))
     tier = tuple((dict(asked) | dict(usage.tier)).items()) if asked else usage.tier
     cost = target.tariff.cost(usage, tier, call.at)
     if surcharge := _surcharge(target, usage.geo or body.get("inference_geo")):
@@ -136,7 +136,7 @@ def _bound_of_route(call: Call, prompt: _Prompt) -> int:
 
 
 def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
-    body = call.route.overridden(target, call.endpoint, call.body)
+    body = _priced_body(call, target)
     media = prompt.media if body is call.body else media_parts(body)
     tokens = _input_max(call, target, body, prompt.tokens, media)
     cache = prompt.cache
@@ -155,6 +155,14 @@ def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     price = target.tariff.ceiling(length, _tier(body), call.at, kinds)
     cost = price.nano_usd(Usage(tokens, output_max(call, target, body)))
     return min(cost + round(cost * _surcharge(target, body.get("inference_geo"))), COST_MAX)
+
+
+def _priced_body(call: Call, target: Target) -> dict[str, Any]:
+    """The request with all overrides, because a provider's own parameters can raise its price. A form gets none."""
+    overrides = call.route.overrides.get(target.name)
+    if overrides is None or isinstance(call.body.get("lead"), bytes):
+        return call.body
+    return overrides.with_own(overrides.of_client(call.endpoint, call.body))
 
 
 def _surcharge(target: Target, geo: object) -> float:
