@@ -5,9 +5,11 @@ import trio
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.picture import Picture
+from plugins.liveboard.storage.store import Store
 from tests.plugins.liveboard.api.kit import ask
 from tests.plugins.liveboard.conftest import Client, stroke
 from tests.plugins.liveboard.open_rooms import service_of
+from tests.plugins.liveboard.rooms.kit import seen
 from tests.plugins.liveboard.storage.kit import KIB, made, sql, until_sql, upload
 from tests.plugins.liveboard.storage.kit import public_host as public_host
 
@@ -71,3 +73,30 @@ async def test_board_is_compacted_during_a_short_visit(public_host, postgres_url
     sql(postgres_url, LONG_AGO)
     async with public_host(room_idle=2) as host, Client().connected(host.url, "short"):
         await until_sql(postgres_url, "SELECT count(*) FROM liveboard.archive")
+
+
+async def test_deleting_the_history_starts_again_after_an_undo_that_was_saved_first(public_host, monkeypatch) -> None:
+    async with public_host() as host:
+        board = await made(host, 0)
+        deleted, restored = [await image(host, board, seed) for seed in range(2)]
+        async with Client().connected(host.url, board["room"], key=board["edit_key"]) as client:
+            await client.draw(deleted, restored, o.Visibility(False, (1, 2)))
+            await client.saved()
+            append, outcomes = Store.append, []
+
+            async def append_after_an_undo(store, room, rev, entries) -> bool:
+                if entries[0].operation.site == client.site:
+                    return await append(store, room, rev, entries)
+                if not outcomes:
+                    await client.draw(o.Visibility(True, (2,)))
+                    await client.saved()
+                outcomes.append(await append(store, room, rev, entries))
+                return outcomes[-1]
+
+            monkeypatch.setattr(Store, "append", append_after_an_undo)
+            assert (await ask(host, "DELETE", board["room"], board["owner_key"], "/history")).status_code == 204
+            assert [await is_stored(host, board, each) for each in (deleted, restored)] == [False, True]
+            assert outcomes == [False, True], "Postgres refused the first erasure"
+            await client.draw(o.Visibility(True, (1,)))
+            await client.saved()
+    assert seen(client) == [restored]
