@@ -11,7 +11,7 @@ from plugins.gateway.api.background_responses import UNDER_WAY, Background, fail
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.sending import send_whole
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import estimate_prompt
+from plugins.gateway.core.estimate import estimate_prompt, media_parts
 from plugins.gateway.core.provider_state import MADE, api_of
 from plugins.gateway.responses.guard import admit
 from plugins.gateway.responses.state import recall
@@ -46,7 +46,8 @@ class Responses:
             call.state = await recall(self.store, tenant, call.body)
             if call.state.size:
                 history = {"input": call.state.history()}
-                call.prompt_tokens += estimate_prompt(history, to_json(history))
+                call.stored_media = media_parts(history)
+                call.prompt_tokens += estimate_prompt(history, to_json(history), call.stored_media)
         if call.route.is_simulated:
             # The simulated providers store nothing.
             return

@@ -63,7 +63,7 @@ class Tariff:
         kinds_in: tuple[str, ...] = (*MEDIA_IN, WRITTEN_1H),
         kinds_out: tuple[str, ...] = MEDIA_OUT,
     ) -> Price:
-        """The dearest prices of input and of output, among text and these kinds of tokens.
+        """The dearest prices of input and of output, among text, reasoning and these kinds of tokens.
 
         `kinds_in` may name `cache_write_tokens`. A provider that is short of a tier serves the standard one.
         """
@@ -86,6 +86,7 @@ class Tariff:
             for kind in kinds_in
         ]
         answers = [both._replace(kinds=((kind, SAMPLE_TOKENS),)) for kind in kinds_out]
+        answers.append(both._replace(reasoning_tokens=SAMPLE_TOKENS))
         given = made = 0
         for served in {tier, ()}:
             plain = self.cost(prompt, served, at)

@@ -43,6 +43,8 @@ class Unused:
     was_left: bool = False
     output_bytes: int = 0
     seconds: float = 0.0
+    prompt_tokens: int = 0
+    """The estimate of what this attempt sent, which may be one batch of the call. 0 stands for the whole prompt."""
 
 
 @dataclass(slots=True)
@@ -90,6 +92,8 @@ class Call:
     at: float = field(default_factory=time.time)
     """When the provider was asked, in Unix seconds. The prices of that time count."""
     media: Media | None = None
+    stored_media: Media = ()
+    """The media in the stored turns of its conversation, which the provider reads again."""
 
     def caller(self) -> Caller:
         """The call's description for breakers and rests. The first use reads the whole request."""

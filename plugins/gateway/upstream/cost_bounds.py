@@ -62,7 +62,7 @@ def cost_max(call: Call, *, is_rough: bool = False) -> int:
     if call.endpoint in COUNTED:
         return 0
     route, body, prompt = call.route, call.body, _prompt_of(call, is_rough=is_rough)
-    if call.state is not None or not call.raw or prompt.media or not _PLAIN.issuperset(body):
+    if call.state is not None or prompt.media or not _PLAIN.issuperset(body):
         return _bound_of_route(call, prompt)
     # Most requests differ only in these, so the route remembers their bounds.
     tokens = prompt.tokens | (TOKENS_STEP - 1)
@@ -117,7 +117,9 @@ def _prompt_of(call: Call, *, is_rough: bool) -> _Prompt:
     media = media_parts(call.body) if call.media is None else call.media
     if is_rough:
         return _Prompt(tokens or 1, "1h", media)
-    tokens, markers = weigh_request(call.body, call.raw, tokens, media)
+    # A background response has no `raw`.
+    raw = call.raw if call.state is None else call.raw or normal_form(call.body)
+    tokens, markers = weigh_request(call.body, raw, tokens, media)
     if call.state is not None and call.state.size:
         history = {"input": call.state.history()}
         tokens, earlier = weigh_request(history, normal_form(history), tokens)
@@ -137,7 +139,7 @@ def _bound_of_route(call: Call, prompt: _Prompt) -> int:
 
 def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     body = _priced_body(call, target)
-    media = prompt.media if body is call.body else media_parts(body)
+    media = (*prompt.media, *call.stored_media)
     tokens = _input_max(call, target, body, prompt.tokens, media)
     cache = prompt.cache
     if body is not call.body and cache != "1h":
@@ -182,7 +184,7 @@ def _input_max(call: Call, target: Target, body: Mapping[str, Any], tokens: int,
         return tokens + (len(str(body.get("query")).encode()) * len(documents) if isinstance(documents, list) else 0)
     is_partial = call.state is not None and call.state.is_partial
     # This model counts a picture 33 times as high as others do.
-    has_dear_pictures = target.model.startswith("gpt-4o-mini") and bool(media)
+    has_dear_pictures = "gpt-4o-mini" in target.model and bool(media)
     if is_partial or has_dear_pictures or has_unseen_input(body, media):
         return target.window or max(tokens, WINDOW_UNKNOWN)
     return min(tokens, max(target.window or tokens, call.prompt_tokens))

@@ -1,7 +1,10 @@
 """The exact amounts that calls reserve and cost, in micro-dollars. `price_kit` has the prices."""
 
+from types import SimpleNamespace
+
 import pytest
 
+from plugins.gateway.api.response_routes import Responses
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route
 from plugins.gateway.upstream.cost_bounds import BOUNDS_KEPT_MAX, cost_max, cost_of, free_part
@@ -49,12 +52,35 @@ def test_a_conversation_that_only_the_provider_has_reserves_the_window(state, to
     [
         ("openai/gpt-4o-mini", PICTURE, 90_000),
         ("openai/gpt-4o-mini-2024-07-18", PICTURE, 90_000),
+        ("openrouter/openai/gpt-4o-mini", PICTURE, 90_000),
+        ("openai/ft:gpt-4o-mini:team", PICTURE, 90_000),
         ("openai/gpt-4o-mini", DIGITS, PROMPT),
         ("openai/gpt-4o", PICTURE, PROMPT),
     ],
 )
 def test_a_picture_for_gpt_4o_mini_reserves_the_window(name, part, tokens):
     assert reserved(route_to(name, window=90_000), LIMIT | saying(part)) == tokens * 2 + ANSWER
+
+
+@pytest.mark.parametrize(
+    ("name", "part", "fills_window"),
+    [("openai/m", FILE, True), ("openai/gpt-4o-mini", PICTURE, True), ("openai/m", PICTURE, False)],
+)
+async def test_media_of_a_stored_turn_are_reserved_again_in_the_next(name, part, fills_window):
+    state = state_of(part)
+    await state.store.keep(*state.earlier)
+    call = call_of(route_to(name, window=90_000), LIMIT | {"previous_response_id": state.previous}, "responses")
+    await Responses(state.store, 60, SimpleNamespace(register=lambda *_: None)).prepare(call)
+    for is_rough in (False, True):
+        assert (cost_max(call, is_rough=is_rough) / 1000 == 90_000 * 2 + ANSWER) is fills_window
+
+
+@pytest.mark.parametrize(("marker", "price"), [({}, 2), (MINUTES, 3), (HOUR, 4)])
+def test_a_background_response_reserves_for_its_cache_marker(marker, price):
+    body = LIMIT | {"input": [{"role": "user", "content": [DIGITS | marker]}]}
+    call = call_of(route_to("anthropic/claude-next", CACHE), body, "responses", state=state_of(is_background=True))
+    call.raw = b""  # `Background` changes the body, and drops the bytes that no longer match it.
+    assert cost_max(call) / 1000 == PROMPT * price + ANSWER
 
 
 @pytest.mark.parametrize(("name", "tokens"), [("xai/m", 128_000), ("openai/m", 50)])

@@ -100,6 +100,8 @@ def test_a_cost_is_exact_if_no_price_is_guessed(tariff, usage, is_exact):
         (TIERED, 100, PRIORITY, (), Price(4, 30)),
         (TIERED, 100, FLEX, (), Price(2, 10)),
         (STEPPED, 2000, (), (), Price(4, 10)),
+        (listed(TEXT | {"output_reasoning_mtok": 3}), 100, (), (), Price(2, 10)),
+        (listed(TEXT | {"output_reasoning_mtok": 40}), 100, (), (), Price(2, 40)),
         (own(cache_write=9), 100, (), ("input_audio_tokens",), Price(6, 20)),
         (own(cache_write=9), 100, (), ("cache_write_tokens",), Price(9, 20)),
     ],
