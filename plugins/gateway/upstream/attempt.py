@@ -146,7 +146,8 @@ class Upstreams:
             try:
                 opened = await self.attempt(batch, target, attempt)
             except BaseException:
-                batch.unused.extend(Unused(target, whole.usage) for whole in wholes)
+                for done, whole in zip(batches, wholes, strict=False):
+                    batch.unused.append(Unused(target, whole.usage, prompt_tokens=done.prompt_tokens))
                 raise
             assert opened.whole is not None, "embeddings are no stream"
             wholes.append(opened.whole)

@@ -114,7 +114,8 @@ def note_unused(
     was_left = error is None or isinstance(error, trio.Cancelled) or clock_of(error) not in _NOT_SENT
     if was_left or reported:
         seconds = (time.perf_counter_ns() - began_ns) / 1e9
-        call.unused.append(Unused(target, reported or None, was_left, reader.output_bytes if reader else 0, seconds))
+        output_bytes = reader.output_bytes if reader else 0
+        call.unused.append(Unused(target, reported or None, was_left, output_bytes, seconds, call.prompt_tokens))
 
 
 def bill_unused(telemetry: Telemetry, call: Call) -> None:
@@ -156,7 +157,7 @@ def _estimate(call: Call, cut: Unused) -> Usage:
     if cut.was_left:
         output += _unseen_output(call, cut, output)
     if reported is None:
-        return Usage(call.prompt_tokens, output, is_estimated=True)
+        return Usage(cut.prompt_tokens or call.prompt_tokens, output, is_estimated=True)
     if reported.output_tokens >= output:
         return reported
     return reported._replace(output_tokens=output, is_estimated=True, cost_nano_usd=None)

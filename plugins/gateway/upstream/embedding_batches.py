@@ -5,7 +5,7 @@ from dataclasses import replace
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.reading import Whole
-from plugins.gateway.core.usage import Usage
+from plugins.gateway.core.usage import Usage, estimate_tokens
 from plugins.gateway.upstream.calls import Call
 
 
@@ -18,7 +18,10 @@ def batches_of(call: Call, batch_max: int | None) -> list[Call]:
         # One text, as its tokens.
         return []
     parts = (texts[start : start + batch_max] for start in range(0, len(texts), batch_max))
-    return [replace(call, body=call.body | {"input": part}, raw=b"") for part in parts]
+    return [
+        replace(call, body=call.body | {"input": part}, raw=b"", prompt_tokens=estimate_tokens(len(to_json(part))))
+        for part in parts
+    ]
 
 
 def joined_embeddings(wholes: list[Whole]) -> Whole:

@@ -185,10 +185,11 @@ def test_an_abandoned_answer_is_billed_for_output_that_never_arrived(name, strea
     assert settled(call) == [(500 * 2 + tokens * 10, True)]
 
 
-def test_an_attempt_that_ended_by_itself_has_no_unseen_output():
+@pytest.mark.parametrize(("sent", "tokens"), [({}, 500), ({"prompt_tokens": 80}, 80)])
+def test_an_attempt_that_ended_by_itself_is_billed_only_for_what_it_sent(sent, tokens):
     call = call_of(route_to())
-    call.unused.append(Unused(target_of(call), None))
-    assert settled(call) == [(500 * 2, True)]
+    call.unused.append(Unused(target_of(call), None, **sent))
+    assert settled(call) == [(tokens * 2, True)]
 
 
 @pytest.mark.parametrize(("answered", "shown"), [(None, REPORT), (Usage(5, 5), Usage(5, 5))])
