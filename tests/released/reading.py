@@ -1,5 +1,6 @@
 """Runs the command line, and reads what a release answered, for the tests of released data."""
 
+import json
 import os
 import re
 import subprocess
@@ -7,8 +8,11 @@ import sys
 import zipfile
 import zlib
 from io import BytesIO
+from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
+
+from tests.needs import needed
 
 # Longer than any sample will be old, so that no clean-up at the start of a host deletes one.
 CENTURY = "36500d"
@@ -31,6 +35,13 @@ def known_part(today: Any, released: Any) -> Any:
     if isinstance(today, list) and isinstance(released, list) and len(today) == len(released):
         return [known_part(*pair) for pair in zip(today, released, strict=True)]
     return today
+
+
+def board_as_page_reads_it(folder: Path, name: str) -> Any:
+    """What today's page makes of a board's certificate and export in that folder."""
+    needed("node", "apt-get install nodejs")
+    files = [folder / f"{kind}-{name}.json" for kind in ("certificate", "board")]
+    return json.loads(subprocess.check_output(["node", Path(__file__).parent / "read_board.mjs", *files]))
 
 
 def workbook_sheets(content: bytes) -> list[list[list[str]]]:

@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import subprocess
 import time
 from pathlib import Path
 
@@ -12,8 +11,7 @@ import pytest
 from host.testing import host_process
 from plugins.raft.process.local import local_group
 from tests.archives import unpack
-from tests.needs import needed
-from tests.released.reading import known_part, quartet
+from tests.released.reading import board_as_page_reads_it, known_part, quartet
 from tests.waiting import wait_until
 
 pytestmark = pytest.mark.slow
@@ -27,9 +25,7 @@ WAIT_S = 60
 
 @pytest.mark.parametrize("name", BOARDS)
 def test_page_shows_the_same_marks_and_comments_and_imports_the_export(name):
-    needed("node", "apt-get install nodejs")
-    files = [FILES / f"{kind}-{name}.json" for kind in ("certificate", "board")]
-    today = json.loads(subprocess.check_output(["node", Path(__file__).parent / "read_board.mjs", *files]))
+    today = board_as_page_reads_it(FILES, name)
     assert known_part(today, BOARDS[name]["page"]) == BOARDS[name]["page"]
 
 
