@@ -16,8 +16,15 @@ from unittest import mock
 
 from host import testing
 
-VERSION: Final = "0.1.2"
-COMMIT: Final = "1738df6"
+COMMITS: Final = {
+    "0.1.0": "7cfd9e870f81",
+    "0.1.1": "b5ba1348e9e3",
+    "0.1.2": "1738df64c541",
+    "0.1.3": "2b1a222dd610",
+}
+"""All releases, oldest first, for benchmarks and tests. 0.1.0 cannot run on the psycopg of requirements.lock."""
+VERSION: Final = list(COMMITS)[-1]
+COMMIT: Final = COMMITS[VERSION]
 _ROOT: Final = Path(__file__).parents[1]
 _FOLDERS: Final = _ROOT / ".cache" / "release"
 

@@ -10,15 +10,8 @@ from benchmarks.catalogue import CATALOGUE, Measure
 from benchmarks.catalogue.entry import release
 from benchmarks.live_map import shown_to_all
 from benchmarks.machine import REPORTS, ROOT
-from benchmarks.release import COMMIT, VERSION
 from benchmarks.report import markdown
 from tests.benchmarks.cases import ENTRY, measured, printed
-from tests.released.releases import COMMITS
-
-
-def test_the_benchmarks_compare_with_the_last_release():
-    version, commit = list(COMMITS.items())[-1]
-    assert (version, commit[: len(COMMIT)]) == (VERSION, COMMIT)
 
 
 def test_about_twenty_figures_have_a_target_and_each_goal_is_among_them():

@@ -13,9 +13,7 @@ from tests.needs import missing, needed
 from tests.servers.postgres import free_port
 from tests.soak.cluster.programs import Program
 
-# Release 0.1.0 cannot run on the psycopg of requirements.lock.
-COMMITS: Final = {"0.1.1": "b5ba1348e9e3", "0.1.2": "1738df64c541"}
-LAST: Final = list(COMMITS)[-1]
+LAST: Final = release.VERSION
 CHECKOUT: Final = "checkout"
 
 
@@ -24,10 +22,11 @@ def code_of(version: str) -> Path:
     if version == CHECKOUT:
         return Path(__file__).parents[2]
     needed("git", "apt install git")
+    commit = release.COMMITS[version]
     try:
-        return release.checkout(COMMITS[version])
+        return release.checkout(commit)
     except SystemExit:
-        missing(f"this checkout lacks commit {COMMITS[version]}, the release {version}: git fetch --unshallow")
+        missing(f"this checkout lacks commit {commit}, the release {version}: git fetch --unshallow")
 
 
 class Installation:
