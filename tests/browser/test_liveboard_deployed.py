@@ -7,6 +7,7 @@ import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -20,18 +21,19 @@ from tests.browser.liveboard_files import PNG, exported
 from tests.host.http.server.proxies_kit import caddyfile, nginx_conf
 from tests.host.http.serving import CERTIFICATE
 from tests.needs import needed
-from tests.released.releases import CHECKOUT, Installation
+from tests.released.releases import CHECKOUT, LAST, Installation
 from tests.servers.postgres import free_port
 from tests.soak.cluster.programs import Program
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
 PATIENCE_MS = 90_000
-SITES = [("nginx", ""), pytest.param(("caddy", "/quartet"), marks=pytest.mark.long)]
+SITES = [("nginx", "", LAST), pytest.param(("caddy", "/quartet", "0.1.2"), marks=[pytest.mark.slow, pytest.mark.long])]
 if os.environ.get("QUARTET_TEST_PROXIES") == "all":
-    SITES += [("nginx", "/quartet"), ("caddy", "")]
+    SITES = list(product(("nginx", "caddy"), ("", "/quartet"), (LAST, "0.1.2")))
 # A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
+FORGET = "([name, url]) => caches.open(name).then((cache) => cache.delete(url, { ignoreVary: true }))"
 HAS_COPY = """async (url) => {
   const copy = await (await (await import(`${url}/liveboard/client/offline_copy.js`)).openCopy("plan ")).read();
   return copy?.frames.flatMap((frame) => frame.operations).length >= document.querySelector(".board").dataset.rev;
@@ -41,13 +43,14 @@ HAS_COPY = """async (url) => {
 @dataclass
 class Site:
     url: str
+    release: str
     old: Program
     new: Program
 
 
-@pytest.fixture(params=SITES, ids="".join)
+@pytest.fixture(params=SITES, ids=lambda site: "{}{}-{}".format(*site))
 def site(request: pytest.FixtureRequest, postgres_url: str, redis_url: str, tmp_path: Path) -> Iterator[Site]:
-    name, prefix = request.param
+    name, prefix, release = request.param
     needed(name, f"apt install {name}")
     port = free_port()
     settings = {
@@ -64,7 +67,7 @@ def site(request: pytest.FixtureRequest, postgres_url: str, redis_url: str, tmp_
     command = {"nginx": nginx_conf, "caddy": caddyfile}[name](tmp_path, port, f"127.0.0.1:{host.port}", prefix)
     environment = {**os.environ, "XDG_DATA_HOME": str(tmp_path), "XDG_CONFIG_HOME": str(tmp_path)}
     proxy = Program(name, tmp_path, port, command, environment=environment)
-    site = Site(f"https://localhost:{port}{prefix}", host.program("0.1.2"), host.program(CHECKOUT))
+    site = Site(f"https://localhost:{port}{prefix}", release, host.program(release), host.program(CHECKOUT))
     try:
         proxy.start()
         yield site
@@ -106,25 +109,40 @@ def use_panels(page: Page) -> None:
     page.locator(".search input").press("Escape")
 
 
+def record_files(page: Page) -> list[str]:
+    """The scripts and styles that a page asks for from now on. Any of them could be of a later version."""
+    asked: list[str] = []
+    page.on("request", lambda request: asked.append(request.url) if request.url.endswith((".js", ".css")) else None)
+    return asked
+
+
 def upgrade_under_an_open_page(context: BrowserContext, site: Site) -> Page:
     """Returns a page of the new version, which was opened beside the old one."""
     site.old.start()
     old = opened(context, f"{site.url}/liveboard/plan")
     expect_state(old, "live")
-    wait_until(old, IS_KEPT, ["liveboard-page", f"{site.url}/liveboard/page/first_visit.js"])
+    script, loads_tools_late = f"{site.url}/liveboard/page/first_visit.js", site.release == "0.1.2"
+    wait_until(old, IS_KEPT, ["liveboard-page" if loads_tools_late else "liveboard-page-2", script])
+    asked = record_files(old)
     site.old.stop()
     site.new.start()
     expect_state(old, "live")
-    with old.expect_response(re.compile(r"/editor/clipboard\.js$")) as module:
+    if loads_tools_late:
+        with old.expect_response(re.compile(r"/editor/clipboard\.js$")) as module:
+            add_note(old, "old", 400, 300)
+        assert "excalidraw" not in module.value.text(), "this module is not of 0.1.2"
+    else:
         add_note(old, "old", 400, 300)
-    assert "excalidraw" not in module.value.text(), "this module is not of 0.1.2"
+        # Both versions use one cache. The script is back when the new page has stored its files.
+        assert old.evaluate(FORGET, ["liveboard-page-2", script])
 
     page = opened(context, f"{site.url}/liveboard/plan")
     expect_state(page, "live")
-    wait_until(page, IS_KEPT, ["liveboard-page-2", f"{site.url}/liveboard/page/first_visit.js"])
+    wait_until(page, IS_KEPT, ["liveboard-page-2", script])
     settle(old, page)
     assert saved_notes(old) == {"old"}
     use_panels(old)
+    assert loads_tools_late or asked == []
     old.close()
     return page
 
@@ -142,9 +160,7 @@ def test_a_board_works_through_an_upgrade_and_without_its_host(context: BrowserC
     embedded = f"{site.url}/liveboard/-/embed"
     wiki.goto(f"{embedded}/plan")
     wait_until(wiki, IS_KEPT, ["liveboard-page-2", f"{embedded}/lobby"])
-    # A page that asks for no more files cannot get those of a later version.
-    asked: list[str] = []
-    page.on("request", lambda request: asked.append(request.url))
+    asked = record_files(page)
 
     site.new.freeze()
     framed = wiki.reload()
@@ -158,7 +174,7 @@ def test_a_board_works_through_an_upgrade_and_without_its_host(context: BrowserC
     add_note(page, "away", 900, 500)
     assert saved_notes(page) == {"old", "away"}
     use_panels(page)
-    assert [url for url in asked if url.endswith((".js", ".css"))] == []
+    assert asked == []
     page.reload()
     expect(page.locator(BOARD)).to_have_attribute("data-rev", re.compile("^[1-9]"))
     add_note(page, "reloaded", 400, 600)

@@ -52,7 +52,7 @@ class Month:
     turns: int
 
     def shift(self) -> None:
-        """All five work at the same time. Until the upgrade they leave out what the last release gets wrong."""
+        """All five work at the same time."""
         team, turns = self.team, self.turns
         works = [
             partial(team.codex, "ben", turns),
@@ -61,9 +61,9 @@ class Month:
             partial(team.call, "eve", turns),
             partial(team.tools, "ben"),
             partial(team.sub_agent, "dee", turns),
+            partial(team.claude_session, "ann", turns),
         ]
-        is_upgraded = self.site.version == self.version
-        together([*works, partial(team.claude_session if is_upgraded else team.sub_agent, "ann", turns)])
+        together(works)
 
     def upgrade(self) -> None:
         """The host stops while a batch is open. The day's spend must carry over."""

@@ -27,7 +27,6 @@ class Site(ExitStack):
 
     def __init__(self, folder: Path, clock: Clock, verdicts: Verdicts) -> None:
         super().__init__()
-        self.version = ""
         self._folder, self._clock, self._verdicts = folder, clock, verdicts
         self._program: Program | None = None
 
@@ -62,7 +61,7 @@ class Site(ExitStack):
 
     def start(self, version: str) -> None:
         with self._on_the_clock():
-            self._program, self.version = self._installation.program(version), version
+            self._program = self._installation.program(version)
         self._program.start()
 
     def stop(self) -> None:

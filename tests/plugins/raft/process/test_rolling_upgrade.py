@@ -14,7 +14,7 @@ import httpx
 import pytest
 
 from plugins.raft.process.local import LocalGroup
-from tests.released.releases import code_of
+from tests.released.releases import LAST, code_of
 from tests.waiting import wait_until
 
 OPTIONS = ("--group", "upgraded", "--snapshot-every", "40", "--election-timeout-ms", "600")
@@ -91,8 +91,10 @@ def keys_by_etcd_api(url: str) -> dict[str, Any]:
     return {b64decode(one["key"]).decode(): one for one in answer.raise_for_status().json()["kvs"]}
 
 
-def test_revisions_leases_and_watches_go_on_through_an_upgrade_from_0_1_2(tmp_path: Path) -> None:
-    with MixedGroup(tmp_path, code_of("0.1.2")) as group:
+# Leaders of 0.1.2 keep the time of leases in another way.
+@pytest.mark.parametrize("version", [LAST, pytest.param("0.1.2", marks=pytest.mark.long)])
+def test_revisions_leases_and_watches_go_on_through_an_upgrade(tmp_path: Path, version: str) -> None:
+    with MixedGroup(tmp_path, code_of(version)) as group:
 
         def call(number: int, name: str, body: Any) -> Any:
             url = f"{group.urls[number]}/v3/{name}"
