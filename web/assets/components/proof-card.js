@@ -25,6 +25,9 @@ export class ProofCard extends HTMLElement {
   /** @type {Card | null} */
   #card = null;
   #isBusy = false;
+  #wasPressed = false;
+  /** When the host measured the result that is shown. It repeats a proof that could not decide. */
+  #measuredAt = 0;
   /**
    * What shows the proof while it runs, where the page has something.
    * @type {{begin: () => Promise<void>, show: (result: any) => void, clear: () => void} | null}
@@ -43,7 +46,11 @@ export class ProofCard extends HTMLElement {
         if (this.#card !== null && !this.#card.proof_url) this.#removeProof();
         this.#showState(found?.state ?? this.#card?.state ?? "off", found?.reason ?? "");
         if (this.#card !== null) this.#showFigures(this.#card);
-        if (this.stage && this.hasProof && this.#card?.proof && !this.dataset.verdict) this.#showResult(this.#card.proof.result, "At the host’s start: ");
+        const proof = this.#card?.proof;
+        if (this.stage && this.hasProof && !this.#wasPressed && proof && proof.measured_at > this.#measuredAt) {
+          this.#measuredAt = proof.measured_at;
+          this.#showResult(proof.result, "At the host’s start: ");
+        }
       },
     });
   }
@@ -132,6 +139,7 @@ export class ProofCard extends HTMLElement {
     if (url === "" || this.#isBusy) return;
     const body = this.#card?.proof_body ?? JSON.parse(this.dataset.proofBody ?? "{}");
     this.#isBusy = true;
+    this.#wasPressed = true;
     this.#enable();
     this.#say("running", "");
     this.#reveal("[data-evidence]", false);
