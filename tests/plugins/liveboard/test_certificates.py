@@ -1,7 +1,6 @@
 """Certificates are checked without the server, in Python and by Node, and what is not as it says is found."""
 
 import json
-import shutil
 import subprocess
 from pathlib import Path
 
@@ -9,8 +8,8 @@ import pytest
 
 from plugins.liveboard.certificates import CertificateError, verify
 from tests.plugins.liveboard.vectors.make import FOLDER
+from tests.web.kit import find_node
 
-NODE = shutil.which("node")
 VERIFIER = Path(__file__).parents[3] / "web" / "liveboard" / "verify.mjs"
 VECTORS = json.loads((FOLDER / "certificates.json").read_text())
 GOOD = VECTORS[0]["certificate"]
@@ -40,14 +39,13 @@ def test_certificate_of_another_key_does_not_hold() -> None:
         verify(GOOD, OTHER_KEY)
 
 
-@pytest.mark.skipif(NODE is None, reason="needs Node 20 or later")
 def test_node_comes_to_the_same_as_python(tmp_path) -> None:
     file = tmp_path / "board.json"
     file.write_text(json.dumps(GOOD))
 
     def run(*arguments: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [str(NODE), str(VERIFIER), str(file), *arguments], capture_output=True, text=True, timeout=60, check=False
+            [find_node(), str(VERIFIER), str(file), *arguments], capture_output=True, text=True, timeout=60, check=False
         )
 
     holds, other = run(), run(OTHER_KEY)

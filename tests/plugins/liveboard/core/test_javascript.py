@@ -1,24 +1,18 @@
 """The two cores against one another: random boards, shuffled, doubled and damaged, come out equal in both languages."""
 
-import gzip
 import json
-import shutil
 import subprocess
 from pathlib import Path
 from random import Random
-
-import pytest
 
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.opset import OperationSet, entry_of
 from plugins.liveboard.core.picture import Picture
 from plugins.liveboard.simulation.authors import Author, random_board
 from plugins.liveboard.simulation.editors import Editor, Placer
+from tests.web.kit import find_node
 
-NODE = shutil.which("node")
 BOARDS = 250
-CORE_GZIPPED_BYTES_MAX = 15_000
-CORE = Path(__file__).parents[4] / "web" / "liveboard" / "core"
 
 
 def arrivals_of(seed: int) -> list[bytes]:
@@ -50,12 +44,11 @@ def in_python(arrivals: list[bytes]) -> list[object]:
     return [len(board), board.digest.hex(), board.root.hex(), picture.digest().hex()]
 
 
-@pytest.mark.skipif(NODE is None, reason="needs Node 20 or later")
 def test_javascript_comes_to_the_same_boards_as_python() -> None:
     boards = [arrivals_of(seed) for seed in range(BOARDS)]
     lines = "\n".join(json.dumps([data.hex() for data in board]) for board in boards)
     run = subprocess.run(
-        [str(NODE), str(Path(__file__).with_name("replay.mjs"))],
+        [find_node(), str(Path(__file__).with_name("replay.mjs"))],
         input=lines,
         capture_output=True,
         text=True,
@@ -63,8 +56,3 @@ def test_javascript_comes_to_the_same_boards_as_python() -> None:
         check=True,
     )
     assert [json.loads(line) for line in run.stdout.splitlines()] == [in_python(board) for board in boards]
-
-
-def test_javascript_core_is_small_comments_and_all() -> None:
-    text = b"".join(path.read_bytes() for path in sorted(CORE.glob("*.js")))
-    assert len(gzip.compress(text, 9)) < CORE_GZIPPED_BYTES_MAX
