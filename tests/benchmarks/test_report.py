@@ -7,7 +7,6 @@ import pytest
 
 from benchmarks.catalogue import CATALOGUE
 from benchmarks.machine import REPORTS
-from benchmarks.release import VERSION
 from benchmarks.report import markdown, with_standings
 from host.site.measurements import parse_measurements
 from tests.benchmarks.cases import measured, printed
@@ -90,9 +89,7 @@ def test_the_run_in_the_repository_is_whole_and_has_measured_every_target() -> N
     data = ROOT / REPORTS[1]
     found = parse_measurements(data.read_text(encoding="utf-8"), data)
     assert [(each.name, each.error) for each in found.benchmarks] == [(entry.name, "") for entry in CATALOGUE]
-    # A run beside an earlier release may lack a baseline that the catalogue has got since.
-    current = [(result, target) for each, result, target in found.targets if each.release == VERSION]
-    assert [result.label for result, target in current if target.state == "not measured"] == []
+    assert [result.label for _, result, target in found.targets if target.state == "not measured"] == []
 
 
 def test_a_run_whose_load_was_not_kept_says_so() -> None:
