@@ -5,20 +5,30 @@ BIN := $(VENV)/bin
 # tests/conftest.py sets the number of workers. The tests of a file stay together, and the files of a folder follow each
 # other, since they share a host.
 EVERY_CORE := --numprocesses logical --dist loadfile --no-loadscope-reorder
+NODE_PACKAGES := { test node_modules/.package-lock.json -nt package-lock.json || npm ci --silent --no-audit --no-fund; }
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: run test test-slow test-long test-quick test-pythons test-hypercorn test-clients test-clients-gateway test-clients-raft test-newest test-lowest lint lock setup bench bench-quick bench-peers clean autobahn audit soak soak-life soak-month soak-cluster
+# The supported versions. CI starts a host on the last one.
+PYTHONS := 3.11 3.12 3.13 3.14 3.15
+# What `make release-check` runs and CI does not. The clients come first, because later runs use them.
+RELEASE_ONLY := test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-proxies test-lowest test-newest soak soak-cluster autobahn
+
+.PHONY: run help test test-slow test-long test-quick test-clients coverage release-check list-release-only $(RELEASE_ONLY) format lint lock setup bench bench-quick bench-peers clean audit soak-life soak-month
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
 	@$(BIN)/quartet run
 
+## help: list these commands
+help:
+	@sed -n 's/^## /make /p' Makefile
+
 ## test: set everything up and go once through every feature, on real servers and in a browser
 test: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/python -m pytest $(EVERY_CORE) -m "not slow"
 
-## test-slow: further browser tests, short soaks, simulations and all generated examples
+## test-slow: the other cases of each feature, most browser tests, installations, short soaks and all generated examples
 test-slow: setup
 	@$(BIN)/python -m pytest $(EVERY_CORE) -m "(slow or hypothesis) and not long"
 
@@ -30,13 +40,38 @@ test-long: setup
 test-quick: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/python -m pytest $(EVERY_CORE) -m "not slow and not browser and not chaos"
 
-## test-pythons: all tests on every Python that is supported, each in an environment of its own
-test-pythons:
-	@for version in 3.11 3.12 3.13 3.14; do $(MAKE) --no-print-directory test test-slow test-long PYTHON=python$$version || exit 1; done
+## coverage: the lines and branches that `make test` reaches, report in .cache/coverage/html; TESTS=tests/host measures other tests
+TESTS ?= -m "not slow"
+coverage: setup
+	@$(BIN)/coverage erase
+	@QUARTET_TEST_EXAMPLES=few $(BIN)/coverage run -m pytest $(EVERY_CORE) $(TESTS); status=$$?; \
+	  $(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
+
+## release-check: everything that CI leaves out, for hours; it goes on after a failed check
+release-check: setup
+	@CI=true .ci/list-not-run $(MAKE) --no-print-directory --keep-going audit $(RELEASE_ONLY)
+
+list-release-only:
+	@for check in $(RELEASE_ONLY); do sed -n "s/^## $$check:/NOT RUN: make $$check (in make release-check):/p" Makefile; done
+
+## test-pythons: all tests on every supported Python, each from conda-forge and in an environment of its own
+test-pythons: setup
+	@for version in $(PYTHONS); do \
+	  programs=$$($(BIN)/python -m tests.dependencies.toolchains python $$version) && \
+	  $(MAKE) --no-print-directory test test-slow test-long PYTHON="$$programs/python$$version" || failed="$$failed $$version"; \
+	done; test -z "$$failed" || { echo "Failed on Python$$failed"; exit 1; }
 
 ## test-hypercorn: all tests, with every host on hypercorn
 test-hypercorn: setup
 	@QUARTET_TEST_ENGINE=hypercorn $(BIN)/python -m pytest $(EVERY_CORE)
+
+## test-cluster: the plugins' tests on a Redis Cluster and behind PgBouncer
+test-cluster: setup
+	@QUARTET_TEST_SERVERS=cluster,pgbouncer $(BIN)/python -m pytest $(EVERY_CORE) tests/plugins
+
+## test-proxies: Liveboard behind nginx and Caddy, each at the root and under a path
+test-proxies: setup
+	@QUARTET_TEST_PROXIES=all $(BIN)/python -m pytest tests/browser/test_liveboard_deployed.py
 
 ## test-clients: both of the following
 test-clients: test-clients-raft test-clients-gateway
@@ -51,16 +86,21 @@ test-clients-gateway: setup
 	@$(BIN)/python -m tests.plugins.gateway.clients.installed
 	@$(BIN)/python -m pytest tests/plugins/gateway/clients
 
+## format: format Python and JavaScript, and sort the imports
+format: setup
+	@$(BIN)/ruff check --quiet --select I --fix .
+	@$(BIN)/ruff format .
+	@if command -v npm >/dev/null; then $(NODE_PACKAGES) && npm run --silent format; \
+	else echo "NOT RUN: the scripts are not formatted, because there is no npm here"; fi
+
 ## lint: format, lint, types and import rules
 lint: setup
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
-	@$(BIN)/mypy
-	@$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin
+	@$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin & $(BIN)/mypy; status=$$?; wait $$! && exit $$status
 	@$(BIN)/lint-imports
 	@if command -v npm >/dev/null; then \
-	  { test node_modules/.package-lock.json -nt package-lock.json || npm ci --silent --no-audit --no-fund; } && \
-	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint; \
+	  $(NODE_PACKAGES) && node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint; \
 	else echo "NOT RUN: the types, lint and format of the scripts are not checked, for there is no npm here"; fi
 
 ## audit: whether pins fit, licences are allowed and nothing installed has a known vulnerability
@@ -108,7 +148,8 @@ lock: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.lock
 	@$(MAKE) --no-print-directory test test-slow test-long
 
-## test-newest, test-lowest: the services and all four plugins on both ends of the dependencies' ranges
+## test-newest: the services and all four plugins on the newest dependencies that pyproject.toml allows
+## test-lowest: the services and all four plugins on the oldest dependencies that pyproject.toml allows
 test-newest test-lowest: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@)
 

@@ -8,7 +8,6 @@ import fcntl
 import functools
 import logging
 import os
-import re
 import sys
 from importlib.metadata import entry_points
 
@@ -22,6 +21,8 @@ from host.system.process import spare_the_collector
 from host.testing_servers import fresh_database
 from tests.databases import copied_database, migrate_frontrow
 from tests.examples import examples
+
+pytest_plugins = ["tests.tiers", "tests.not_run"]
 
 # A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
 settings.register_profile(
@@ -82,15 +83,6 @@ def pytest_xdist_auto_num_workers():
     return count if "PYTEST_XDIST_AUTO_NUM_WORKERS" in os.environ else count + 1
 
 
-def pytest_ignore_collect(collection_path, config):
-    """`make test` does not import the files of which it would run nothing."""
-    if config.option.markexpr.startswith("not slow") and collection_path.match("test_*.py"):
-        source = collection_path.read_text(encoding="utf-8")
-        if re.search(r"^pytestmark = \[?pytest\.mark\.(slow|browser)\b", source, re.M) and "journey" not in source:
-            return True
-    return None
-
-
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector):
     """Let one worker at a time import a test file. The first rewrites its assertions, and the others reuse that."""
@@ -99,36 +91,6 @@ def pytest_make_collect_report(collector):
     with collector.path.open() as source:
         fcntl.flock(source, fcntl.LOCK_EX)
         return (yield)
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items):
-    """Leave two kinds of tests to `make test-slow`. This runs before `-m` selects.
-
-    These are the browser tests that are no journeys, and the further cases of a test that copies a database for each.
-    """
-    copying = set()
-    for item in items:
-        if item.get_closest_marker("browser") and not item.get_closest_marker("journey"):
-            item.add_marker(pytest.mark.slow)
-        elif "migrated_postgres_url" in item.fixturenames and not item.get_closest_marker("slow"):
-            if item.function in copying:
-                item.add_marker(pytest.mark.slow)
-            copying.add(item.function)
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call():
-    """Give the reason back to a skip in an async test. pytest-trio replaces that skip by one without a reason."""
-    try:
-        return (yield)
-    except pytest.skip.Exception as skip:
-        original = skip.__context__
-        while isinstance(original, BaseExceptionGroup):
-            original = original.exceptions[0]
-        if not skip.msg and isinstance(original, pytest.skip.Exception):
-            raise original from None
-        raise
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

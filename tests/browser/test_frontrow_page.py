@@ -37,7 +37,6 @@ def main_verdict(page: Page) -> Locator:
     return page.locator("run-result .verdict-line verdict-mark")
 
 
-@pytest.mark.journey
 def test_pressing_the_button_shows_that_the_promise_holds(open_page: Open) -> None:
     page = open_page("/frontrow", **MOVING).page
     fire(page)

@@ -66,7 +66,6 @@ def pay(page: Page, card: str) -> None:
     page.get_by_role("button", name=re.compile("^Pay ")).click()
 
 
-@pytest.mark.journey
 def test_customer_goes_from_the_map_to_a_receipt_that_is_permanent(open_page: Open, host_url: str) -> None:
     page = visit(open_page, event_path(host_url, THEATRE))
     hold(page, 3)

@@ -170,7 +170,6 @@ def test_failure_at_the_client_breaks_the_claim(open_page: Open) -> None:
     page.get_by_role("button", name="Stop the stream").click()
 
 
-@pytest.mark.journey
 def test_playground_streams_and_the_cache_answers_the_second_time(page: Page) -> None:
     question = "A sentence that nobody has said before this test, and that comes back in pieces."
     ask(page, question)

@@ -61,7 +61,6 @@ def test_undo_and_redo_are_ones_own(open_page: Open) -> None:
     assert picture(page) == empty
 
 
-@pytest.mark.journey
 def test_cut_off_one_draws_on_and_comes_back_to_the_same_digest(open_page: Open) -> None:
     page, other = enter(open_page, "cut?demo"), enter(open_page, "cut")
     page.get_by_role("button", name="Proof").click()

@@ -76,7 +76,6 @@ def test_the_page_is_useful_before_its_script_runs(open_page: Open) -> None:
     expect(page.get_by_role("heading", name="Network")).to_be_visible()
 
 
-@pytest.mark.journey
 def test_another_leads_on_a_higher_term_after_the_leader_was_killed(open_page: Open) -> None:
     page = live(open_page, reduced_motion="no-preference", allowed=REFUSED)
     before = term(page)

@@ -95,7 +95,7 @@ class Machine:
                 command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[info.fileno()]
             ) as process:
                 try:
-                    with httpx.Client(base_url=_address(process, Path(log.name)), timeout=120) as client:
+                    with httpx.Client(base_url=ready_address(process, Path(log.name)), timeout=120) as client:
                         yield client
                     info.seek(0)
                     os.kill(json.load(info)["child-pid"], signal.SIGTERM)
@@ -118,7 +118,7 @@ class Machine:
             words += ["--remount-ro", "/"]
         users = (entry.split(":") for entry in self.path("etc/passwd").read_text().splitlines())
         _, _, uid, gid, _, home, _ = next(entry for entry in users if entry[0] == self.user)
-        variables = {name: value for name, value in os.environ.items() if NETWORK_VARIABLES.fullmatch(name)}
+        variables = network_variables()
         variables |= {"HOME": home, "PATH": f"{home}/.local/bin:/python:/usr/bin:/usr/sbin", **self.environment}
         words += ["--clearenv", *(word for item in variables.items() for word in ("--setenv", *item))]
         words += ["--chdir", self.directory, "--die-with-parent", *options]
@@ -126,7 +126,11 @@ class Machine:
         return [*words, "/bin/sh", "-ec", line]
 
 
-def _address(process: subprocess.Popen, log: Path) -> str:
+def network_variables() -> dict[str, str]:
+    return {name: value for name, value in os.environ.items() if NETWORK_VARIABLES.fullmatch(name)}
+
+
+def ready_address(process: subprocess.Popen, log: Path) -> str:
     deadline = time.monotonic() + PATIENCE_S
     while not (ready := re.search(r"Ready on (http://\S+) ", log.read_text())):
         assert process.poll() is None, "the host has ended"

@@ -7,12 +7,12 @@ import configparser
 import json
 import re
 import shlex
-import time
 
 import pytest
 
 from tests.install.building import CHECKOUT
-from tests.install.machine import PATIENCE_S, Machine
+from tests.install.kit import assert_four_proofs_pass
+from tests.install.machine import Machine
 from tests.needs import needed
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
@@ -21,21 +21,6 @@ FIXTURE_TEST = """
 def test_servers(postgres_url, redis_url):
     assert postgres_url and redis_url
 """
-
-
-def assert_four_proofs_pass(client):
-    """The host runs each proof after its start, as the button does."""
-    deadline = time.monotonic() + PATIENCE_S
-    while True:
-        cards = client.get("/-/overview.json").json()["cards"]
-        results = {card["plugin"]: card["proof"]["result"] for card in cards if card["proof"]}
-        if len(results) == 4:
-            break
-        assert time.monotonic() < deadline, results
-        time.sleep(0.2)
-    assert [result["verdict"] for result in results.values()] == ["holds"] * 4, results
-    assert [results["frontrow"][key] for key in ("buyers", "booked", "rejected", "oversold")] == [1000, 1, 999, 0]
-    assert client.get("/", headers={"accept": "text/html"}).status_code == 200
 
 
 def manual_commands(heading):
@@ -76,15 +61,16 @@ def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.run("pip install pytest pytest-trio && pytest weather")
 
 
-@pytest.mark.long
-def test_pipx_installs_from_a_git_url(machine, built):
+def test_pipx_command_of_the_readme_installs_from_a_git_url(machine, built):
     needed("pipx", "apt install pipx")
     needed("git", "apt install git")
     machine.copy(built.source, "/srv/quartet")
     machine.run("cd /srv/quartet; git init -q; git add .; git -c user.name=x -c user.email=x@example.org commit -qm x")
+    commit = machine.run("git -C /srv/quartet rev-parse --short=12 HEAD").strip()
     machine.run("git config --system safe.directory '*'")
     machine.log_in_as_new_user()
-    machine.run("pipx install 'quartet-host[tested] @ git+file://localhost/srv/quartet' && mkdir site")
+    command = re.search(r"`(pipx install .*?)`", (CHECKOUT / "README.md").read_text())[1]
+    machine.run(command.replace("URL", f"file://localhost/srv/quartet@{commit}") + " && mkdir site")
     machine.directory += "/site"
     with machine.serving("quartet run") as client:
         assert_four_proofs_pass(client)

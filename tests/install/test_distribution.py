@@ -2,6 +2,7 @@
 
 import ast
 import json
+import os
 import re
 import subprocess
 import sys
@@ -17,6 +18,7 @@ import pytest
 
 from tests.host.scratch import Scratch, make_scratch
 from tests.install.building import Built
+from tests.install.machine import network_variables
 
 STOP_TIMEOUT_S = 60
 RELEASED_MODULES = Path(__file__).parents[1] / "released" / "modules"
@@ -83,8 +85,11 @@ def scratch(built: Built, tmp_path_factory: pytest.TempPathFactory) -> Scratch:
 def running_in(folder: Path, scratch: Scratch) -> Iterator[tuple["subprocess.Popen[str]", str]]:
     """`quartet run` in `folder`, on a free port, for the block; and its URL."""
     command = [str(scratch.python.parent / "quartet"), "run", "--set", "server.port=0"]
+    # The embedded servers are installed in the user's cache.
+    environment = {name: os.environ[name] for name in ("HOME", "XDG_CACHE_HOME") if name in os.environ}
+    environment |= {"PATH": "/usr/bin:/bin", **network_variables()}
     with subprocess.Popen(
-        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={"PATH": "/usr/bin:/bin"}
+        command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment
     ) as process:
         try:
             assert process.stdout is not None

@@ -20,7 +20,7 @@ from host.services.embedded.conda_forge import CHANNEL, LOCK
 SOLVE_TIMEOUT_S = 60.0
 
 
-async def download(program: str, major: int, folder: Path) -> None:
+async def download(program: str, major: int | str, folder: Path) -> None:
     """Install `program` and all that it needs into `folder`, at which it must stay: its files name their places."""
     newest = f"{program} {major}.*"
     # Beside the folder, so that files are linked and not copied.

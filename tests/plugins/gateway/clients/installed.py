@@ -32,6 +32,7 @@ LLAMA_CPP: Final = "llama.cpp ==9222 cpu*"
 LLAMA_SERVER: Final = FOLDER / "llama.cpp" / "bin" / "llama-server"
 CONVERTER: Final = ("gguf==0.19.0", "huggingface-hub==2.8.0")
 MODEL: Final = FOLDER / "smol.gguf"
+NOT_INSTALLED: Final = "NOT RUN: the gateway's real clients and model are not installed: make test-clients-gateway"
 
 
 def program(name: str) -> Path:

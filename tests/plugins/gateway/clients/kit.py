@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.plugins.gateway.clients.installed import program
+from tests.plugins.gateway.clients.installed import NOT_INSTALLED, program
 
 RUN_S = 110
 QUIET_CLAUDE = dict.fromkeys(
@@ -32,7 +32,7 @@ def run(name: str, *arguments: str, folder: Path, environment: dict[str, str], e
     """What an installed program prints."""
     command = program(name)
     if not command.exists():
-        pytest.skip(f"NOT RUN: {name} is not installed: make test-clients")
+        pytest.skip(NOT_INSTALLED)
     done = subprocess.run(
         [command, *arguments],
         cwd=folder,

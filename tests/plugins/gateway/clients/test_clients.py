@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.plugins.gateway.clients.installed import NODE
+from tests.plugins.gateway.clients.installed import NODE, NOT_INSTALLED
 from tests.plugins.gateway.clients.kit import QUIET_CLAUDE, RUN_S, isolated, run
 
 WORD = "pineapple"
@@ -92,7 +92,7 @@ def test_ai_sdk(url: str, model: str, tmp_path: Path, environment: dict[str, str
     # Its packages are found from where the script is.
     node = shutil.which("node")
     if node is None or not (NODE / "node_modules" / "ai").exists():
-        pytest.skip("NOT RUN: the AI SDK is not installed: make test-clients")
+        pytest.skip(NOT_INSTALLED)
     script = shutil.copy(Path(__file__).with_name("ai_sdk.mjs"), NODE)
     done = subprocess.run(
         [node, script],

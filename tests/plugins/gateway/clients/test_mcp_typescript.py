@@ -10,7 +10,7 @@ import pytest
 import trio
 
 from plugins.gateway.request_log.entries import Search
-from tests.plugins.gateway.clients.installed import NODE, program
+from tests.plugins.gateway.clients.installed import NODE, NOT_INSTALLED, program
 from tests.plugins.gateway.kit import open_house
 from tests.web.kit import find_node
 
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptio
 @pytest.mark.slow
 async def test_the_first_call_after_a_restart_succeeds_and_a_cancellation_arrives(tmp_path: Path) -> None:
     if not program("mcp-server-everything").exists():
-        pytest.skip("NOT RUN: MCP's reference server is not installed: make test-clients")
+        pytest.skip(NOT_INSTALLED)
     script = shutil.copy(Path(__file__).with_name("mcp_client.mjs"), NODE)
     # The server takes no address to listen on.
     loopback = tmp_path / "loopback.cjs"

@@ -21,14 +21,12 @@ from openai.lib.streaming.chat import ChatCompletionStreamState
 
 from host.config.toml_text import toml_value
 from host.testing import host_process
-from tests.plugins.gateway.clients.installed import LLAMA_SERVER, MODEL
+from tests.plugins.gateway.clients.installed import LLAMA_SERVER, MODEL, NOT_INSTALLED
 from tests.plugins.gateway.clients.llama_server import CONTEXT_TOKENS, PATIENCE_S, LlamaServer, eventually
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.skipif(
-        not (LLAMA_SERVER.exists() and MODEL.exists()), reason="NOT RUN: llama.cpp is not installed: make test-clients"
-    ),
+    pytest.mark.skipif(not (LLAMA_SERVER.exists() and MODEL.exists()), reason=NOT_INSTALLED),
 ]
 both_names = pytest.mark.parametrize("model", ["llamacpp/smol", "mine/smol"])
 whole_and_streamed = pytest.mark.parametrize("stream", [False, True], ids=["whole", "streamed"])

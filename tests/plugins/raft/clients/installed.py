@@ -33,7 +33,7 @@ def installed(program: Path) -> Path:
     import pytest
 
     if not program.exists():
-        pytest.skip(f"NOT RUN: {program.parents[1].name} is not installed: make test-clients")
+        pytest.skip("NOT RUN: etcd and its real clients are not installed: make test-clients-raft")
     return program
 
 
