@@ -12,7 +12,7 @@ unexport PYTHONDONTWRITEBYTECODE
 # The supported versions. CI starts a host on the last one.
 PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # What `make release-check` runs and CI does not. The clients come first, because later runs use them.
-RELEASE_ONLY := test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-proxies test-lowest test-newest soak soak-cluster autobahn
+RELEASE_ONLY := test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
 
 .PHONY: run help test test-slow test-long test-quick test-clients coverage release-check list-release-only $(RELEASE_ONLY) format lint lock setup bench bench-quick bench-peers clean audit soak-life soak-month
 
@@ -69,9 +69,10 @@ test-hypercorn: setup
 test-cluster: setup
 	@QUARTET_TEST_SERVERS=cluster,pgbouncer $(BIN)/python -m pytest $(EVERY_CORE) tests/plugins
 
-## test-proxies: Liveboard behind nginx and Caddy, each at the root and under a path
-test-proxies: setup
-	@QUARTET_TEST_PROXIES=all $(BIN)/python -m pytest tests/browser/test_liveboard_deployed.py
+## test-upgrades: a rolling upgrade from 0.1.2, and upgrades of Liveboard behind every proxy and path
+test-upgrades: setup
+	@QUARTET_TEST_PROXIES=all QUARTET_TEST_UPGRADE=0.1.2,checkout \
+	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py
 
 ## test-clients: both of the following
 test-clients: test-clients-raft test-clients-gateway

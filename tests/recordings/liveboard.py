@@ -7,13 +7,12 @@ from typing import Any
 
 import trio
 
-from tests.needs import needed
 from tests.recordings import Recording
+from tests.web.kit import find_node
 
 
 async def _record(figure: str) -> Any:
-    needed("node", "install Node.js")
-    done = await trio.run_process(["node", Path(__file__).with_suffix(".mjs"), figure], capture_stdout=True)
+    done = await trio.run_process([find_node(), Path(__file__).with_suffix(".mjs"), figure], capture_stdout=True)
     return json.loads(done.stdout)
 
 

@@ -1,4 +1,4 @@
-"""A release and this checkout serve one site together. `QUARTET_TEST_UPGRADE=0.1.1,0.1.2` takes another pair."""
+"""The last release and this checkout serve one site together. `QUARTET_TEST_UPGRADE=0.1.1,0.1.2` takes another pair."""
 
 import os
 
@@ -8,17 +8,13 @@ import trio
 from tests.released.releases import CHECKOUT, LAST, code_of
 from tests.released.side_by_side import upgrade
 
-PAIRS = [(LAST, CHECKOUT), pytest.param("0.1.2", CHECKOUT, marks=pytest.mark.long)]
-if chosen := os.environ.get("QUARTET_TEST_UPGRADE"):
-    PAIRS = [chosen.split(",")]
-
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 # A client that leaves during an answer leaves httpx's generators to the collector. The hosts are other processes.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")
-@pytest.mark.parametrize(("old", "new"), PAIRS)
-def test_rolling_upgrade_fails_no_request_and_loses_nothing(postgres_url, redis_url, tmp_path, old, new):
+def test_rolling_upgrade_fails_no_request_and_loses_nothing(postgres_url, redis_url, tmp_path):
+    old, new = os.environ.get("QUARTET_TEST_UPGRADE", f"{LAST},{CHECKOUT}").split(",")
     assert code_of(old) != code_of(new)
     tally = trio.run(upgrade, tmp_path, postgres_url, redis_url, old, new)
     print(dict(sorted(tally.counts.items())))
