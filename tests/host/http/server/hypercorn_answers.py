@@ -54,6 +54,7 @@ HYPERCORN: dict[tuple[str, str], tuple[str, ...]] = {
     ),
     ("200 next", "hypercorn knows neither"): ("unknown expectation", "WebSocket by POST"),
     ("501", "h11 answers so to every coding that is not chunked, once"): (
+        "empty coding",
         "chunked, gzip",
         "chunked twice",
         "chunked, chunked",

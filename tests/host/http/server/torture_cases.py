@@ -231,7 +231,7 @@ CODINGS = [
     Case("9112 §6.1", "chunked with a parameter", post(b"0\r\n\r\n", b"Transfer-Encoding: chunked;x=1"), "501"),
     Case("9112 §6.1", "quoted", post(b"0\r\n\r\n", b'Transfer-Encoding: "chunked"'), "501"),
     Case("9112 §6.1", "vertical tab", post(b"0\r\n\r\n", b"Transfer-Encoding: \x0bchunked"), "400"),
-    Case("9112 §6.1", "empty coding", post(b"0\r\n\r\n", b"Transfer-Encoding:"), "501"),
+    Case("9112 §6.3", "empty coding", post(b"0\r\n\r\n", b"Transfer-Encoding:"), "400"),
     Case("9112 §6.1", "chunked in 1.0", post(b"0\r\n\r\n", CHUNKED, version=b"1.0"), "400"),
     Case(
         "9112 §6.3", "GET with chunks", get(b"/a", CHUNKED) + b"3\r\nabc\r\n0\r\n\r\n", "200 next", b"GET /a body=abc"
