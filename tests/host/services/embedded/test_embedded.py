@@ -33,6 +33,7 @@ from tests.host.services.embedded_kit import (
     running,
     until_ended,
 )
+from tests.waiting import wait_until
 
 linux_only = pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
 root_only = pytest.mark.skipif(os.geteuid() != 0, reason="needs root to be somebody else")
@@ -317,10 +318,15 @@ async def test_leftovers_are_found_by_ps_where_there_is_no_proc(data_dir, monkey
         pattern = re.compile(rf"{name}: |cluster_name={name}")
         with directories.claim_directories(data_dir, "redis", "s", marker="run") as made:
             found = leftovers.Leftovers(made, pattern)
-            by_proc = found.find()
-            monkeypatch.setattr(leftovers, "_PROC", Path("/nonexistent"))
-            assert set(found.find()) == set(by_proc)
-            assert pg.pid in by_proc
+
+            def find_by_ps():
+                with monkeypatch.context() as patch:
+                    patch.setattr(leftovers, "_PROC", Path("/nonexistent"))
+                    return set(found.find())
+
+            # The query's backend may end between the two listings.
+            wait_until(lambda: set(found.find()) == find_by_ps(), "ps and /proc show the same processes")
+            assert pg.pid in find_by_ps()
 
 
 async def test_dead_socket_files_are_no_obstacle(data_dir):
