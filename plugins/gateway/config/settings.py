@@ -316,9 +316,8 @@ class Settings(Part):
 
     providers: dict[Name, ProviderSettings] = Field(
         default={},
-        description='Providers by name: { groq = {}, mine = { base_url = "http://10.0.0.5:8000/v1" } }. Known '
-        "providers (openai, anthropic, gemini, groq, mistral, …) need only their key. See "
-        "docs/gateway/providers.md.",
+        description="Providers by name. Known providers (openai, anthropic, gemini, groq, mistral, …) need only their "
+        "key. See docs/gateway/providers.md.",
     )
     providers_from_environment: bool = Field(
         default=True,
@@ -332,20 +331,16 @@ class Settings(Part):
     )
     models: dict[ModelName, Group] = Field(
         default={},
-        description="Names that clients may ask for and the targets behind them, tried in this order: { fast = "
-        '["groq/llama-3.3-70b-versatile", "openai/gpt-4o-mini"] }; a table instead of the list sets '
-        "strategy, weights, hedging, a shadow copy.",
+        description="Names that clients may ask for, each with a list of targets that the gateway tries in order. A "
+        "table instead of the list sets strategy, weights, hedging or a shadow copy. See docs/gateway/routing.md.",
     )
     virtual_keys: dict[Name, KeySettings] = Field(
         default={},
-        description='Virtual keys by name: { alice = { key = { env = "ALICE_KEY" }, requests_per_minute = 60, '
-        "budget_usd = 5 } }. A key with a budget may only use models that have a price.",
+        description="Virtual keys by name. A key with a budget may only use models that have a price.",
     )
     teams: dict[Name, TeamSettings] = Field(
         default={},
-        description="Teams by name: { search = { budget_usd = 100, requests_per_minute = 600 } }. A key names its "
-        'team, { team = "search", … }, and what all keys of a team use together stays within the team\'s '
-        "limits, too.",
+        description="Teams by name. A key joins one with `team`, and all keys of a team share its limits and budget.",
     )
     require_keys: RequireKeys = Field(
         default="auto",
@@ -354,8 +349,7 @@ class Settings(Part):
     )
     prices: dict[ModelName, PriceSettings] = Field(
         default={},
-        description="Overrides of the published prices, in US dollars per million tokens, by model or provider/model: "
-        '{ "openai/gpt-4o-mini" = { input = 0.15, output = 0.6 } }.',
+        description="Overrides of the published prices, in US dollars per million tokens, by model or provider/model.",
     )
     price_updates: PriceUpdateSettings = PriceUpdateSettings()
     body_bytes_max: Size = Field(
@@ -385,9 +379,8 @@ class Settings(Part):
     request_log: RequestLogSettings = RequestLogSettings()
     tool_servers: dict[ToolServerName, ToolServerSettings] = Field(
         default={},
-        description="MCP servers by name, whose tools are offered together at /mcp: { github = { url = "
-        '"https://mcp.example/mcp", headers = { authorization = { env = "GITHUB_MCP" } } }, files = { '
-        'command = ["mcp-server-filesystem", "/srv"] } }. Needs `pip install \'quartet-host[mcp]\'`.',
+        description="MCP servers by name, whose tools are offered together at /mcp. Needs "
+        "`pip install 'quartet-host[mcp]'`. See docs/gateway/mcp.md.",
     )
     batches: BatchSettings = BatchSettings()
     stored_responses: StoredResponsesSettings = StoredResponsesSettings()

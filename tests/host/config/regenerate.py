@@ -37,7 +37,8 @@ HEAD: Final = f"""\
 """
 
 SHOWN: Final = {
-    "server": "host port workers certfile keyfile allowed_hosts cors_origins trusted_proxies path_prefix drain_delay",
+    "server": "host port workers engine certfile keyfile allowed_hosts cors_origins trusted_proxies path_prefix "
+    "drain_delay",
     "server.limits": "body_bytes_max connections_max",
     "server.rate_limit": "requests_per_s burst_requests open_requests_max",
     "admin": "token",
@@ -51,8 +52,7 @@ SHOWN: Final = {
     "plugins.frontrow": "demo samples hold_ttl payment_ttl hold_total_max public_url stripe_key stripe_webhook_secret "
     "mail_server mail_security mail_username mail_password mail_from",
     "plugins.raft": "nodes visitors_may_break",
-    "plugins.gateway": "demo providers providers_from_environment models virtual_keys teams tool_servers require_keys "
-    "prices use_postgres use_redis",
+    "plugins.gateway": "demo providers_from_environment require_keys use_postgres use_redis",
     "plugins.gateway.cache": "enabled ttl",
     "plugins.gateway.request_log": "enabled kept bodies",
     "plugins.liveboard": "demo embed_origins rooms_max room_ttl storage_bytes_max memory_bytes_max",
@@ -76,6 +76,46 @@ EXAMPLES: Final[dict[str, Any]] = {
 }
 """The keys that are commented out, with the value that each shows."""
 
+TABLES: Final = {
+    "plugins.gateway": {
+        "providers": """
+            [plugins.gateway.providers.mine]
+            base_url = "http://10.0.0.5:8000/v1"
+        """,
+        "models": """
+            [plugins.gateway.models]
+            fast = ["groq/llama-3.3-70b-versatile", "openai/gpt-4o-mini"]
+        """,
+        "virtual_keys": """
+            [plugins.gateway.virtual_keys.carol]
+            key = { env = "CAROL_KEY" }
+            requests_per_minute = 60
+            budget_usd = 5
+        """,
+        "teams": """
+            [plugins.gateway.teams.support]
+            requests_per_minute = 600
+            budget_usd = 100
+        """,
+        "tool_servers": """
+            [plugins.gateway.tool_servers.github]
+            url = "https://mcp.example/mcp"
+            headers = { authorization = { env = "GITHUB_MCP" } }
+            [plugins.gateway.tool_servers.files]
+            command = ["mcp-server-filesystem", "/srv"]
+        """,
+        "prices": """
+            [plugins.gateway.prices."openai/gpt-4o-mini"]
+            input = 0.15
+            output = 0.6
+        """,
+    }
+}
+"""Commented examples of tables, which follow their section's keys.
+
+The file leaves out their default, because TOML cannot add anything to `models = {}`.
+"""
+
 
 def config_toml() -> str:
     """The text of the shipped config.toml."""
@@ -91,7 +131,7 @@ def _section(name: str) -> Iterator[str]:
     summaries = {f"plugins.{plugin.name}": plugin.info.summary for plugin in BUILT_IN.loaded}
     if name == "plugins.NAME":
         yield from _comment("Each plugin has a section [plugins.NAME]. These keys work in every such section.")
-        yield "#"
+        yield "# [plugins.NAME]"
     else:
         yield f"[{name}]"
     if name in summaries:
@@ -103,6 +143,10 @@ def _section(name: str) -> Iterator[str]:
         yield from _comment(model.model_fields[key].description or "")
         example = EXAMPLES.get(f"{name}.{key}")
         yield f"{key} = {toml_value(defaults[key])}" if example is None else f"# {key} = {toml_value(example)}"
+    for key, table in TABLES.get(name, {}).items():
+        yield ""
+        yield from _comment(model.model_fields[key].description or "")
+        yield textwrap.indent(textwrap.dedent(table).strip(), "# ")
 
 
 def _model_of(section: str) -> type[BaseModel]:

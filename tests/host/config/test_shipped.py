@@ -4,11 +4,13 @@ import re
 from dataclasses import fields
 from pathlib import Path
 
+import pytest
+
 from host.config.loading import load_settings, plugin_config, shipped_config
 from host.config.settings import SECTIONS, LimitsSettings, PluginSettings
 from host.http.server.limits import Limits
-from host.loader.inventory import take_inventory
-from tests.host.config.regenerate import BUILT_IN, EXAMPLES, config_toml
+from host.loader.inventory import take_inventory, take_valid_inventory
+from tests.host.config.regenerate import BUILT_IN, EXAMPLES, TABLES, config_toml
 
 SETTINGS = load_settings(shipped_config(), {})
 
@@ -39,7 +41,7 @@ def test_config_toml_leaves_plugins_their_defaults_for_several_workers() -> None
 
 def test_the_commented_examples_of_config_toml_are_valid(tmp_path: Path) -> None:
     names = "|".join(key.rpartition(".")[2] for key in EXAMPLES)
-    text = config_toml().replace("# Each plugin has a section", "[plugins.example]\n#")
+    text = config_toml().replace("# [plugins.NAME]", "[plugins.example]")
     text, count = re.subn(rf"^# ((?:{names}) = .+)$", r"\1", text, flags=re.MULTILINE)
     assert count == len(EXAMPLES)
     path = tmp_path / "config.toml"
@@ -47,6 +49,22 @@ def test_the_commented_examples_of_config_toml_are_valid(tmp_path: Path) -> None
     secrets = {value["env"]: "postgresql://a-long-enough-secret" for value in EXAMPLES.values() if type(value) is dict}
     settings = load_settings(path, secrets)
     assert plugin_config(settings, "example", None)[0] == PluginSettings(enabled=True, required=True)
+
+
+@pytest.mark.parametrize("key", TABLES["plugins.gateway"])
+def test_each_commented_table_of_config_toml_loads_when_it_is_uncommented(
+    key: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    text = shipped_config().read_text(encoding="utf-8")
+    [example] = re.findall(rf"^# \[plugins\.gateway\.{key}\b.*\n(?:# .*\n)+", text, re.MULTILINE)
+    path = tmp_path / "config.toml"
+    path.write_text(text.replace(example, re.sub(r"(?m)^# ", "", example)), encoding="utf-8")
+    variables = ("GROQ_API_KEY", "OPENAI_API_KEY", *re.findall(r'env = "(\w+)"', example))
+    secrets = dict.fromkeys(variables, "a-secret-that-is-long-enough")
+    for name, secret in secrets.items():
+        monkeypatch.setenv(name, secret)
+    _, gateway = take_valid_inventory(load_settings(path, secrets), [], only=["gateway"]).configured["gateway"]
+    assert getattr(gateway, key)
 
 
 def test_limits_of_the_configuration_are_those_of_the_engines() -> None:
