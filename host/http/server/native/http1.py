@@ -126,6 +126,8 @@ class HttpConnection(Connection):
             return
         server_state = self.server_state
         keep_alive_s = server_state.limits.keep_alive_s
+        task = trio.lowlevel.current_task()
+        clean_context = task.context.copy()
         self.set_deadline(server_state.limits.header_read_s)
         while (request := await self._next_request()) is not None:
             self.deadline = math.inf
@@ -144,6 +146,9 @@ class HttpConnection(Connection):
             scope = self.asgi_scope(request, "http")
             scope[CANCEL_AT_DISCONNECT] = self._cancel_at_disconnect
             await run_guarded(server_state.app, scope, cycle.receive, cycle.send)
+            # The next request may be another visitor's, and must not see this one's context variables. Trio switches
+            # to the new context at the task's next turn, which `_next_request` always waits for.
+            task.context = clean_context.copy()
             self._cancels_at_once = False
             is_whole = cycle.is_complete and cycle.keep_alive and request.is_complete
             if (not is_whole or self.wire.unsent) and not await self._finish(cycle):

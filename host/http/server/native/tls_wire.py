@@ -10,6 +10,8 @@ import ssl
 from collections.abc import Callable
 from contextlib import suppress
 
+import trio
+
 from host.http.server.limits import KIB
 from host.http.server.native.wire import Wire
 from host.http.watched_socket import RECEIVE_BYTES_MAX
@@ -66,8 +68,11 @@ class TlsWire(Wire):
             self._incoming.write(data)
 
     async def receive(self) -> bytes:
-        # The first request may have come with the end of the handshake.
-        data = self._decrypted() if self._incoming.pending else b""
+        data = b""
+        if self._incoming.pending:
+            # The first request may have come with the end of the handshake.
+            await trio.lowlevel.checkpoint()
+            data = self._decrypted()
         while not data:
             encrypted = await super().receive()
             if not encrypted or self._has_said_end:
