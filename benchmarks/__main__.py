@@ -26,15 +26,18 @@ def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool,
     """Run them and write what is found beside what is known; whether all went well."""
     found = {each.name: each for each in known.benchmarks} if known else {}
     report = Measurements(machine=machine(), versions=versions(), benchmarks=())
+    elsewhere = ""
     if known and not is_same_place(known, report):
-        say("the machine, or a version, is another than in the last run: what that has measured is left out")
-        found = {}
+        changed = [f"{name} {now}" for name, now in report.versions.items() if known.versions.get(name, now) != now]
+        elsewhere = ", ".join([report.machine.cpu, f"{report.machine.cores} cores", *changed])
+        say(f"The machine or a version differs from the last whole run. The report notes it: {elsewhere}")
+        report = known
     elif known:
         report = report.model_copy(update={"versions": known.versions | report.versions})
     went_well = True
     for entry in entries:
         print(f"{entry.name} ... ", end="", flush=True)
-        found[entry.name] = run(entry, is_quick=is_quick)
+        found[entry.name] = run(entry, is_quick=is_quick).model_copy(update={"elsewhere": elsewhere})
         say(line_of(found[entry.name]))
         went_well = went_well and not found[entry.name].error
         ordered = tuple(found[each.name] for each in CATALOGUE if each.name in found)
@@ -65,7 +68,7 @@ def print_headlines(entries: list[Entry]) -> bool:
 
 
 def is_same_place(known: Measurements, now: Measurements) -> bool:
-    """Whether figures of both may stand in one report. A peer that was installed since then changes nothing."""
+    """Whether both have the same machine and versions. A peer that was installed since then changes nothing."""
     shared = known.versions.keys() & now.versions.keys()
     return known.machine == now.machine and all(known.versions[name] == now.versions[name] for name in shared)
 

@@ -52,7 +52,9 @@ def _against(measure: Measure, value: float, beside: Beside, output: Mapping[str
     ours, theirs = rounds_at(output, measure.path), rounds_at(output, beside.path)
     rounds = len(ours) if len(ours) == len(theirs) else 0
     ratio = _ratio(measure, ours if rounds else [value], theirs if rounds else [found], is_floor=beside.is_floor)
-    return Against(name=beside.name, value=found, ratio=ratio, is_floor=beside.is_floor, rounds=rounds)
+    return Against(
+        name=beside.name, value=found, ratio=ratio, is_floor=beside.is_floor, rounds=rounds, phrase=beside.phrase
+    )
 
 
 def _result(measure: Measure, value: float, output: Mapping[str, Any]) -> Result:
@@ -65,6 +67,7 @@ def _result(measure: Measure, value: float, output: Mapping[str, Any]) -> Result
         against=tuple(each for each in compared.values() if each),
         not_measured=tuple(name for name, each in compared.items() if each is None),
         is_headline=measure.is_headline,
+        phrase=measure.phrase,
     )
     return result.model_copy(update={"targets": (*_targets(measure, result), *_behind_release(measure, result))})
 

@@ -16,21 +16,20 @@ from host.site.measurements import (
     Target,
     figure_text,
 )
-from host.site.standings import Comparison, standings
+from host.site.standings import standings
 
 _HEAD: Final = """# Benchmarks
 
 This report compares the speed of each system with other software in the same run. `make bench` writes it, and
 [latest.json](../../web/benchmarks/latest.json) with the raw output. `/benchmarks` on a running host shows the same.
-
-**Every ratio reads one way: above 1× Quartet is better, and below 1× it is worse.** 0.25× is a quarter of the rate, or
-four times the cost.
 """
 _METHOD: Final = f"""## Method
 
+- **Every ratio reads one way: above 1× Quartet is better, and below 1× it is worse.** 0.25× is a quarter of the rate,
+  or four times the cost.
 - A *peer* is another program that does the same work, or an earlier release. A *floor* is the bare minimum for that
   work, such as the raw commands in one pipeline, so 1× is the best that one can expect.
-- We choose each system's best fair comparison. Its weakest result is its lowest ratio in this report.
+- We choose each system's headline, a figure that its users feel. "Where it is slower" is its lowest ratio of all.
 - Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the rounds'
   ratios. A ratio without a number of rounds compares two single figures of the same run.
 - A comparison is *{TOO_NOISY}* if its ratio and its figures name different winners, or differ by more than
@@ -45,16 +44,16 @@ _METHOD: Final = f"""## Method
 | command | what it does |
 | --- | --- |
 | `make bench` | runs every benchmark, each in a process of its own |
-| `make bench-quick` | prints each system's best fair comparison and the main targets |
+| `make bench-quick` | prints each system's headline and the main targets |
 | `make bench-peers` | installs LiteLLM and Portkey, and measures the gateway beside them |
-| `python -m benchmarks --only NAME` | measures one benchmark again, and keeps the others |
+| `python -m benchmarks --only NAME` | measures one benchmark again, keeps the others, and notes another machine |
 | `python -m benchmarks.NAME` | prints one benchmark's figures; the first lines of its module explain them |
 | `python -m benchmarks.gateway_versions FOLDER` | measures the gateway of this checkout and of another one, in turns |
 | `python -m tests.browser.first_load` | measures how long each page takes to load |
 
 ## This run
 """
-_STANDINGS_HEAD: Final = "| system | best fair comparison | weakest result | targets missed |"
+_STANDINGS_HEAD: Final = "| system | speed | where it is slower | targets missed |"
 
 
 def markdown(found: Measurements) -> str:
@@ -70,20 +69,19 @@ def with_standings(readme: str, found: Measurements) -> str:
 
 def _standings(found: Measurements) -> str:
     rows = [
-        f"| {SYSTEMS[best.benchmark.system]} | {_sentence(best)} | {_sentence(weakest)} | {missed} of {targets} |"
-        for best, weakest, targets, missed in standings(found)
+        f"| {SYSTEMS[each.headline.benchmark.system]} | {_cell(each.speed)} | {_cell(each.weakness)} "
+        f"| {each.missed} of {each.targets} |"
+        for each in standings(found)
     ]
-    missed = sum(target.is_met is False for _, _, target in found.targets)
-    rules = f"figures below {RELEASE_RATIO_MIN}× the release: {len(found.breaches('release'))}"
-    rules += f"<br>wrong correctness counts: {len(found.breaches('count'))}"
-    total = f"| all | | {rules} | **{missed} of {len(found.targets)}** |"
+    states = [target.is_met for _, _, target in found.targets]
+    counts = {
+        f"Figures more than {1 - RELEASE_RATIO_MIN:.0%} behind an earlier release": len(found.breaches("release")),
+        "Wrong correctness counts": len(found.breaches("count")),
+        "Undecided targets": states.count(None),
+    }
+    notes = " ".join(f"{words}: {count}." for words, count in counts.items() if count)
+    total = f"| all | | {notes} | **{states.count(False)} of {len(states)}** |"
     return "\n".join([_STANDINGS_HEAD, "| --- | --- | --- | ---: |", *rows, total, ""])
-
-
-def _sentence(comparison: Comparison) -> str:
-    benchmark, result, against = comparison
-    other = f"the floor ({against.name})" if against.is_floor else against.name
-    return _cell(f"**{result.ratio_to(against)}** beside {other}<br>{benchmark.title}: {result.label}")
 
 
 def _summary(found: Measurements) -> Iterator[str]:
@@ -93,6 +91,9 @@ def _summary(found: Measurements) -> Iterator[str]:
     yield "| | |\n| --- | --- |"
     yield f"| date | {' to '.join(dict.fromkeys((days[0], days[-1]))) if days else 'never'} |"
     yield f"| machine | {machine.cpu}, {machine.cores} cores, {machine.memory_gib:g} GiB, {machine.kernel} |"
+    for each in found.benchmarks:
+        if each.elsewhere:
+            yield f"| machine of “{each.title}” | {each.elsewhere} |"
     yield f"| commit | {', '.join(commits) or 'unknown'} |"
     yield f"| last release then | {', '.join(sorted({each.release or 'unknown' for each in found.benchmarks}))} |"
     yield f"| in use before a benchmark began | {_busy(found)} |"

@@ -1,48 +1,44 @@
-"""The stampede on real embedded servers: 1,000 buyers, 1 seat, the plugin's own code, from gun to last verdict.
+"""The stampede as a person gets it: a press of the button on a whole host that was idle, from gun to last verdict.
 
-    python -m benchmarks.stampede [--runs N] [--buyers N] [--seats N]
+    python -m benchmarks.stampede [--runs N] [--starts N] [--pause SECONDS] [--buyers N] [--seats N]
 
-Prints one line a run, then one JSON object. The runs and the floors take turns in the same process, on the same
-servers. Each figure is a median:
+A press sends the requests of the page. Presses and the floor take turns, each after the pause, because an idle machine
+is slower than one in a loop. Prints one line per turn, then one JSON object. Each figure is a median:
 
+- `median_ms`: an administrator's press, as after `make run`. `release.median_ms` is the same on the last release.
+- `visitor_ms`: a visitor's press, which gets new connections to Postgres and Redis.
 - `redis_floor_ms`: the same SET NX PX, each with an owner's mark of its own as each buyer has, packed by hiredis,
-  written as one pipeline to a raw socket, their replies read and parsed. `ratio_to_floor` is the median of
-  the paired ratios to it.
+  written as one pipeline to a raw socket, their replies read and parsed. It has no commit. `ratio_to_floor` is the
+  median of the paired ratios to it.
 - `redis_wire_ms`: the same with the packing done beforehand.
-- `task_floor_ms`: Trio wakes a task for each buyer twice. That is the least that one task per buyer would cost.
-- `commit_floor_ms`: one claim of a free seat through the same pool, alone, until its commit is answered (fsync on).
+- `first`: the first stampede on new servers, with its own floor.
 
-Workers in this process carry the buyers; there is no HTTP in it.
+Workers in the host carry the buyers; the clock covers no HTTP.
 """
 
 import argparse
-import gc
 import json
-import platform
 import secrets
 import socket
 import tempfile
 import time
-import uuid
-from os import cpu_count
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
-from statistics import median
-from typing import Any
+from typing import Any, Final
 
 import hiredis
-import trio
+import httpx
+import psycopg
 
-from benchmarks.frontrow_kit import front_row
+from benchmarks import release
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
+from host.testing import host_process
 from plugins.frontrow.core.history import percentile
 from plugins.frontrow.seats.box_office import new_nonce
-from plugins.frontrow.seats.claims import BatchedClaims, Claim
-from plugins.frontrow.service import FrontRow
-from plugins.frontrow.stampede.gate import Gate
-from plugins.frontrow.stampede.run_store import RunStore
 
-WARM_UP_RUNS = 5
+_TOKEN: Final = secrets.token_hex(24)
 
 
 def redis_floors_ms(url: str, commands: int) -> tuple[float, float]:
@@ -66,69 +62,65 @@ def redis_floors_ms(url: str, commands: int) -> tuple[float, float]:
     return (ended_ns - began_ns) / 1e6, (ended_ns - packed_ns) / 1e6
 
 
-async def task_floor_ms(buyers: int) -> float:
-    """Milliseconds in which Trio wakes so many waiting tasks twice."""
-    gate = Gate()
-
-    async def buyer() -> None:
-        while True:
-            await gate.wait()
-
-    async def until_all_wait() -> None:
-        while len(gate) < buyers:
-            await trio.lowlevel.checkpoint()
-
-    async with trio.open_nursery() as nursery:
-        for _ in range(buyers):
-            nursery.start_soon(buyer)
-        await until_all_wait()
-        gc.collect(0)
-        began_ns = time.perf_counter_ns()
-        for _ in range(2):
-            gate.release(buyers)
-            await until_all_wait()
-        ended_ns = time.perf_counter_ns()
-        nursery.cancel_scope.cancel()
-    return (ended_ns - began_ns) / 1e6
+@contextmanager
+def whole_host(*, is_release: bool = False) -> Iterator[tuple[httpx.Client, str]]:
+    """A client of a host with all plugins on new servers, and the address of its Redis."""
+    start = release.host_process if is_release else host_process
+    with servers() as urls, tempfile.TemporaryDirectory() as folder:
+        with psycopg.connect(urls["postgres_url"]) as postgres:
+            for name in ("fsync", "synchronous_commit"):
+                if postgres.execute("SELECT current_setting(%s)", [name]).fetchone() != ("on",):
+                    raise SystemExit(f"{name} must be on")
+        token_file = Path(folder) / "token"
+        token_file.write_text(_TOKEN)
+        where = {name: urls[name] for name in ("postgres_url", "redis_url")}
+        with (
+            start(data_dir=Path(folder), sets=(f'admin.token={{file="{token_file}"}}',), **where) as host,
+            httpx.Client(base_url=host.url, timeout=130) as client,
+        ):
+            yield client, urls["redis_url"]
 
 
-async def commit_floor_ms(store: RunStore, desk: BatchedClaims) -> float:
-    """One claim of a free seat and its commit, nothing else going on."""
-    new_run = await store.begin(secrets.token_hex(6), seed=0, buyers=1, seats=1, timeout_s=60)
-    claim = Claim(str(uuid.uuid4()), new_run.event_id, new_run.seat_ids, "floor")
-    began_ns = time.perf_counter_ns()
-    assert await desk.claim(claim) == "won"
-    return (time.perf_counter_ns() - began_ns) / 1e6
+def press(client: httpx.Client, arguments: argparse.Namespace, *, is_visitor: bool = False) -> dict[str, Any]:
+    """Start a stampede and follow its events, as the page does. Returns its result."""
+    headers = {"prefer": "respond-async"} | ({} if is_visitor else {"authorization": f"Bearer {_TOKEN}"})
+    wish = {"buyers": arguments.buyers, "seats": arguments.seats}
+    started = client.post("/api/frontrow/stampede", json=wish, headers=headers).raise_for_status().json()
+    client.get(started["events_url"]).raise_for_status()
+    result: dict[str, Any] = client.get(started["api_url"]).raise_for_status().json()
+    return result
 
 
-async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path) -> dict[str, Any]:
-    """All runs, in turns with the floors."""
+def measure(arguments: argparse.Namespace) -> dict[str, Any]:
+    """The first press after each start, then all presses in turns with the floor."""
     results: list[dict[str, Any]] = []
     rounds = Rounds()
-    async with front_row(urls, data_dir) as (plugin, postgres):
-        durable = [await postgres.fetch_value(f"SHOW {name}") for name in ("fsync", "synchronous_commit")]
-        if durable != ["on", "on"]:
-            raise SystemExit(f"fsync and synchronous_commit must be on: {durable}")
-        desk = plugin.sale.box_office.claims
-        for _ in range(WARM_UP_RUNS):
-            await _run(plugin, arguments)
-        for name in rounds.turns(["stampede", "redis", "commit", "tasks"], arguments.runs):
-            if name == "stampede":
-                results.append(result := await _run(plugin, arguments))
-                rounds.add("median_ms", result["elapsed_ms"])
-                shown = ("booked", "rejected", "oversold", "verdict", "elapsed_ms")
-                print(len(results), *(f"{key}={result[key]}" for key in shown))
-            elif name == "redis":
-                floor_ms, wire_ms = redis_floors_ms(urls["redis_url"], arguments.buyers)
-                rounds.add("redis_floor_ms", floor_ms)
-                rounds.add("redis_wire_ms", wire_ms)
-            elif name == "commit":
-                rounds.add("commit_floor_ms", await commit_floor_ms(plugin.stampede.store, desk))
+
+    def add_press(path: str, client: httpx.Client) -> None:
+        time.sleep(arguments.pause)
+        result = press(client, arguments, is_visitor=path == "visitor_ms")
+        rounds.add(path, result["elapsed_ms"])
+        print(path, result["elapsed_ms"], *(f"{key}={result[key]}" for key in ("booked", "rejected", "oversold")))
+        if not path.startswith("release."):
+            results.append(result)
+
+    def add_floor(prefix: str, redis_url: str) -> None:
+        time.sleep(arguments.pause)
+        floor_ms, wire_ms = redis_floors_ms(redis_url, arguments.buyers)
+        rounds.add_all(prefix, {"redis_floor_ms": floor_ms, "redis_wire_ms": wire_ms})
+        print(f"{prefix}redis_floor_ms {floor_ms:.3f}")
+
+    for prefix in rounds.turns(["first.", "release.first."], arguments.starts):
+        with whole_host(is_release=prefix != "first.") as (client, redis_url):
+            add_press(f"{prefix}median_ms", client)
+            add_floor(prefix, redis_url)
+    with whole_host() as (ours, redis_url), whole_host(is_release=True) as (released, _):
+        clients = {"median_ms": ours, "visitor_ms": ours, "release.median_ms": released}
+        for path in rounds.turns([*clients, "floor"], arguments.runs):
+            if path in clients:
+                add_press(path, clients[path])
             else:
-                rounds.add("task_floor_ms", await task_floor_ms(arguments.buyers))
-        version = await postgres.fetch_value("SHOW server_version")
-    elapsed = sorted(result["elapsed_ms"] for result in results)
-    host = {"python": platform.python_version(), "trio": trio.__version__, "cores": cpu_count(), "postgres": version}
+                add_floor("", redis_url)
     return rounds.output(
         {
             "runs": len(results),
@@ -136,32 +128,22 @@ async def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir:
             "seats": arguments.seats,
             **{key: sum(each[key] for each in results) for key in ("booked", "rejected", "oversold", "undersold")},
             "verdicts": sorted({result["verdict"] for result in results}),
-            "p99_ms": round(percentile(elapsed, 99), 3),
-            "min_ms": elapsed[0],
-            "winner_median_ms": round(median(result["winners"]["p50_ms"] for result in results), 3),
+            "p99_ms": percentile(sorted(result["elapsed_ms"] for result in results), 99),
             "ratio_to_floor": rounds.ratio("median_ms", "redis_floor_ms"),
-            "host": host,
+            "host": results[0]["host"],
         }
     )
-
-
-async def _run(plugin: FrontRow, arguments: argparse.Namespace) -> dict[str, Any]:
-    live = await plugin.stampede.runs.start(arguments.buyers, arguments.seats, None)
-    # The run prunes old runs after its verdict, which must not fall into the next turn.
-    await live.decided.wait()
-    assert live.document is not None
-    return live.document
 
 
 def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.stampede", description=__doc__)
-    parser.add_argument("--runs", type=int, default=50)
+    parser.add_argument("--runs", type=int, default=20)
+    parser.add_argument("--starts", type=int, default=5)
+    parser.add_argument("--pause", type=float, default=2.0, metavar="SECONDS")
     parser.add_argument("--buyers", type=int, default=1000)
     parser.add_argument("--seats", type=int, default=1)
-    arguments = parser.parse_args()
-    with servers() as urls, tempfile.TemporaryDirectory() as data_dir:
-        print(json.dumps(trio.run(measure, urls, arguments, Path(data_dir))))
+    print(json.dumps(measure(parser.parse_args())))
 
 
 if __name__ == "__main__":

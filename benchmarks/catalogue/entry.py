@@ -20,6 +20,7 @@ class Beside:
     """A peer or a floor of the same run.
 
     `times` is the target: at least so many times as good as the peer, or a cost of at most so many times the floor's.
+    `phrase` follows that of the `Measure` in a summary.
     """
 
     name: str
@@ -27,13 +28,15 @@ class Beside:
     is_floor: bool = False
     times: float | None = None
     is_release: bool = False
+    phrase: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Measure:
     """One figure of a benchmark. More is better, unless `is_less_better`.
 
-    Each system has one headline. Its comparison with the first of `beside` opens the report.
+    Each system has one headline, which opens the report. It and the system's weakest result need a `phrase`: plain
+    words with `{}` for the figure. A time brings its unit along, and the phrase names that of a rate.
     `make bench-quick` measures the headlines and the goals, which are the targets that matter most.
     """
 
@@ -49,6 +52,7 @@ class Measure:
     floor_times: float | None = None
     is_headline: bool = False
     is_goal: bool = False
+    phrase: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,7 +89,9 @@ def headlines_of(entry: Entry) -> Entry | None:
         if measure.is_headline or measure.is_goal:
             first = measure.beside[0] if measure.is_headline else None
             measures.append(
-                replace(measure, beside=tuple(each for each in measure.beside if each.times or each is first))
+                replace(
+                    measure, beside=tuple(each for each in measure.beside if each.times or each.phrase or each is first)
+                )
             )
     counts = [measure for measure in entry.measures if measure.exactly is not None]
     return replace(entry, measures=(*measures, *counts), arguments=entry.brief) if measures else None

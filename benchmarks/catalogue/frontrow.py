@@ -4,26 +4,50 @@ from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
+_RAW: Final = "1,000 raw Redis commands"
+
 FRONTROW: Final = (
     Entry(
         "stampede",
         "frontrow",
         "A stampede for one seat",
-        "1,000 buyers, from the start to the last verdict, in 50 turns with their SET NX in one raw pipeline.",
+        "1,000 buyers, from the start to the last verdict, which includes the winner's durable commit. The button is "
+        "pressed on a whole host after two idle seconds, in turns with the buyers' SET NX in one raw pipeline.",
         (
             Measure(
                 "median time to 1,000 verdicts",
                 "median_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("1,000 raw Redis commands", "redis_floor_ms", is_floor=True, times=4),),
+                beside=(
+                    Beside(
+                        _RAW, "redis_floor_ms", is_floor=True, times=1.3, phrase="their Redis commands alone take {}"
+                    ),
+                    release("release.median_ms"),
+                ),
                 is_headline=True,
+                phrase="Decides among 1,000 buyers and commits the sale in {}",
             ),
-            Measure("p99", "p99_ms", "ms", is_less_better=True),
+            Measure(
+                "the first press after a start",
+                "first.median_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside(_RAW, "first.redis_floor_ms", is_floor=True), release("release.first.median_ms")),
+            ),
+            Measure(
+                "a visitor's press, on new connections",
+                "visitor_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside(_RAW, "redis_floor_ms", is_floor=True),),
+            ),
+            Measure("p99 of all presses", "p99_ms", "ms", is_less_better=True),
             count("seats sold twice", "oversold", 0),
         ),
-        quick=("--runs", "3"),
-        brief=("--runs", "20"),
+        quick=("--runs", "3", "--starts", "1", "--pause", "0.1"),
+        limit_s=600,
+        brief=("--runs", "5", "--starts", "0"),
     ),
     Entry(
         "http_stampede",
@@ -58,7 +82,15 @@ FRONTROW: Final = (
                 "seconds",
                 "s",
                 is_less_better=True,
-                beside=(Beside("as many raw Redis commands", "redis_floor_s", is_floor=True),),
+                beside=(
+                    Beside(
+                        "as many raw Redis commands",
+                        "redis_floor_s",
+                        is_floor=True,
+                        phrase="their Redis commands alone take {}",
+                    ),
+                ),
+                phrase="Selling 20,000 seats to 100,000 buyers takes {}",
             ),
             Measure("attempts", "attempts_per_s", "per second", beside=(release("release.attempts_per_s"),)),
             Measure(

@@ -12,12 +12,25 @@ def _gateway(path: str) -> tuple[Beside, ...]:
 
 
 def _cost(
-    label: str, path: str, *beside: Beside, unit: str = "µs", is_headline: bool = False, is_goal: bool = False
+    label: str,
+    path: str,
+    *beside: Beside,
+    unit: str = "µs",
+    is_headline: bool = False,
+    is_goal: bool = False,
+    phrase: str = "",
 ) -> Measure:
     """A figure of `gateway_requests`. The release is always among its peers."""
     beside = (*beside, release(f"release.{path}"))
     return Measure(
-        label, f"ours.{path}", unit, is_less_better=True, beside=beside, is_headline=is_headline, is_goal=is_goal
+        label,
+        f"ours.{path}",
+        unit,
+        is_less_better=True,
+        beside=beside,
+        is_headline=is_headline,
+        is_goal=is_goal,
+        phrase=phrase,
     )
 
 
@@ -35,7 +48,6 @@ GATEWAY: Final = (
                 Beside("smg", "smg.agent_cpu_us"),
                 Beside("nginx", "nginx.agent_cpu_us", is_floor=True, times=10),
                 *_gateway("agent_cpu_us"),
-                is_headline=True,
                 is_goal=True,
             ),
             _cost("an agent's next turn on a budget of $20", "budget_cpu_us"),
@@ -43,9 +55,10 @@ GATEWAY: Final = (
                 "a small request",
                 "small_cpu_us",
                 Beside("smg", "smg.small_cpu_us"),
-                Beside("nginx", "nginx.small_cpu_us", is_floor=True),
+                Beside("nginx", "nginx.small_cpu_us", is_floor=True, phrase="nginx, which only forwards, takes {}"),
                 Beside("smallest forwarding app", "call.small_cpu_us", is_floor=True, times=1.5),
                 *_gateway("small_cpu_us"),
+                phrase="A small request takes {} of processor time",
                 is_goal=True,
             ),
             Measure(
@@ -75,7 +88,15 @@ GATEWAY: Final = (
                 Beside("smg", "smg.stream_cpu_us"),
                 *_gateway("stream_cpu_us"),
             ),
-            _cost("time added to a request", "added_us", Beside("smg", "smg.added_us"), *_gateway("added_us")),
+            _cost(
+                "time added to a request",
+                "added_us",
+                Beside("LiteLLM", "litellm.added_us", phrase="LiteLLM adds {}"),
+                Beside("smg", "smg.added_us", phrase="smg (Rust) adds {}"),
+                Beside("Portkey", "portkey.added_us"),
+                is_headline=True,
+                phrase="Adds {} to a request",
+            ),
             _cost(
                 "time added to the first token",
                 "added_first_token_us",
@@ -89,7 +110,7 @@ GATEWAY: Final = (
         limit_s=1800,
         brief=(
             *("--seconds", "0.5", "--rounds", "3", "--starts", "0"),
-            *("--loads", "agent", "small", "hit"),
+            *("--loads", "agent", "small", "hit", "latency"),
             *("--only", "ours", "smg", "nginx", "call", "answer"),
         ),
     ),
@@ -170,7 +191,7 @@ GATEWAY: Final = (
         "The primary provider killed",
         "200 requests per second for 30 s, one in four a stream; SIGKILL for the primary after 10 s.",
         (
-            count("requests failed", "failed", 0),
+            count("requests failed before the first token", "failed", 0),
             count("streams cut that looked whole", "streams_silent", 0),
             Measure("p99 around the kill", "p99_ms_around_the_kill", "ms", is_less_better=True),
         ),

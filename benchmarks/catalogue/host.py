@@ -87,12 +87,18 @@ HOST: Final = (
                     f"native{case}_rps",
                     "per second",
                     beside=(
-                        Beside("uvicorn (uvloop, httptools)", f"uvicorn{case}_rps", times=None if case else 1.2),
+                        Beside(
+                            "uvicorn (uvloop, httptools)",
+                            f"uvicorn{case}_rps",
+                            times=None if case else 1.2,
+                            phrase="uvicorn answers {}",
+                        ),
                         Beside("granian", f"granian{case}_rps", times=1.2 if case == "_tls" else None),
                         Beside("hypercorn", f"hypercorn{case}_rps"),
                         release(f"release{case}_rps"),
                     ),
                     is_headline=not case,
+                    phrase="" if case else "Answers {} HTTP requests per second on one core",
                 )
                 for label, case in (
                     ("requests answered", ""),
@@ -141,9 +147,10 @@ HOST: Final = (
                 f"native_deliveries_per_s.{number}",
                 "per second",
                 beside=(
-                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}"),
+                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}", phrase="Node's ws sends {}"),
                     release(f"release_deliveries_per_s.{number}"),
                 ),
+                phrase=f"Sends {{}} WebSocket messages per second to {clients} clients",
             )
             for clients, number in (("100", "100"), ("1,000", "1000"))
         ),

@@ -18,13 +18,27 @@ LIVEBOARD: Final = (
                     f"clients.{number}.deliveries_per_s",
                     "per second",
                     beside=(
-                        Beside("Node's ws, storing nothing", f"clients.{number}.node_deliveries_per_s", times=1),
+                        Beside(
+                            "Node's ws, storing nothing",
+                            f"clients.{number}.node_deliveries_per_s",
+                            times=1,
+                            phrase="a Node relay that stores nothing makes {}",
+                        ),
                         release(f"clients.{number}.release.deliveries_per_s"),
                     ),
-                    is_headline=number == "1000",
+                    phrase=f"In a flood of strokes, it makes {{}} deliveries per second to {clients} screens",
                     is_goal=number == "1000",
                 )
                 for clients, number in (("100", "100"), ("1,000", "1000"))
+            ),
+            Measure(
+                "p99 from drawing to the last of 100 screens",
+                "clients.100.p99_ms",
+                "ms",
+                is_less_better=True,
+                beside=(release("clients.100.release.p99_ms"),),
+                is_headline=True,
+                phrase="Saves a stroke and sends it to 100 screens in {} (p99). No other whiteboard was measured",
             ),
             *(
                 Measure(
@@ -35,7 +49,6 @@ LIVEBOARD: Final = (
                     beside=(release(f"clients.{number}.release.{name}"),),
                 )
                 for label, number, name, unit in (
-                    ("p99 from drawing to the last of 100 screens", 100, "p99_ms", "ms"),
                     ("p99 of a cursor, 100 at 30 Hz", 100, "presence_p99_ms", "ms"),
                     ("joining a board of 10,000 strokes", 100, "join_ms", "ms"),
                     ("memory of an idle client, of 1,000", 1000, "idle_kb_per_client", "kB"),
@@ -44,7 +57,7 @@ LIVEBOARD: Final = (
         ),
         quick=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
         limit_s=1200,
-        brief=("--rounds", "1", "--seconds", "1", "--clients", "1000", "--deliveries-only"),
+        brief=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
     ),
     Entry(
         "liveboard_canvas",

@@ -5,8 +5,10 @@ from typing import Final
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 
-def _etcd(path: str) -> tuple[Beside, ...]:
-    return Beside("etcd over gRPC", f"etcd_grpc_{path}", times=1), Beside("etcd over JSON", f"etcd_{path}")
+def _etcd(path: str, phrase: str = "") -> tuple[Beside, ...]:
+    return Beside("etcd over gRPC", f"etcd_grpc_{path}", times=1, phrase=phrase), Beside(
+        "etcd over JSON", f"etcd_{path}"
+    )
 
 
 RAFT: Final = (
@@ -37,7 +39,8 @@ RAFT: Final = (
                 "durable puts, 64 clients",
                 "puts_per_s",
                 "per second",
-                beside=_etcd("puts_per_s"),
+                beside=_etcd("puts_per_s", "etcd commits {}"),
+                phrase="Commits {} durable writes per second on three nodes",
                 is_headline=True,
                 is_goal=True,
             ),
@@ -93,7 +96,15 @@ RAFT: Final = (
                 "read_max_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("with a thousand keys", "small.read_max_ms", is_floor=True),),
+                beside=(
+                    Beside(
+                        "with a thousand keys",
+                        "small.read_max_ms",
+                        is_floor=True,
+                        phrase="with a thousand keys, up to {}",
+                    ),
+                ),
+                phrase="During a snapshot of a million keys, a read waits up to {}",
             ),
         ),
         quick=("--keys", "5000", "--snapshots", "1", "--snapshot-every", "200", "--floor-seconds", "1"),

@@ -25,7 +25,7 @@ from host.site.measurements import (
     figure_text,
     read_measurements,
 )
-from host.site.standings import Standing, standings
+from host.site.standings import Standing, amount, standings
 
 _STATES: Final = ("met", "missed", TOO_NOISY, "not measured")
 _CHART_DOUBLINGS: Final = 3
@@ -82,9 +82,12 @@ def _miss(benchmark: Benchmark, result: Result, target: Target) -> dict[str, str
 
 def _card(standing: Standing) -> dict[str, Any]:
     benchmark, result, against = standing.headline
-    headline = _comparison(benchmark, result.model_copy(update={"against": (against,)}), against)
+    headline = _comparison(benchmark, result.model_copy(update={"against": standing.rivals}), against)
+    for bar, value in zip(headline["bars"], (result.value, *(each.value for each in standing.rivals)), strict=True):
+        bar["text"] = amount(value, result.unit)
+    words = {"figure": amount(result.value, result.unit), "speed": standing.speed, "weakness": standing.weakness}
     counts = {"targets": standing.targets, "missed": standing.missed}
-    return headline | counts | {"weakest": _comparison(*standing.weakest)}
+    return headline | words | counts | {"weakest": _comparison(*standing.weakest)}
 
 
 def _chart(found: Measurements) -> Iterator[dict[str, Any]]:
@@ -156,6 +159,7 @@ def _benchmark(benchmark: Benchmark) -> dict[str, Any]:
         "load_1m": benchmark.load_1m,
         "is_noisy": benchmark.is_noisy,
         "commit": benchmark.commit,
+        "elsewhere": benchmark.elsewhere,
         "error": benchmark.error,
         "rows": [_row(benchmark, result) for result in benchmark.results],
     }

@@ -27,6 +27,8 @@ BUSY_SHARE_MAX: Final = 0.1
 """Results count as noisy if other processes used more than this share of all cores beforehand."""
 DISAGREEMENT_MAX: Final = 1.15
 """A ratio may differ by this factor from the quotient of its two figures. Two runs of the same code differ as much."""
+_TIE: Final = 0.02
+"""Two readings that lie so close together around 1 both say that nobody won."""
 TOO_NOISY: Final = "too noisy"
 RELEASE_RATIO_MIN: Final = 0.9
 RULES: Final = {
@@ -52,6 +54,7 @@ class Against(_Record):
     ratio: float | None
     is_floor: bool = False
     rounds: int = 0
+    phrase: str = ""
 
     @property
     def words(self) -> str:
@@ -81,7 +84,10 @@ class Target(_Record):
 
 
 class Result(_Record):
-    """One figure. `not_measured` names the peers that are not installed. Each system has one headline."""
+    """One figure. `not_measured` names the peers that are not installed. Each system has one headline.
+
+    `phrase`, here and in `Against`, has plain words for a summary, with `{}` for the figure.
+    """
 
     label: str
     value: float
@@ -91,6 +97,7 @@ class Result(_Record):
     not_measured: tuple[str, ...] = ()
     targets: tuple[Target, ...] = ()
     is_headline: bool = False
+    phrase: str = ""
 
     @property
     def text(self) -> str:
@@ -113,7 +120,7 @@ class Result(_Record):
         if times is None or quotient is None or not against.rounds:
             return False
         low, high = sorted((times, quotient))
-        return high > low * DISAGREEMENT_MAX or round(low, 2) < 1 < round(high, 2)
+        return high > low * DISAGREEMENT_MAX or (low < 1 < high and high - low > _TIE)
 
     def ratio_to(self, against: Against) -> str:
         """The ratio for people."""
@@ -125,7 +132,7 @@ class Benchmark(_Record):
     load are None for a run of which only the output was kept.
 
     `error` says why there are no results, or not all; `output` is the JSON object that it printed. `release` is
-    the version that was the last release then.
+    the version that was the last release then. `elsewhere` names its machine and versions, if those of the file differ.
     """
 
     name: str
@@ -139,6 +146,7 @@ class Benchmark(_Record):
     load_1m: float | None
     busy_share: float | None
     release: str = ""
+    elsewhere: str = ""
     error: str = ""
     results: tuple[Result, ...] = ()
     output: Annotated[dict[str, Any], Field(repr=False)] = {}
@@ -159,7 +167,7 @@ class Machine(_Record):
 
 
 class Measurements(_Record):
-    """All benchmarks, each as it was run last on this machine with these versions."""
+    """All benchmarks, each as it was run last, with the machine and versions of the last whole run."""
 
     format: Literal[1] = 1
     machine: Machine

@@ -1,9 +1,9 @@
 """Where each system stands in the benchmarks. The README, the report and `/benchmarks` all open with this."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from host.site.measurements import Against, Benchmark, Measurements, Result
+from host.site.measurements import Against, Benchmark, Measurements, Result, figure_text
 
 
 class Comparison(NamedTuple):
@@ -22,6 +22,22 @@ class Standing(NamedTuple):
     targets: int
     missed: int
 
+    @property
+    def rivals(self) -> tuple[Against, ...]:
+        """The peers and floors that the headline's sentence names."""
+        _, result, first = self.headline
+        return tuple(each for each in result.against if each.phrase) if result.phrase else (first,)
+
+    @property
+    def speed(self) -> str:
+        """The headline in plain words."""
+        return _sentence(self.headline.benchmark, self.headline.result, self.rivals)
+
+    @property
+    def weakness(self) -> str:
+        """The weakest result in plain words."""
+        return _sentence(self.weakest.benchmark, self.weakest.result, [self.weakest.against])
+
 
 def standings(found: Measurements) -> Iterator[Standing]:
     """One standing for each system that has a comparison."""
@@ -31,6 +47,21 @@ def standings(found: Measurements) -> Iterator[Standing]:
         compared = [Comparison(each, row, against) for each, row in rows for against in row.against]
         states = [target.is_met for _, row in rows for target in row.targets if not target.rule]
         yield Standing(headline, min(compared, key=_rank), len(states), states.count(False))
+
+
+def amount(value: float, unit: str) -> str:
+    """A figure for a sentence. A rate gets no unit, because the sentence says what is counted."""
+    if unit == "µs":
+        value, unit = value / 1000, "ms"
+    number = f"{value / 1e6:.1f} million" if value >= 1e6 else figure_text(value)
+    return number if unit in ("", "per second") else f"{number} {unit}"
+
+
+def _sentence(benchmark: Benchmark, result: Result, others: Sequence[Against]) -> str:
+    ours = result.phrase.replace("{}", amount(result.value, result.unit))
+    theirs = [(each.phrase or f"{each.name}: {{}}").replace("{}", amount(each.value, result.unit)) for each in others]
+    parts = (ours or f"{benchmark.title}, {result.label}: {result.text}", ", and ".join(theirs))
+    return "; ".join(filter(None, parts)) + "."
 
 
 def _rank(comparison: Comparison) -> float:

@@ -7,8 +7,10 @@ import pytest
 
 from benchmarks.catalogue import CATALOGUE
 from benchmarks.machine import REPORTS
+from benchmarks.reading import results_of
 from benchmarks.report import markdown, with_standings
 from host.site.measurements import parse_measurements
+from host.site.standings import standings
 from tests.benchmarks.cases import measured, printed
 
 ROOT = Path(__file__).parents[2]
@@ -59,9 +61,40 @@ def test_a_row_whose_figures_contradict_its_ratio_shows_no_ratio():
     assert "| p99 | **4 ms** | a peer: 2<br>alone (floor): 1.60 | too noisy (3 rounds)<br>0.40× |" in text
 
 
+def test_a_figure_just_ahead_of_its_peer_is_not_called_far_behind():
+    rounds = {"ours.rate": [890, 1000, 1068], "theirs.rate": [998, 900, 1200]}
+    text = markdown(measured(printed() | {"theirs": {"rate": 998, "p99_ms": 6}, "rounds_of": rounds}))
+    assert "| a peer: 998<br>raw (floor): 4,000 | too noisy (3 rounds)" in text
+
+
+@pytest.mark.parametrize(
+    ("peers", "ending"),
+    [
+        (
+            {"litellm": {"added_us": 21_000}, "smg": {"added_us": 360}},
+            "; LiteLLM adds 21 ms, and smg (Rust) adds 0.36 ms.",
+        ),
+        ({"release": {"added_us": 900}}, "."),
+    ],
+)
+def test_a_headline_is_a_sentence_with_the_peers_that_were_measured(peers, ending):
+    (entry,) = (each for each in CATALOGUE if each.name == "gateway_requests")
+    results, _ = results_of(entry, {"ours": {"added_us": 649}} | peers)
+    found = measured({})
+    found = found.model_copy(update={"benchmarks": [found.benchmarks[0].model_copy(update={"results": results})]})
+    assert [each.speed for each in standings(found)] == [f"Adds 0.65 ms to a request{ending}"]
+
+
+def test_the_catalogue_has_plain_words_for_every_figure_of_the_readme():
+    data = ROOT / REPORTS[1]
+    for headline, weakest, _, _ in standings(parse_measurements(data.read_text(encoding="utf-8"), data)):
+        for part in (headline.result, weakest.result, weakest.against):
+            assert "{}" in part.phrase, part
+
+
 def test_the_weakest_result_is_the_lowest_ratio_of_rates_and_costs_alike():
-    assert "| **0.25×** beside the floor (raw)<br>A relay: deliveries | 1 of 4 |" in markdown(measured(printed()))
-    assert "| **0.10×** beside the floor (alone)<br>A relay: p99 |" in markdown(measured(printed() | {"alone_ms": 0.4}))
+    assert "| A relay, deliveries: 1,000 a second; raw: 4,000 a second. | 1 of 4 |" in markdown(measured(printed()))
+    assert "| A relay, p99: 4 ms; alone: 0.40 ms. |" in markdown(measured(printed() | {"alone_ms": 0.4}))
 
 
 def test_the_readme_has_the_first_table_of_the_report():

@@ -96,7 +96,7 @@ def test_a_failure_hides_no_other_and_both_files_are_written(
     assert "**FAILED**: it broke" in (tmp_path / "docs/reports/benchmarks.md").read_text()
 
 
-def test_what_is_not_measured_again_stays_unless_the_machine_is_another(
+def test_what_is_not_measured_again_stays_and_another_machine_is_named(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first, second = command.CATALOGUE[:2]
@@ -114,7 +114,9 @@ def test_what_is_not_measured_again_stays_unless_the_machine_is_another(
     assert parse_measurements(path.read_text(), path).versions == known.versions
     elsewhere = known.model_copy(update={"machine": Machine(cpu="other", cores=64, memory_gib=1, kernel="x")})
     command.measure([second], elsewhere, is_quick=False, folder=tmp_path)
-    assert [each.name for each in parse_measurements(path.read_text(), path).benchmarks] == [second.name]
+    mixed = parse_measurements(path.read_text(), path)
+    assert (mixed.machine.cpu, [each.elsewhere for each in mixed.benchmarks]) == ("other", ["", "A processor, 2 cores"])
+    assert "| machine of “A relay” | A processor, 2 cores |" in (tmp_path / "docs/reports/benchmarks.md").read_text()
 
 
 def test_a_run_is_read_again_by_the_catalogue_of_today(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -126,7 +128,7 @@ def test_a_run_is_read_again_by_the_catalogue_of_today(monkeypatch: pytest.Monke
     assert (found.at, found.output) == (known.benchmarks[0].at, printed())
 
 
-def test_a_peer_installed_since_leaves_what_is_known_and_another_version_does_not() -> None:
+def test_a_peer_installed_since_is_the_same_place_and_another_version_is_not() -> None:
     known = measured(printed())
     assert command.is_same_place(known, known.model_copy(update={"versions": {"Python": "3.11.7", "LiteLLM": "1"}}))
     assert not command.is_same_place(known, known.model_copy(update={"versions": {"Python": "3.12.1"}}))

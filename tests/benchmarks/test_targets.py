@@ -48,7 +48,7 @@ def test_a_figure_behind_the_release_is_listed_with_the_version_of_its_run(
 
 def test_a_wrong_count_is_flagged_in_the_first_table_the_list_and_its_row():
     text = markdown(measured(printed() | {"lost": 2}))
-    assert "wrong correctness counts: 1 |" in text
+    assert "Wrong correctness counts: 1. |" in text
     assert "**Broken by:**\n\n- A relay, lost: 2 (target: exactly 0)" in text
     assert "| exactly 0 | **MISSED** |" in text
 
