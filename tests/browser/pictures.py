@@ -12,18 +12,23 @@ import re
 import sys
 import tempfile
 from collections.abc import Callable
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import httpx
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 from host.testing import host_process
 from tests.browser.conftest import ARGUMENTS, find_chromium
+from tests.browser.frontrow_kit import with_camera
 from tests.browser.liveboard import draw
-from tests.browser.tour import STOPS, Stop, prove, ready, stampede
+from tests.browser.tour import OFFICE, STOPS, Stop, prove, ready, sign_in, stampede
 
 FOLDER = Path(__file__).parents[2] / "docs" / "pictures"
 PICTURES = ("overview", "frontrow", "frontrow-theatre", "raft-lab", "liveboard-room", "gateway", "gateway-spend")
 """The stops of the tour that have a picture."""
+OFFICE_PICTURES = ("frontrow-plan", "frontrow-desk", "frontrow-scanner")
+"""These show one performance, so they are taken together."""
 PREVIEW = Path(__file__).parents[2] / "web" / "assets" / "preview.jpg"
 QUALITY = 80
 SETTLE_MS = 600
@@ -34,7 +39,7 @@ CALM = ("plugins.raft.election_timeout=0.6",)
 
 def main() -> None:
     """Take the pictures that are asked for."""
-    names = sys.argv[1:] or (*PICTURES, "preview")
+    names = sys.argv[1:] or (*PICTURES, *OFFICE_PICTURES, "preview")
     FOLDER.mkdir(exist_ok=True)
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -48,6 +53,8 @@ def main() -> None:
                 take(browser, host.url, stop)
         if "preview" in names:
             take_preview(browser, host.url)
+        if set(OFFICE_PICTURES) & set(names):
+            take_office(browser, host.url, Path(folder))
         browser.close()
     files = sorted(FOLDER.glob("*.webp"))
     print(f"{len(files)} pictures, {sum(file.stat().st_size for file in files) / 1e6:.1f} MB")
@@ -60,11 +67,77 @@ def take(browser: Browser, url: str, stop: Stop) -> None:
     page.goto(stop.at(url))
     ready(page)
     SCENES.get(stop.name, stop.use)(page)
-    show(page, stop.name)
-    page.wait_for_timeout(SETTLE_MS)
-    shot = context.new_cdp_session(page).send("Page.captureScreenshot", {"format": "webp", "quality": QUALITY})
-    (FOLDER / f"{stop.name}.webp").write_bytes(base64.b64decode(shot["data"]))
+    save(page, stop.name)
     context.close()
+
+
+def save(page: Page, name: str) -> None:
+    show(page, name)
+    page.wait_for_timeout(SETTLE_MS)
+    shot = page.context.new_cdp_session(page).send("Page.captureScreenshot", {"format": "webp", "quality": QUALITY})
+    (FOLDER / f"{name}.webp").write_bytes(base64.b64decode(shot["data"]))
+
+
+def take_office(browser: Browser, url: str, folder: Path) -> None:
+    """Draw a hall, sell its seats at the desk, and scan a ticket with a phone."""
+    with browser.new_context(base_url=url, viewport={"width": 1280, "height": 800}) as context:
+        page = context.new_page()
+        page.goto(OFFICE)
+        sign_in(page)
+        page.goto(f"{OFFICE}/plans/new")
+        page.get_by_label("Name of the seat plan").fill("Studio")
+        page.get_by_role("button", name="Draw rows").click()
+        page.get_by_label("Rows", exact=True).fill("9")
+        page.get_by_label("Curve, m").first.fill("1")
+        draw(page, (275, 360), (640, 360))
+        expect(page.locator("#plan-selected")).to_contain_text("in 9 rows")
+        save(page, "frontrow-plan")
+        page.get_by_role("button", name="Save").click()
+        expect(page.get_by_text("Saved.")).to_be_visible()
+
+        event = publish(page, "Studio")
+        code = buy_online(url, event)
+        page.get_by_role("link", name="Sell").click()
+        for seat in (14, 15):
+            page.locator("label.seat").nth(seat).click()
+        expect(page.locator("#sell-total")).to_have_text("48.00 EUR")
+        save(page, "frontrow-desk")
+        session = context.storage_state()
+
+    with with_camera(browser, code, folder) as phone:
+        page = phone.new_page(base_url=url, viewport={"width": 390, "height": 740}, storage_state=session)
+        page.goto("/frontrow/door")
+        page.get_by_role("button", name="Start scanning").click()
+        expect(page.locator("#verdict")).to_contain_text("Let in")
+        save(page, "frontrow-scanner")
+
+
+def publish(page: Page, hall: str) -> int:
+    """Put a performance on sale, and return its id. It starts soon, because the scanner warns of a later one."""
+    page.goto(f"{OFFICE}/performances/new")
+    page.get_by_label("Name").fill("Twelfth Night")
+    page.get_by_label("Seat plan").select_option(page.locator("#venue option", has_text=hall).get_attribute("value"))
+    page.get_by_label("Start").fill(f"{datetime.now(UTC) + timedelta(hours=11):%Y-%m-%dT%H}:00")
+    page.get_by_label("Time zone").fill("UTC")
+    page.get_by_role("button", name="Create a draft").click()
+    page.get_by_role("link", name="Prices").click()
+    page.get_by_label("Price of Standard").fill("24")
+    page.get_by_role("button", name="Save").click()
+    page.get_by_role("link", name="Details").click()
+    page.get_by_label("Included tax").fill("7")
+    page.get_by_role("button", name="Publish and start the sale").click()
+    expect(page.get_by_text("On sale", exact=True)).to_be_visible()
+    return int(re.findall(r"/performances/(\d+)", page.url)[0])
+
+
+def buy_online(url: str, event: int) -> str:
+    """Buy four seats, and return the code of one ticket."""
+    with httpx.Client(base_url=f"{url}/api/frontrow", timeout=60) as client:
+        seats = [seat["id"] for seat in client.get(f"/events/{event}/seats").json()["seats"][6:10]]
+        token = client.post("/holds", json={"event_id": event, "seats": seats}).json()["token"]
+        order = client.post("/orders", json={"token": token, "name": "Maria Okafor"}).json()["id"]
+        client.post(f"/orders/{order}/payment", json={"card": "ok"}).raise_for_status()
+        return str(client.get(f"/orders/{order}/tickets").json()["tickets"][0]["code"])
 
 
 def take_preview(browser: Browser, url: str) -> None:
