@@ -1,28 +1,27 @@
-"""The examples in docs/gateway/ work as they are written."""
+"""The examples in docs/gateway/ work as they are written. `tests/manual/` runs those for the shell."""
 
 import os
 import re
 import subprocess
 import tomllib
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from host.base.secret import Secret
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
+from tests.manual.pages import blocks, read
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.recorded import open_recorded
+from tests.waiting import wait_until
 from tests.web.kit import ROOT, find_node
 
 PAGES = "".join(page.read_text() for page in sorted((ROOT / "docs/gateway").glob("*.md")))
 GUIDE = (ROOT / "docs/gateway/guide.md").read_text()
 HOST = "http://127.0.0.1:8000"
 TIMEOUT_S = 100
-
-
-def blocks(language: str, text: str = PAGES) -> list[str]:
-    return re.findall(rf"^```{language}\n(.*?)^```$", text, re.DOTALL | re.MULTILINE)
 
 
 PYTHON = blocks("python", GUIDE)
@@ -40,12 +39,12 @@ def test_the_start_in_python(url: str, block: str, capsys: pytest.CaptureFixture
     assert capsys.readouterr().out == "Hello\n"
 
 
-def test_the_start_with_curl(url: str) -> None:
-    shown = subprocess.run(
-        ["sh", "-c", CURL[0].replace(HOST, url)], capture_output=True, text=True, timeout=TIMEOUT_S, check=True
-    ).stdout
-    assert shown.startswith("data: {")
-    assert shown.endswith("data: [DONE]\n\n")
+def test_the_batch_in_python(url: str) -> None:
+    names: dict[str, Any] = {}
+    [block] = blocks("python", read("gateway/api.md"))
+    exec(compile(block.replace(HOST, url), "docs/gateway/api.md", "exec"), names)
+    with names["client"] as client:
+        wait_until(lambda: client.batches.retrieve(names["batch"].id).request_counts.completed == 1, "the batch")
 
 
 @pytest.mark.usefixtures("client_of_node")
@@ -55,7 +54,7 @@ def test_the_start_with_node(url: str) -> None:
     assert shown == "Hello\n"
 
 
-@pytest.mark.parametrize("block", blocks("toml"))
+@pytest.mark.parametrize("block", blocks("toml", PAGES))
 def test_every_configuration_is_one(block: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for variable in ("AWS_BEARER_TOKEN_BEDROCK", *re.findall(r'env = "(\w+)"', block)):
         monkeypatch.setenv(variable, "a-key")
@@ -110,7 +109,7 @@ async def test_a_key_in_the_environment_is_all_that_a_known_provider_needs(
 
 
 def test_a_configured_key_is_a_reference() -> None:
-    block = next(block for block in blocks("toml") if "azure" in block)
+    block = next(block for block in blocks("toml", PAGES) if "azure" in block)
     section = tomllib.loads(block)["plugins"]["gateway"]
     settings = Settings.model_validate(section, context={"env": {"AZURE_OPENAI_KEY": "shh"}})
     assert settings.providers["work"].api_key == Secret("shh")

@@ -1,0 +1,46 @@
+"""The manual's commands that `test_commands.py` does not run: by page, the start of each command and the reason."""
+
+CLEAN_MACHINE = "changes the machine; tests/install/test_clean_machine.py runs it on a clean one"
+PROVIDER = "needs an account at a real provider"
+MINUTES = "takes minutes"
+LOCAL_MODEL = "needs that program and a model"
+
+LEFT_OUT = {
+    "operating/install.md": {
+        "python3 -m ": CLEAN_MACHINE,
+        "/opt/quartet/bin/": CLEAN_MACHINE,
+        "pipx install": CLEAN_MACHINE,
+        "useradd": CLEAN_MACHINE,
+        "install -": CLEAN_MACHINE,
+        'echo "QUARTET_ADMIN_TOKEN': CLEAN_MACHINE,
+        "systemctl": "needs a running systemd",
+        "podman": "needs a container engine",
+    },
+    "operating/proxies.md": {"install -": "writes to /etc, and needs the service's group"},
+    "operating/several-hosts.md": {
+        "pg_basebackup": "needs that deployment after a failover",
+        "pg_ctl": "starts the copy that pg_basebackup made",
+    },
+    "frontrow/reference.md": {"QUARTET_TEST_KAFKA=": "needs a Kafka broker"},
+    "raft/guide.md": {
+        "quartet raft soak": MINUTES,
+        "quartet raft rules": MINUTES,
+        "quartet raft shrink": "needs the link of a failing run",
+        "python -m plugins.raft.lab.sameness": "runs 100 live sessions, too long for this test",
+        "python -m plugins.raft.process.chaos": "takes long; tests/install/test_clean_machine.py runs it for 3 seconds",
+    },
+    "raft/patroni.md": {"patronictl": "needs Patroni, which `make test-clients-raft` installs"},
+    "raft/etcd.md": {"python -m tests.": "needs etcd, which `make test-clients-raft` installs"},
+    "liveboard/operating.md": {"quartet liveboard soak": MINUTES},
+    "gateway/guide.md": {"quartet run": "the test's host is this command, on a free port", "OPENAI_API_KEY=": PROVIDER},
+    "gateway/providers.md": {
+        "llama-server": LOCAL_MODEL,
+        "ollama serve": LOCAL_MODEL,
+        "echo 'FROM ./smol.gguf'": LOCAL_MODEL,
+        "AWS_REGION=": PROVIDER,
+        "curl http://127.0.0.1:8000/api/gateway/providers/groq/test": PROVIDER,
+    },
+    "gateway/keys.md": {"quartet gateway keys settle": "needs a host that was killed during a request of that key"},
+    "gateway/prices.md": {"quartet gateway prices update  ": "downloads the list from the internet"},
+    "gateway/mcp.md": {"pip install": "changes the tests' environment", "claude mcp add": "needs Claude Code"},
+}
