@@ -27,6 +27,7 @@ from host.api import (
 from plugins.liveboard import commands
 from plugins.liveboard.api import fault_routes, room_routes
 from plugins.liveboard.api.admin_routes import Administration
+from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.pages import pages as board_pages
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.service import Liveboard
@@ -94,6 +95,8 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
     """The API, the socket, and the page of the board."""
     settings = state.settings
     operations = [*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration)]
+    if settings.shares_demo:
+        operations += operations_of(DemoRoutes)
     if not settings.demo:
         operations = [each for each in operations if not each.path.endswith(("/proof", "/crash"))]
     yield Mount(

@@ -22,11 +22,13 @@ from plugins.liveboard.access.demo_boards import LIFE_TTLS
 from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.api.admin_routes import Administration
+from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.fault_routes import BoardFaults, Faults
 from plugins.liveboard.api.room_routes import RoomRoutes
 from plugins.liveboard.api.session import WebSocketHandler
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.settings import Settings
+from plugins.liveboard.storage.shared_demos import REPORT_INTERVAL_S, SharedDemos
 from plugins.liveboard.storage.store import Store
 
 COUNTS_INTERVAL_S: Final = 1.0
@@ -65,7 +67,9 @@ class Liveboard:
         self.storage = self.rooms.storage
         passwords = BoardPasswords(ctx.postgres, self.rooms.visitors)
         self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
-        routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document)
+        demos = SharedDemos(ctx.postgres, self.settings)
+        self._demo_routes = DemoRoutes(self.rooms, demos)
+        routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document, demos)
         self._simulator = routes.simulator
         self._simulated = routes.simulated
         self.faults = Faults(self.settings, ctx.siblings, ctx.require_admin)
@@ -79,6 +83,7 @@ class Liveboard:
         self.router = Router(
             Administration(self.rooms, self.storage, ctx.require_admin),
             self.faults,
+            self._demo_routes,
             BoardFaults(self.rooms, routes.admit_editor),
         )
         routes.add_to(self.router)
@@ -95,6 +100,9 @@ class Liveboard:
             nursery.start_soon(run_polling, self._expire, expire_s, outage)
             nursery.start_soon(self.faults.run)
             nursery.start_soon(self._simulator.run)
+            if self.settings.shares_demo:
+                unreported = OutageLog(self.ctx.log, "the demo board's visitors could not be counted")
+                nursery.start_soon(run_polling, self._demo_routes.report_presence, REPORT_INTERVAL_S, unreported)
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:

@@ -1,7 +1,7 @@
 """The `[plugins.liveboard]` section of the configuration."""
 
 import re
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
@@ -24,6 +24,9 @@ class Settings(BaseModel):
 
     demo: bool = Field(
         True, description="Offer demo boards, the proof and the fault buttons. Turn it off for real work."
+    )
+    demo_boards: Literal["shared", "private"] = Field(
+        "shared", description='Visitors of /liveboard draw on one "shared" board, or each on a "private" one.'
     )
     demo_ttl: Duration = Field(
         3600.0, gt=0, description="The host deletes a demo board that nobody has opened for this long."
@@ -125,3 +128,8 @@ class Settings(BaseModel):
     site_ttl: Duration = Field(
         7 * 86_400.0, gt=0, description="The host retires a site that has not connected for this long."
     )
+
+    @property
+    def shares_demo(self) -> bool:
+        """Whether the visitors of /liveboard meet on a demo board."""
+        return self.demo and self.demo_boards == "shared"

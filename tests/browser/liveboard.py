@@ -2,6 +2,7 @@
 
 import base64
 import json
+import secrets
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,11 @@ def enter(open_page: Open, room: str, **options: object) -> Page:
     page = open_page(f"/liveboard/{room}", **options).page
     expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
     return page
+
+
+def private_demo() -> str:
+    """The path of the page with two screens, on a board that no other test draws on."""
+    return f"/liveboard?board=landing-{secrets.token_hex(16)}"
 
 
 def draw(page: Page, *points: tuple[int, int]) -> None:

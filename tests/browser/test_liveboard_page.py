@@ -11,12 +11,32 @@ from tests.browser.liveboard import BOARD, draw, enter, expect_revision, picture
 pytestmark = pytest.mark.browser
 
 
-def test_two_draw_and_both_show_one_digest(open_page: Open) -> None:
-    one, other = enter(open_page, "two?demo"), enter(open_page, "two")
+# Pixels of the layer that shows cursors, near a point of the window.
+HAS_CURSOR = """([x, y]) => {
+  const canvas = document.getElementById("above");
+  const { left, top } = canvas.getBoundingClientRect();
+  const copy = new OffscreenCanvas(20, 20).getContext("2d");
+  copy.drawImage(canvas, left - x, top - y);
+  return copy.getImageData(0, 0, 20, 20).data.some(Boolean);
+}"""
+
+
+def test_two_visitors_see_each_other_draw_and_show_one_digest(open_page: Open) -> None:
+    one = open_page("/liveboard").page
+    expect(one.locator("#screens-verdict")).to_have_text("✓ Same digest")
+    before = int(one.locator(BOARD).get_attribute("data-rev"))
+    other = open_page(one.url).page
+    for page in (one, other):
+        expect(page.locator("#second")).to_be_hidden()
+        expect(page.locator("#people li")).to_have_count(2)
+    for mover, watcher, point in ((one, other, [900, 300]), (other, one, [800, 600])):
+        assert not watcher.evaluate(HAS_CURSOR, point)
+        mover.mouse.move(*point)
+        watcher.wait_for_function(HAS_CURSOR, arg=point)
     draw(one, (300, 300), (400, 350))
     draw(other, (500, 500), (560, 420), (600, 520))
 
-    digests = {expect_revision(page, 2) for page in (one, other)}
+    digests = {expect_revision(page, before + 2) for page in (one, other)}
 
     assert len(digests) == 1
     expect(one.locator("[data-light=saved]")).to_have_text("1")
@@ -24,6 +44,10 @@ def test_two_draw_and_both_show_one_digest(open_page: Open) -> None:
     one.get_by_role("button", name="Proof").click()
     expect(one.locator("#verdict")).to_have_attribute("data-verdict", "holds")
     expect(one.locator("#digests [data-match=same]")).to_have_count(2)
+
+    other.close()
+    expect(one.locator("#second")).to_be_visible()
+    expect(one.locator("#digest-1")).to_contain_text(f"revision {before + 2}")
 
 
 def test_reload_keeps_the_picture(open_page: Open) -> None:

@@ -1,4 +1,4 @@
-"""Liveboard's pages for a visitor of a host with an admin token."""
+"""Liveboard's pages for a visitor of a host with an admin token and private demo boards."""
 
 import base64
 import json
@@ -27,7 +27,7 @@ def host_url(
     folder = tmp_path_factory.mktemp("host")
     (folder / "token").write_text(TOKEN)
     with host_process(
-        {"liveboard": {"storage_bytes_max": STORAGE_BYTES}},
+        {"liveboard": {"storage_bytes_max": STORAGE_BYTES, "demo_boards": "private"}},
         postgres_url=module_postgres_url,
         redis_url=redis_server_url,
         data_dir=folder,
@@ -71,7 +71,7 @@ def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Ope
 
     other = open_page("/liveboard").page
     expect(other.locator("#empty")).to_be_visible()
-    other.goto(link)
+    other.goto(page.url)
     expect_revision(other, 1)
 
     # The link outlives the board.

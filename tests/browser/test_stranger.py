@@ -158,11 +158,12 @@ def test_no_link_or_button_refuses_fails_or_loses_the_focus(blocking: BrowserCon
 def test_liveboard_says_what_it_cannot_keep_and_loses_no_board(blocking: BrowserContext) -> None:
     with blocking.new_page() as page:
         page.goto("/liveboard")
-        expect(page.locator("#empty")).to_be_visible()
+        expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
+        before = int(page.locator(BOARD).get_attribute("data-rev"))
         draw(page, (400, 300), (500, 350))
-        expect_revision(page, 1)
+        expect_revision(page, before + 1)
         page.reload()
-        expect_revision(page, 1)
+        expect_revision(page, before + 1)
 
         with page.expect_navigation():
             choose(page, "new-board")

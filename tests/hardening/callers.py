@@ -107,6 +107,7 @@ POST /api/gateway/figures/stream
 POST /api/gateway/proof
 POST /api/gateway/proof/budget
 POST /api/gateway/proof/cache
+POST /api/liveboard/demo
 POST /api/liveboard/lookups
 POST /api/liveboard/proof
 POST /api/liveboard/rooms

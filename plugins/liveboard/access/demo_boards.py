@@ -1,4 +1,4 @@
-"""Demo boards: each browser's landing board, the lobby, and boards that have only ever been opened with `?demo`."""
+"""Demo boards: the landing boards, the lobby, and boards that have only ever been opened with `?demo`."""
 
 import re
 from typing import Final
@@ -13,7 +13,7 @@ LIFE_TTLS: Final = 24
 
 
 def is_landing(name: str) -> bool:
-    """Whether this is one browser's board behind /liveboard. No list shows it, so only invited people can spoil it."""
+    """Whether this is a board behind /liveboard, shared or private. No list shows it."""
     return re.match(LANDING, name) is not None
 
 

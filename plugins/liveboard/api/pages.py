@@ -23,8 +23,12 @@ def pages(settings: Settings) -> Iterator[Mount | Page]:
     """The pages hold no board data. The socket checks keys and passwords, also for an embedded board."""
 
     async def context(params: Mapping[str, str], *, two_screens: bool = False) -> dict[str, bool]:
-        demo = settings.demo
-        return {"demo": demo, "two_screens": two_screens and demo, "embeddable": bool(settings.embed_origins)}
+        return {
+            "demo": settings.demo,
+            "shares_demo": settings.shares_demo,
+            "two_screens": two_screens and settings.demo,
+            "embeddable": bool(settings.embed_origins),
+        }
 
     yield Page("/liveboard", "Liveboard", WEB, context=partial(context, two_screens=True), nav=True)
     yield Page("/liveboard/{room}", "Liveboard", WEB, context=context)

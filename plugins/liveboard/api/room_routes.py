@@ -18,13 +18,14 @@ from host.api import (
     Request,
     Response,
     Router,
+    ServiceError,
     ServiceUnavailable,
     Turns,
     json_response,
     operations_of,
 )
 from plugins.liveboard.access import permissions
-from plugins.liveboard.access.demo_boards import is_demo, require_demo
+from plugins.liveboard.access.demo_boards import is_demo, is_landing, require_demo
 from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.api.images import image_type
 from plugins.liveboard.api.models import VISITOR_SEEDS_MAX, ProofAnswer, ProofRequest, RoomAnswer, RoomRequest
@@ -38,6 +39,7 @@ from plugins.liveboard.rooms.registry import NoRoom, RoomEnded, Rooms
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.simulation.soak import play
 from plugins.liveboard.storage.quotas import WHY_FULL
+from plugins.liveboard.storage.shared_demos import SharedDemos
 from plugins.liveboard.storage.store import LINKS, LOAD_ROWS, RoomRow
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES
 
@@ -69,11 +71,13 @@ class RoomRoutes:
         passwords: BoardPasswords,
         threads: trio.CapacityLimiter,
         figures: Callable[[], dict[str, Any]],
+        demos: SharedDemos | None = None,
     ) -> None:
         self.rooms = rooms
         self.passwords = passwords
         self.threads = threads
         self._figures = figures
+        self._demos = demos
         self._storage = rooms.storage
         self.simulator = ChildProcess()
         self.simulated: Counter[str] = Counter()
@@ -143,6 +147,7 @@ class RoomRoutes:
     )
     async def show(self, request: Request) -> Response:
         row = await self._admit(request)
+        is_shared = await self._is_shared(row.id)
         room = await self._open(request)
         await room.settle()
         log = room.log
@@ -151,6 +156,7 @@ class RoomRoutes:
         return json_response(
             {
                 "demo": demo,
+                "shared": is_shared,
                 "may_crash": demo and role != "view" and self.rooms.settings.crash_interval > 0,
                 # Who may draw may let others draw, or look.
                 **permissions.links_for(row, role),
@@ -336,6 +342,13 @@ class RoomRoutes:
     async def admit_editor(self, request: Request) -> RoomRow:
         """The current row of a request that may draw in its room. Raises `HttpProblem`."""
         return await self._admit(request, EDIT)
+
+    async def _is_shared(self, name: str) -> bool | None:
+        """None while the database is away: an open room still answers then."""
+        try:
+            return self._demos is not None and is_landing(name) and await self._demos.is_shared(name)
+        except ServiceError:
+            return None
 
     async def _enter(self, request: Request, role: int = VIEW) -> Room:
         await self._admit(request, role)

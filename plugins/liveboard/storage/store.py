@@ -19,7 +19,7 @@ LINKS: Final = ("owner", "edit", "view")
 LOBBY: Final = "lobby"
 """The board behind /liveboard on a host without the demo. Its name is never blocked."""
 LANDING: Final = "^landing-[0-9a-f]{32}$"
-"""The names of the demo boards behind /liveboard, for Python and Postgres. Each browser chooses its own at random."""
+"""The names of the demo boards behind /liveboard, for Python and Postgres. They are random."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ const SHUFFLE_MS = 1000;
 const ORDERED = ["committed", "synced", "have", "refused", "pruned"];
 
 /** The reasons of the goodbyes that the page acts on. */
-export const BYE = { noAccess: 2, siteTaken: 7, noRoom: 11 };
+export const BYE = { noAccess: 2, full: 4, siteTaken: 7, noRoom: 11 };
 /** What goodbyes mean to a person, by their reason. */
 const GOODBYES = /** @type {Record<number, string>} */ ({
   3: "This board has a password.",

@@ -10,7 +10,8 @@ import { commandsOf } from "./commands.js";
 import { byId, fieldById, panel, popup } from "./elements.js";
 import { announceChanges } from "./announcements.js";
 import { People } from "../panels/people.js";
-import { credentialsOf, landingRoom, placeOf, recall, remember } from "./address.js";
+import { credentialsOf, placeOf, recall, remember } from "./address.js";
+import { chooseLanding, watchShared } from "./landing.js";
 import { createScreen, lazy } from "./screen.js";
 import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
 import { statusOf } from "./status.js";
@@ -37,7 +38,8 @@ const above = /** @type {HTMLCanvasElement} */ (byId("above"));
 
 const hasTwoScreens = () => "twoScreens" in document.documentElement.dataset;
 const offersDemo = "offersDemo" in frame.dataset;
-const place = placeOf(location, offersDemo ? landingRoom : undefined);
+const landing = offersDemo && !placeOf(location, () => "").room ? await chooseLanding("sharesDemo" in frame.dataset) : null;
+const place = placeOf(location, landing ? () => landing.room : undefined);
 const isAlwaysDemo = /^(lobby|landing-[0-9a-f]{32})$/.test(place.room);
 const isDemo = offersDemo && (isAlwaysDemo || new URLSearchParams(location.search).has("demo"));
 frame.toggleAttribute("data-demo", isDemo);
@@ -262,7 +264,9 @@ board.addEventListener("bye", async (event) => {
   const { passwordFor } = await panel(import("../panels/password.js"));
   passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
 });
-if (isDemo && isAlwaysDemo) above.addEventListener("pointerdown", () => editor.say("The host empties this demo board after a while. To keep work, choose New board."), { once: true });
+if (isDemo && isAlwaysDemo) above.addEventListener("pointerdown", () => editor.say(`${landing?.isShared ? "Other visitors see this demo board" : "The host empties this demo board after a while"}. To keep work, choose New board.`), { once: true });
+if (landing?.isShared) watchShared(board);
+if (landing?.isReplaced) showMessage("The demo board started afresh while you were away.");
 board.addEventListener("saved", () => {
   status.isRefused = false;
   if (isPostponed) trouble("");

@@ -50,7 +50,7 @@ export function setUpFaults(editor, place) {
     link.chance = seeded(seed);
     const address = new URL(location.href);
     address.searchParams.set("seed", String(seed));
-    history.replaceState(null, "", address);
+    history.replaceState(history.state, "", address);
     note(`Shuffles now use seed ${seed}. The address includes it.`);
   });
 }

@@ -64,6 +64,7 @@ async function refresh(board) {
 
 /** @param {any} about */
 function accessOf(about) {
+  if (about.shared) return "This board is public. Visitors of Liveboard’s page draw on it together.";
   if (about.demo && about.room !== "lobby")
     return "This board is in no list. Anybody who knows its address can edit it.";
   return about.access === "open"

@@ -1,9 +1,82 @@
 """A visitor's faults and proofs reach demo boards only, and `demo = false` removes them."""
 
+import trio
+
 from plugins.liveboard.core import frames as f
 from tests.plugins.liveboard.conftest import Client
-from tests.plugins.liveboard.storage.kit import ADMIN, API, made, sql, until_sql, visitor
+from tests.plugins.liveboard.storage.kit import ADMIN, API, made, sql, until_sql, upload, visitor
 from tests.plugins.liveboard.storage.kit import public_host as public_host
+
+
+async def shared_room(host, previous: str = "") -> str:
+    return (await host.http.post(f"{API}/demo", json={"previous": previous})).raise_for_status().json()["room"]
+
+
+async def is_shared(host, room: str) -> bool:
+    return (await host.http.get(f"{API}/rooms/{room}")).json()["shared"]
+
+
+def last_seen(postgres_url: str, ago_s: int) -> None:
+    sql(postgres_url, f"UPDATE liveboard.shared_demos SET seen_at = now() - interval '{ago_s} s'")
+
+
+async def test_visitors_of_all_hosts_share_a_board_until_all_have_left(public_host, postgres_url, monkeypatch) -> None:
+    monkeypatch.setattr("plugins.liveboard.service.REPORT_INTERVAL_S", 0.02)
+    monkeypatch.setattr("plugins.liveboard.storage.shared_demos.EMPTY_S", 30.0)
+    rooms = set()
+
+    async def arrive(host) -> None:
+        rooms.add(await shared_room(host))
+
+    async with public_host(clients_per_room_max=2) as one:
+        async with public_host("two") as two:
+            async with trio.open_nursery() as nursery:
+                for host in (one, two) * 3:
+                    nursery.start_soon(arrive, host)
+            (room,) = rooms
+            async with Client().connected(two.url, room):
+                last_seen(postgres_url, 31)
+                await until_sql(postgres_url, "SELECT seen_at > now() - interval '30 s' FROM liveboard.shared_demos")
+                assert await shared_room(one) == room
+                assert (await one.http.delete(f"{API}/rooms/{room}")).status_code == 403
+                async with Client().connected(two.url, room):
+                    await until_sql(postgres_url, "SELECT clients = 2 FROM liveboard.shared_demos")
+                    assert room != await shared_room(one) == await shared_room(one), "a crowd gets a further board"
+
+        last_seen(postgres_url, 31)
+        assert await shared_room(one, room) == room, "a slow reload keeps its board"
+        assert await is_shared(one, room)
+        last_seen(postgres_url, 31)
+        fresh = await shared_room(one)
+        assert room != fresh == await shared_room(one, room)
+        async with Client().connected(one.url, room):
+            assert not await is_shared(one, room)
+        last_seen(postgres_url, 61)
+        assert await shared_room(one, fresh) != fresh
+        assert await shared_room(one, "lobby") != "lobby"
+        assert sql(postgres_url, "SELECT count(*) FROM liveboard.shared_demos") == 1
+
+
+async def test_stranger_who_stays_cannot_keep_a_full_or_old_board_for_later_visitors(public_host, postgres_url) -> None:
+    async with public_host(operations_max=2, board_bytes_max=100_000, sites_max=2) as host:
+        for fault in ("operations", "images", "sites", "age"):
+            room = await shared_room(host)
+            async with Client().connected(host.url, room) as stranger:
+                assert await is_shared(host, room)
+                if fault == "operations":
+                    await stranger.draw()
+                    await stranger.draw()
+                    await stranger.saved()
+                elif fault == "images":
+                    await upload(host, {"room": room}, 1, seed=0)
+                elif fault == "sites":
+                    async with Client().connected(host.url, room):
+                        pass
+                else:
+                    sql(postgres_url, "UPDATE liveboard.shared_demos SET created_at = now() - interval '61 min'")
+                assert not await is_shared(host, room), fault
+                assert await shared_room(host, room) == room
+                assert await shared_room(host) != room, fault
 
 
 async def test_crash_drops_one_demo_board_on_every_host_and_nothing_else(public_host) -> None:
@@ -64,7 +137,8 @@ async def test_demo_boards_expire_and_boards_that_somebody_took_for_real_do_not(
 
 async def test_landing_board_stays_an_unlisted_demo_and_its_name_is_never_blocked(public_host) -> None:
     room = f"landing-{'a' * 32}"
-    async with public_host() as host:
+    async with public_host(demo_boards="private") as host:
+        assert (await host.http.post(f"{API}/demo", json={})).status_code == 404
         for _ in range(2):
             async with Client().connected(host.url, room) as client:
                 assert (client.is_synced, client.rev) == (True, 0)
@@ -107,7 +181,7 @@ async def test_lobby_starts_anew_although_it_is_open_and_after_an_administrator_
 
 async def test_host_without_demo_has_no_proof_no_faults_and_a_real_lobby(public_host) -> None:
     async with public_host(demo=False) as host, Client().connected(host.url, "lobby"):
-        for path in ("proof", "faults/crash", "rooms/lobby/crash"):
+        for path in ("demo", "proof", "faults/crash", "rooms/lobby/crash"):
             answer = await host.http.post(f"{API}/{path}", json={}, headers=ADMIN)
             assert (answer.status_code, "plugins.liveboard.demo" in answer.json()["detail"]) == (
                 404,

@@ -1,0 +1,73 @@
+// Chooses the demo board behind /liveboard: the one that visitors share, or a private one.
+
+import { html } from "/assets/dom.js";
+import { requestJson } from "/assets/fetch.js";
+import { BYE } from "../client/connection.js";
+import { landingRoom, recall, remember } from "./address.js";
+import { byId } from "./elements.js";
+
+const LAST_SHARED = "liveboard-shared";
+const CHECK_EVERY_MS = 15_000;
+
+/** @typedef {{room: string, isShared: boolean, isReplaced?: boolean}} Landing `isReplaced`: the tab had another board. */
+
+/** @param {boolean} hostShares @returns {Promise<Landing>} */
+export async function chooseLanding(hostShares) {
+  const address = new URL(location.href);
+  const invited = address.searchParams.get("board")?.match(/^landing-[0-9a-f]{32}$/)?.[0];
+  if (invited || !hostShares) {
+    const room = invited ?? landingRoom();
+    address.searchParams.set("board", room);
+    history.replaceState(history.state, "", address);
+    return { room, isShared: false };
+  }
+  const previous = history.state?.room;
+  const last = recall(LAST_SHARED);
+  // Without the host, the page shows its offline copy. `watchShared` offers the shared board later.
+  const room = await sharedRoom(previous).catch(() => previous || last || landingRoom());
+  history.replaceState({ room }, "");
+  remember(LAST_SHARED, room);
+  // Copies of past demo boards would push those of real boards out.
+  if (last && last !== room) import("../client/my_boards.js").then((mine) => mine.forgetBoard(last)).catch(() => {});
+  return { room, isShared: true, isReplaced: Boolean(previous) && previous !== room };
+}
+
+/** @param {string} [previous] @returns {Promise<string>} */
+async function sharedRoom(previous) {
+  return (await requestJson("/api/liveboard/demo", { method: "POST", body: { previous }, timeout_ms: 5000 })).data.room;
+}
+
+/**
+ * Offers the new shared board once visitors no longer come to this one. The drawing stays until the person accepts.
+ * @param {import("../client/board.js").Board} board
+ */
+export function watchShared(board) {
+  const join = html("button", { class: "button button-small" }, "Open the new board");
+  const stay = html("button", { class: "button button-small" }, "Stay here");
+  const words = html("p", {}, "The demo board has started afresh. New visitors do not see this drawing.");
+  const notice = html("div", { id: "afresh", class: "board-trouble", role: "status" }, words, join, stay);
+  let isStaying = false;
+  join.onclick = rejoin;
+  stay.onclick = () => {
+    isStaying = true;
+    notice.remove();
+    byId("above").focus();
+  };
+  const check = async () => {
+    if (isStaying || board.link.state !== "live") return notice.remove();
+    const answer = await requestJson(`/api/liveboard/rooms/${board.room}`).catch(() => null);
+    if (answer?.data.shared === false && !isStaying && !notice.isConnected) byId("trouble").before(notice);
+  };
+  board.addEventListener("state", check);
+  setInterval(() => document.hidden || check(), CHECK_EVERY_MS);
+  // A crowd can fill a board before the host has counted it.
+  board.addEventListener("bye", async (event) => {
+    if (/** @type {CustomEvent} */ (event).detail.reason !== BYE.full || board.replica.unsaved.length) return;
+    if ((await sharedRoom().catch(() => board.room)) !== board.room) rejoin();
+  });
+}
+
+function rejoin() {
+  history.replaceState(null, "");
+  location.reload();
+}
