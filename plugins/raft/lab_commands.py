@@ -153,7 +153,7 @@ def _whole(order: _Order) -> None:
     topology.add_argument("name")
     topology.add_argument("--wait", action="store_true", help="wait until the time without a leader is measured")
     order("topologies", "list the scenarios", lambda given: _Request("GET", f"{API}/topologies"))
-    order("failover", "kill the leader, wait for the next, read", lambda given: _Request("POST", f"{API}/failover", {}))
+    order("failover", "kill the leader amid writes, read them", lambda given: _Request("POST", f"{API}/failover", {}))
     order("state", "print the lab's state", lambda given: _Request("GET", f"{API}/state"))
 
 

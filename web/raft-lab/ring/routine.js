@@ -7,7 +7,7 @@ import { ailments } from "../words.js";
 /** @typedef {import("../model.js").Model} Model */
 
 /** The lab's own client and its proof write these keys. */
-export const OWN_WRITE = /^put (heartbeat|failover)=/;
+export const OWN_WRITE = /^(put heartbeat|put failover|append failover)=/;
 /** The ring shows every message for this long after the last unusual thing. */
 const UNUSUAL_MS = 1500;
 /** Rounds of entries and of heartbeats take turns. The lab writes once a second, so a round comes about every 2 s. */

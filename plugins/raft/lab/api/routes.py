@@ -75,9 +75,15 @@ class FailoverResult(BaseModel):
     old_leader: int
     new_leader: int
     term: int | None
-    acknowledged: int
-    lost: int
+    acknowledged: int = Field(description="Writes of this run that a leader acknowledged.")
+    lost: int = Field(description="Acknowledged writes that the read missed; 0 without `read_back`.")
     elapsed_ms: float
+    writes: int = Field(0, description="Writes that this run sent.")
+    unanswered: int = Field(0, description="Writes that waited for their answer at the kill.")
+    unanswered_kept: int = Field(0, description="Those of them that the read found. Raft may keep or drop each.")
+    read_back: bool = Field(False, description="Whether the writes could be read back and compared.")
+    linearizable: Literal["ok", "illegal", "unknown"] = "unknown"
+    reason: str = Field("", description="Why the verdict is “broke” or “unknown”.")
 
 
 class _StepsQuery(BaseModel):
@@ -193,7 +199,7 @@ class LabRoutes:
     @Operation(
         "POST",
         FAILOVER,
-        "Kill the leader, wait for the next, and read what was written",
+        "Kill the leader in the middle of 300 writes, and read them back from the next",
         responses={200: FailoverResult, 409: "The leader is being killed by somebody else", 429: _BUSY, 503: _DOWN},
     )
     async def failover(self, request: Request) -> Response:

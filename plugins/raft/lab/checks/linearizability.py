@@ -41,6 +41,7 @@ class History:
         self._oracle = Sessions(KeyValue())
         self._results: dict[int, bytes] = {}
         self._values: dict[bytes, deque[tuple[int, bytes]]] = {}
+        self._replaced_at: dict[bytes, int] = {}
         self._highest = 0
         self._recent: deque[Seen] = deque(maxlen=RECENT_MAX)
 
@@ -56,13 +57,26 @@ class History:
             operation = decode_operation(entry.data[16:]) if entry.kind == 0 else None
             if operation is not None and operation.kind != "get":
                 self._note_value(entry.index, operation.key)
+                if operation.kind != "append":
+                    self._replaced_at[operation.key] = entry.index
+
+    def replaced_at(self, key: bytes) -> int:
+        """The index of the key's latest put, swap or delete; 0 if none is retained."""
+        return self._replaced_at.get(key, 0)
+
+    def note_lost(self, count: int) -> None:
+        """A client has read its acknowledged writes back, and missed so many."""
+        self.lost += count
+        self.found = self.found or f"a read missed {count} of the acknowledged writes"
 
     def _note_value(self, index: int, key: bytes) -> None:
         store: Any = self._oracle.machine
         values = self._values.get(key)
         if values is None:
             while len(self._values) >= KEYS_MAX:
-                del self._values[next(iter(self._values))]
+                oldest = next(iter(self._values))
+                del self._values[oldest]
+                self._replaced_at.pop(oldest, None)
             values = self._values[key] = deque(maxlen=VALUES_MAX)
         values.append((index, store.get(key)))
 

@@ -1,7 +1,6 @@
-"""The failover proof: write a value, kill the leader, wait for the next one, read the value."""
+"""The failover proof: kill the leader in the middle of 300 writes, and read them all back from the next leader."""
 
 import contextlib
-import secrets
 import shutil
 import time
 from functools import partial
@@ -15,10 +14,12 @@ from plugins.raft.lab import actions
 from plugins.raft.lab.live.clients import PROOF_KEY, LabStore
 from plugins.raft.lab.live.cluster import Cluster
 from plugins.raft.lab.live.operator import Operator
+from plugins.raft.lab.live.proof_writes import ProofWrites
 from plugins.raft.lab.recording.replay_documents import replay_document
 from plugins.raft.settings import Settings
-from quartet_raft.core.kv import Operation
 
+ROUNDS_BEFORE: Final = 4
+"""Rounds of writes before the round that the kill interrupts. One more round goes to the next leader."""
 LED_TIMEOUT_S: Final = 5.0
 OWN_CLUSTER_TIMEOUT_S: Final = 20.0
 REPLAY_TAIL_S: Final = 0.2
@@ -26,37 +27,46 @@ REPLAY_TAIL_S: Final = 0.2
 
 
 async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) -> dict[str, Any]:
-    """Run one failover. The verdict is "unknown" if no leader is elected in time, as in a partitioned lab.
+    """Run one failover, and count this run's writes. `reason` explains any verdict but "holds". Raises HttpProblem.
 
     The old leader is started again at the end, also after a cancellation.
     """
     started = time.perf_counter()
-    token = secrets.token_hex(8).encode()
     operator.touch()
     await cluster.wait_for_leader(LED_TIMEOUT_S)
+    writes = ProofWrites(cluster, store, LED_TIMEOUT_S)
+    await writes.begin()
+    await writes.write_rounds(ROUNDS_BEFORE)
+    await cluster.wait_for_leader(LED_TIMEOUT_S)
     old = cluster.leader_runner().id
-    written = await store.write(Operation("put", PROOF_KEY, token), None, None)
     at_us = cluster.now_us()
-    with trio.CancelScope(shield=True):
-        await operator.do(actions.OnNode(action="kill", node=old))
+    unanswered = await _kill_during_a_round(cluster, operator, writes)
     try:
         await cluster.wait_for_leader(LED_TIMEOUT_S)
         document: dict[str, Any] = {
             "verdict": "unknown",
+            "reason": "No leader answered in time.",
             "cluster": "shared",
             "old_leader": old,
             "new_leader": cluster.leader,
             "failover_ms": round((cluster.now_us() - at_us) / 1000, 1),
-            "term": None,
-            "acknowledged": cluster.history.acknowledged,
-            "lost": cluster.history.lost,
+            "term": cluster.leader_runner().node.term if cluster.leader else None,
+            "read_back": False,
+            "lost": 0,
+            "unanswered": len(unanswered),
+            "unanswered_kept": 0,
         }
         if cluster.leader:
-            document |= await _verdict(cluster, store, token, written.index)
+            await writes.write_rounds(1)
+            document |= await _check(cluster, writes, unanswered)
     finally:
         await operator.revive(old)
-    document["elapsed_ms"] = round((time.perf_counter() - started) * 1000, 1)
-    return document
+    return document | {
+        "writes": writes.sent,
+        "acknowledged": len(writes.acknowledged),
+        "linearizable": cluster.history.verdict,
+        "elapsed_ms": round((time.perf_counter() - started) * 1000, 1),
+    }
 
 
 async def prove_on_own_cluster(folder: Path, threads: trio.CapacityLimiter) -> dict[str, Any]:
@@ -89,17 +99,56 @@ async def _prove_until_decided(cluster: Cluster) -> dict[str, Any]:
     while True:
         with contextlib.suppress(HttpProblem):
             document = await prove_failover(cluster, operator, store)
-            if document["verdict"] != "unknown":
+            # An undecided check stays so on these nodes.
+            if document["verdict"] != "unknown" or document["linearizable"] == "unknown":
                 return document
         await trio.sleep(cluster.settings.heartbeat)
 
 
-async def _verdict(cluster: Cluster, store: LabStore, token: bytes, index: int) -> dict[str, Any]:
-    try:
-        found = await store.read(PROOF_KEY, None, is_stale=False)
-    except HttpProblem:
+async def _kill_during_a_round(cluster: Cluster, operator: Operator, writes: ProofWrites) -> set[bytes]:
+    """Kill the leader when it has taken a round of writes into its log, and return those that it never answered.
+
+    A cancellation waits until that is done. Raises HttpProblem if somebody else has killed or removed the leader.
+    """
+    leader = cluster.leader_runner()
+    last_index = leader.node.log.last_index
+    refusal = None
+    with trio.CancelScope(shield=True):
+        async with trio.open_nursery() as clients:
+            numbers = writes.start_round(clients)
+            # A commit takes several more turns of the event loop. A timer could miss that moment on a busy machine.
+            while clients.child_tasks and leader.node.log.last_index == last_index and cluster.leader == leader.id:
+                await trio.lowlevel.checkpoint()
+            try:
+                await operator.do(actions.OnNode(action="kill", node=leader.id))
+            except HttpProblem as problem:
+                refusal = problem  # The nursery would wrap it in a group.
+    if refusal is not None:
+        raise refusal
+    return numbers & writes.unanswered
+
+
+async def _check(cluster: Cluster, writes: ProofWrites, unanswered: set[bytes]) -> dict[str, Any]:
+    """Read the writes back, and compare them with what their clients were told."""
+    found = await writes.read_back()
+    if writes.were_overwritten:
+        return {"reason": f"Somebody reset the lab or wrote to the key “{PROOF_KEY.decode()}” meanwhile."}
+    if found is None:
         return {}
-    # Somebody else may write the same key: a later write is no loss, an older value is.
-    kept = found.value == token or found.index > index + 1
-    holds = kept and cluster.checks()["verdict"] == "holds"
-    return {"verdict": "holds" if holds else "broke", "term": found.term}
+    await writes.end()
+    checked = cluster.checks()["verdict"]
+    if lost := len(writes.acknowledged - found.keys()):
+        cluster.history.note_lost(lost)
+        verdict, reason = "broke", "The new leader lacks acknowledged writes."
+    elif found.total() > len(found):
+        verdict, reason = "broke", "A write was applied twice."
+    elif checked == "broke":
+        verdict, reason = "broke", f"A check of the lab failed: {', '.join(cluster.watch.found) or 'linearizability'}."
+    elif checked == "unknown":
+        verdict, reason = "unknown", "The linearizability check could not decide."
+    elif not (unanswered and writes.acknowledged):
+        verdict, reason = "unknown", "The kill did not come in the middle of the writes."
+    else:
+        verdict, reason = "holds", ""
+    kept = len(unanswered & found.keys())
+    return {"verdict": verdict, "reason": reason, "read_back": True, "lost": lost, "unanswered_kept": kept}

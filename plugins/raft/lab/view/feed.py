@@ -17,7 +17,9 @@ from host.api import EventStream
 FRAME_S: Final = 0.04
 """At most 25 frames a second."""
 BYTES_PER_S: Final = 42_000
-"""Bandwidth per viewer; a larger frame is followed by a longer pause."""
+"""Bandwidth per viewer; beyond the burst, a larger frame is followed by a longer pause."""
+BURST_S: Final = 0.5
+"""The bandwidth that may be used in advance. A pause after the proof's writes would hide the election that follows."""
 FRAMES_KEPT: Final = 500
 CHECKS_S: Final = 1.0
 LINGER_S: Final = 30.0
@@ -61,7 +63,7 @@ class Feed:
 
     async def run(self) -> None:
         """Make frames until cancelled."""
-        checks_at = 0.0
+        checks_at = paid_until = 0.0
         while True:
             if not self.is_watched:
                 self._viewer_came = trio.Event()
@@ -79,7 +81,8 @@ class Feed:
                 self._frames.append((self._number, data))
                 self._news.set()
                 self._news = trio.Event()
-                pause_s = max(FRAME_S, (len(data) + 40) / BYTES_PER_S)
+                paid_until = max(paid_until, now) + (len(data) + 40) / BYTES_PER_S
+                pause_s = max(FRAME_S, paid_until - now - BURST_S)
             await trio.sleep(pause_s)
 
     async def serve(self, stream: EventStream) -> None:

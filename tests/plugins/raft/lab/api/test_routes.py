@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from host.testing import RunningHost
+from plugins.raft.lab.view.feed import BURST_S
 from plugins.raft.lab.view.state_document import LOG_ROWS
 from tests.plugins.raft.lab.api.kit import API, act, done, lab, led, state, until
 from tests.plugins.raft.lab.viewer import events
@@ -285,7 +286,7 @@ async def test_stream_stays_within_its_rate_under_load(tmp_path: Path) -> None:
                     size += (await following())[3]
             over.set()
         assert frames / passed <= 30
-        assert size / passed < 50_000
+        assert size / (passed + BURST_S) < 50_000
 
 
 async def _write_on(host: RunningHost, client: int, over: trio.Event) -> None:
