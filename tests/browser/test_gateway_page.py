@@ -94,7 +94,7 @@ def test_proof_kills_the_primary_and_no_client_notices(page: Page) -> None:
     mark = page.locator("gateway-proof verdict-mark")
     expect(mark).to_have_text("Running")
     expect(mark).to_have_text("Passed", timeout=PROOF_TIMEOUT_MS)
-    expect(page.locator("gateway-proof [data-sentence]")).to_contain_text(" 0 failed.")
+    expect(page.locator("gateway-proof [data-sentence]")).to_contain_text(" 0 failed before the first token.")
     expect(page.get_by_role("button", name=PROVE)).to_be_enabled()
 
 

@@ -262,10 +262,11 @@ test("the proof is told with what it counted, and no more", () => {
   const result = { requests: 1200, answered: 1195, failed: 0, streams_cut_with_an_error: 5, answered_by: { a: 577, b: 618 }, p99_ms: 81.2 };
   assert.equal(
     proofWords(result),
-    "1,195 of 1,200 answered, 577 by a, 618 by b. 5 streams had begun when the provider died, and ended with an error. 0 failed. p99 81.2\u202fms.",
+    "1,195 of 1,200 answered, 577 by a, 618 by b. 5 streams had begun when the provider died, and ended with an error. 0 failed before the first token. p99 81.2\u202fms.",
   );
-  assert.equal(proofWords({ requests: 3, answered: 3, failed: 0, streams_cut_with_an_error: 0 }), "3 of 3 answered. 0 failed.");
-  assert.equal(proofWords(null), "– of – answered. – failed.");
+  assert.equal(proofWords({ requests: 3, answered: 3, failed: 0, streams_cut_with_an_error: 0 }), "3 of 3 answered. 0 failed before the first token.");
+  assert.match(proofWords({ ...result, failed: 3, failed_before_first_token: 1 }), /2.streams broke off without a proper error. 1 failed before/);
+  assert.equal(proofWords(null), "– of – answered. – failed before the first token.");
 });
 
 test("while it runs, only its own requests are counted", () => {

@@ -1,7 +1,8 @@
 """The failover proof: kills a provider under steady load and counts what the clients see.
 
 The requests go through a demo gateway and bypass the cache. The first of two simulated providers resets
-its connections and later returns. No request may fail. A stream that had already begun must end with an error event.
+its connections and later returns. No request may fail before its first token. A stream that had already begun must
+end with an error event. `failed` counts the requests that break either rule.
 """
 
 import time
@@ -39,6 +40,7 @@ class _Tally:
     sent: int = 0
     answered: int = 0
     failed: int = 0
+    failed_before_first_token: int = 0
     cut_streams: int = 0
     silent_cuts: int = 0
     durations_ms: list[float] = field(default_factory=list)
@@ -105,6 +107,7 @@ class Proof:
             tally.cut_streams += 1
         else:
             tally.failed += 1
+            tally.failed_before_first_token += not (is_stream and client.status == 200 and b'"choices"' in answer)
             tally.silent_cuts += is_stream and client.status == 200 and b'"error"' not in answer
             if len(tally.samples) < KEPT_SAMPLES:
                 tally.samples.append(f"{client.status} {answer[-200:].decode('utf-8', 'replace')}")
@@ -130,6 +133,7 @@ def _result(request: ProofRequest, tally: _Tally, elapsed_ms: float) -> dict[str
         "requests": tally.sent,
         "answered": tally.answered,
         "failed": tally.failed,
+        "failed_before_first_token": tally.failed_before_first_token,
         "streams_cut_with_an_error": tally.cut_streams,
         "streams_cut_silently": tally.silent_cuts,
         "p50_ms": percentile(0.5),

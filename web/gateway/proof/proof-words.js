@@ -8,6 +8,7 @@ import { count, counted, span } from "../../assets/format.js";
  */
 export function proofWords(result) {
   const cut = result?.streams_cut_with_an_error ?? 0;
+  const early = result?.failed_before_first_token ?? result?.failed;
   const by = Object.entries(result?.answered_by ?? {}).map(([name, number]) => `${count(number)} by ${name}`);
   const times = [
     ...(typeof result?.p50_ms === "number" ? [`p50 ${span(result.p50_ms)}`] : []),
@@ -16,7 +17,8 @@ export function proofWords(result) {
   return [
     `${count(result?.answered)} of ${count(result?.requests)} answered${by.length > 0 ? `, ${by.join(", ")}` : ""}.`,
     ...(cut > 0 ? [`${counted(cut, "stream")} had begun when the provider died, and ended with an error.`] : []),
-    `${count(result?.failed)} failed.`,
+    ...(result?.failed > early ? [`${counted(result.failed - early, "stream")} broke off without a proper error.`] : []),
+    `${count(early)} failed before the first token.`,
     ...(times.length > 0 ? [`${times.join(", ")}.`] : []),
   ].join(" ");
 }

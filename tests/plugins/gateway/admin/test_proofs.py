@@ -76,16 +76,19 @@ def test_the_verdict_goes_by_the_providers_count(
 
 
 async def test_a_stream_that_fails_after_keep_alives_fails_the_failover_proof() -> None:
+    streams = [b': keep-alive\n\ndata: {"error": {}}\n\n'] * 2 + [b'data: {"choices": [{}]}\n\n']
+
     async def app(scope: Scope, receive: Receive, send: Send) -> None:
         await send({"type": "http.response.start", "status": 200, "headers": []})
         if b'"stream":true' in (await receive())["body"]:
-            body = b': keep-alive\n\ndata: {"error": {}}\n\n'
+            body = streams.pop()
             await send({"type": "http.response.body", "body": body, "more_body": True})
         else:
             await send({"type": "http.response.body", "body": b'{"choices": [{}]}'})
 
     result = await Proof(app, SimulatedProvider("p", "openai", now_unix_s=float)).run(ProofRequest(rate=10, seconds=1))
-    assert (result["verdict"], result["failed"], result["streams_cut_silently"]) == ("broke", 3, 0)
+    assert (result["verdict"], result["failed"], result["streams_cut_silently"]) == ("broke", 3, 1)
+    assert result["failed_before_first_token"] == 2
 
 
 @pytest.mark.slow
