@@ -1,6 +1,7 @@
 """The host's own routes: health, metrics, the API document and the overview."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +16,7 @@ from host.http.pages.static import StaticFolder
 from host.services.metrics import CONTENT_TYPE
 from host.site.benchmarks_page import benchmarks_page
 from host.site.openapi import openapi_document
+from host.site.start_page import overview_or_redirect
 from host.site.writing import writing_pages
 from host.workers.whole_host import WholeHost
 
@@ -135,7 +137,7 @@ def system_routes(
     return [
         *(Mount(path, router) for path in (*(each.path for each in operations_of(routes)), *undocumented)),
         Mount("/assets", StaticFolder(web / "assets", "/assets")),
-        Page("/", "Overview", web / "home", context=lambda _: whole.overview()),
+        Page("/", "Overview", web / "home", request_context=partial(overview_or_redirect, whole)),
         *writing_pages(whole, web),
         benchmarks_page(web),
         Page("/-/plugins", "Plugins", web / "plugins", context=lambda _: _host_only(whole)),

@@ -89,10 +89,12 @@ def test_system_without_its_demo_shows_no_part_of_a_proof_on_pages_opened_before
         early.goto(host.url)
         connect()
         expect(early.locator('proof-card[plugin="frontrow"][data-state=ready]')).to_be_visible(timeout=PROOF_TIMEOUT_MS)
-        for page, path in ((early, None), (late, "/"), (late, "/writing/frontrow-no-double-booking")):
+        for page, path in ((early, None), (late, "/?overview"), (late, "/writing/frontrow-no-double-booking")):
             if path is not None:
                 page.goto(host.url + path)
             card = page.locator('proof-card[plugin="frontrow"]')
             expect(card.locator("button, verdict-mark, [data-outcome], [data-captions]")).to_have_count(0)
             expect(card.locator(".card-promise")).to_be_visible()
             expect(page.locator("[data-proved]")).to_have_count(0)
+        late.locator("a.brand").click()
+        assert late.url.startswith(f"{host.url}/frontrow")

@@ -139,7 +139,7 @@ def test_host_page_logs_what_changes(open_page: Open) -> None:
 def test_unknown_run_gets_a_page_for_a_person(open_page: Open) -> None:
     page = open_page("/frontrow/runs/none", allowed=("status of 404",)).page
     expect(page.locator("h1")).to_have_text("There is no such page.")
-    expect(page.get_by_role("link", name="The overview")).to_be_visible()
+    expect(page.get_by_role("link", name="Go to the start page")).to_be_visible()
 
 
 def test_open_pages_survive_a_host_that_is_killed_and_comes_back(
@@ -181,14 +181,15 @@ def test_plugin_that_is_off_or_down_says_so_and_how_to_turn_it_on(browser: Brows
         context = browser.new_context(base_url=host.url)
         page = context.new_page()
         page.goto("/")
-        off = page.locator('proof-card[plugin="raft"]')
-        expect(off).to_contain_text("not enabled")
-        expect(off).to_contain_text("[plugins.raft]")
-        expect(off.get_by_role("button")).to_have_count(0)
+        expect(page.locator("proof-card")).to_have_count(1)
         down = page.locator('proof-card[plugin="frontrow"]')
         expect(down.locator("[data-down]")).to_contain_text("It is not running now")
         expect(down.locator("[data-down-reason]")).to_contain_text("postgres")
         expect(down.get_by_role("button")).to_be_disabled()
+        page.goto("/writing/raft-from-scratch")
+        off = page.locator('proof-card[plugin="raft"]')
+        expect(off.locator(".card-off")).to_have_text("This host does not run this system.")
+        expect(off.get_by_role("button")).to_have_count(0)
         page.goto("/-/plugins")
         expect(page.locator('article[data-plugin="raft"]')).to_contain_text("enabled = true")
         context.close()

@@ -21,8 +21,8 @@ for (const card of document.querySelectorAll("proof-card")) {
     const result = /** @type {CustomEvent} */ (event).detail;
     const cache = card.querySelector("cache-proof");
     if (cache instanceof CacheProof && result?.cache_verdict) cache.show(result);
-    number.parentElement?.removeAttribute("data-waits");
-    const measured = result?.[number.dataset.member ?? ""];
+    const measured = result?.verdict === "unknown" ? null : result?.[number.dataset.member ?? ""];
+    number.parentElement?.toggleAttribute("data-waits", typeof measured !== "number");
     write(number, typeof measured === "number" ? count(measured) : "–");
   });
 }

@@ -86,7 +86,7 @@ def test_diagrams_hold_nothing_that_the_content_policy_refuses() -> None:
         assert re.search(r"""\sstyle=|\son\w+=|<style|<script(?! type="module" src=)""", text) is None, template
 
 
-async def test_pages_are_served_on_a_host_without_plugins_and_say_how_to_turn_them_on(tmp_path: Path) -> None:
+async def test_pages_are_served_on_a_host_without_plugins_and_say_so(tmp_path: Path) -> None:
     async with running_host({}, data_dir=tmp_path) as host:
         html = {"accept": "text/html"}
         index = await host.http.get("/writing", headers=html)
@@ -99,7 +99,7 @@ async def test_pages_are_served_on_a_host_without_plugins_and_say_how_to_turn_th
             assert '<figure class="code">' in page.text
             assert "Every number here comes from the running host." not in page.text
             if article.voice:
-                assert f"<code>[plugins.{article.voice}]</code>" in page.text
+                assert "This host does not run this system." in page.text
                 assert "data-prove" not in page.text
         assert (await host.http.get("/writing/no-such-thing", headers=html)).status_code == 404
 

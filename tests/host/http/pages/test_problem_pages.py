@@ -172,4 +172,4 @@ async def test_plugin_draws_the_problems_of_its_paths_unless_it_fails(
     made.mount("theatre", [Page("/theatre", "Theatre", tmp_path, **own)])  # type: ignore[arg-type]
     answer = await ask(made, "GET", path, BROWSER)
     assert (answer.body == b"Odeon: %d" % answer.status) == is_own
-    assert (b"The overview" in answer.body) != is_own
+    assert (b"Go to the start page" in answer.body) != is_own
