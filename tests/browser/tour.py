@@ -21,9 +21,9 @@ THEATRE = "The Late Show"
 ARENA = "Harbour Lights Tour"
 OUTCOMES = {
     "frontrow": r"^1 booked, 999 rejected, 0 oversold, in .*\.$",
-    "raft": r"^n\d took over from n\d in .*, in term [\d,]+\. 0 of [\d,]+ acknowledged writes? lost\.",
+    "raft": r"^n\d took over from n\d in .*, in term [\d,]+\. 0 of \d+ acknowledged writes lost; \d+ more unans",
     "liveboard": r"^50 of 50 runs on a bad network ended equal, with [\d,]+ operations saved",
-    "gateway": r"^\d+ of 600 requests answered, 0 failed",
+    "gateway": r"^\d+ of 600 requests answered, 0 failed before the first token",
 }
 """What a card says of a proof that holds."""
 OFFICE = "/frontrow/office"
