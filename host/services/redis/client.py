@@ -37,7 +37,7 @@ from host.services.redis.counters import Counters
 from host.services.redis.dedicated import Dedicated
 from host.services.redis.link import Link, LinkSettings
 from host.services.redis.link import RedisState as RedisState
-from host.services.redis.pipeline import Pipeline
+from host.services.redis.pipeline import Pipeline, pack_many
 from host.services.redis.pubsub import PubSub
 from host.services.redis.url import parse_redis_url
 from host.services.redis.verbs import Packed, pack, refuse_on_shared, shape, verb_of
@@ -189,6 +189,21 @@ class Redis(Commands):
         """Commands to be staged and then sent as one unit, by default within MULTI and EXEC."""
         execute_batch = self._execute_on_cluster if self._link.multiplexed is None else None
         return Pipeline(self._execute_packed, transaction=transaction, execute_batch=execute_batch)  # type: ignore[abstract]
+
+    async def execute_many(self, commands: Sequence[tuple[Any, ...]]) -> list[Any]:
+        """Send commands of one name as a pipeline without a transaction, with less work per command.
+
+        The replies are Redis's own (`b"OK"` instead of True), and an error reply stands among them as an exception.
+        It raises what `Pipeline.execute` raises for the whole unit, and `DataError` if the names differ.
+        """
+        if not commands:
+            return []
+        verb, packed = pack_many(commands)
+        if self._link.multiplexed is None:
+            batch = [(verb, args, data) for args, data in zip(commands, packed, strict=True)]
+            if (replies := await self._execute_on_cluster(batch, False)) is not None:
+                return replies
+        return await self._execute_packed(b"".join(packed), len(packed))
 
     @asynccontextmanager
     async def dedicated(self) -> AsyncGenerator[Dedicated]:

@@ -12,6 +12,7 @@ from host.services.redis.verbs import Packed, Verb, pack, refuse_on_shared, shap
 
 # All of it is held in memory here and, with MULTI, at the server, which runs it in one go while everybody else waits.
 COMMANDS_MAX: Final = 10_000
+_TOO_MANY: Final = f"a pipeline holds at most {COMMANDS_MAX} commands: execute it in parts"
 
 ExecutePacked = Callable[[bytes, int], Awaitable[list[Any]]]
 # Runs commands on a cluster, as a transaction or not. Returns None, and sends nothing, if the server is a single one.
@@ -51,7 +52,7 @@ class Pipeline(Commands):
         if verb.is_risky:
             refuse_on_shared(verb, args)
         if len(self._staged) >= COMMANDS_MAX:
-            raise DataError(f"a pipeline holds at most {COMMANDS_MAX} commands: execute it in parts")
+            raise DataError(_TOO_MANY)
         self._staged.append((verb, args, options))
         return self
 
@@ -126,6 +127,19 @@ class Pipeline(Commands):
             raise WatchError("a watched key has changed: nothing was done, read again and try again")
         results: list[Any] = executed
         return results
+
+
+def pack_many(commands: Sequence[tuple[Any, ...]]) -> tuple[Verb, list[bytes]]:
+    """Check and pack commands of one name, by the rules of a pipeline. There must be some."""
+    if len(commands) > COMMANDS_MAX:
+        raise DataError(_TOO_MANY)
+    if len({args[0] for args in commands}) > 1:
+        raise DataError("these commands have different names: use a pipeline")
+    verb = verb_of(commands[0][0])
+    if verb.is_risky:
+        for args in commands:
+            refuse_on_shared(verb, args)
+    return verb, [pack(verb, args) for args in commands]
 
 
 def _shape(command: tuple[Verb, tuple[Any, ...], dict[str, Any]], reply: Any) -> Any:

@@ -288,8 +288,10 @@ class BatchedClaims:
         sold = {row[0] for row in await self._postgres.fetch_all(_SOLD_AMONG, [wanted])}
         return ["lost" if not sold.isdisjoint(claim.seats) else None for claim in claims]
 
-    async def warm_up(self, claims: int) -> None:
+    async def warm_up(self, claims: int, rehearsal: Sequence[Claim] = ()) -> None:
         """Open the connections for so many claims at once, and let them plan the statement, as in a running sale.
+
+        Each also makes the claims of `rehearsal` and rolls them back. That plans the checks of the foreign keys.
 
         Raises:
             ServiceUnavailable: the database is away.
@@ -297,15 +299,17 @@ class BatchedClaims:
         try:
             async with trio.open_nursery() as nursery:
                 for _ in range(min(claims, STATEMENTS_MAX)):
-                    nursery.start_soon(self._plan)
+                    nursery.start_soon(self._plan, rehearsal)
         except* ServiceError as away:
             raise ServiceUnavailable(str(away.exceptions[0])) from away
 
-    async def _plan(self) -> None:
+    async def _plan(self, rehearsal: Sequence[Claim]) -> None:
         with suppress(*RETRYABLE):
             async with self._postgres.transaction() as connection:
                 for _ in range(_RUNS_TO_KEEP_A_PLAN):
                     await connection.execute(CLAIM_MANY, parameters_of([]), prepare=True)
+                await connection.execute(CLAIM_MANY, parameters_of(rehearsal), prepare=True)
+                raise psycopg.Rollback
 
     async def state_of(self, booking_id: str) -> Claimed:
         """The committed state of this booking id. May change while its claim is in flight: see `settle`."""

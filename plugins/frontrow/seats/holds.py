@@ -189,18 +189,15 @@ class SeatHolds:
 
         They are no transaction: each has its own reply and its own verdict.
         """
-        unit = self._redis.pipeline(transaction=False)
-        for request in requests:
-            assert request.command is self._execute, "a hold of several seats is a script"
-            unit.execute_command(*request.arguments)
-        count = len(unit)
+        commands = [request.arguments for request in requests]
+        count = len(commands)
         is_admitted, was_probe = self._breakers.admit(event_id)
         if not is_admitted:
             await trio.lowlevel.checkpoint()
             self.tally.holds_missing += count
             return [UNPROTECTED] * count
         try:
-            replies = await unit.execute(raise_on_error=False)
+            replies = await self._redis.execute_many(commands)
         except _AWAY as error:
             replies = [error] * count
         # Only the first is the probe: each failed probe doubles the breaker's pause.

@@ -32,6 +32,7 @@ from plugins.frontrow.core.history import History
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.box_office import BoxOffice, new_nonce
+from plugins.frontrow.seats.claims import Claim
 from plugins.frontrow.seats.holds import GRANTED, TAKEN, HoldRequest
 from plugins.frontrow.stampede.gate import Gate
 from plugins.frontrow.stampede.run_store import NewRun
@@ -43,6 +44,8 @@ SPAWN_BATCH: Final = 500
 """Tasks spawned, and buyers made, between two checkpoints: the host stays responsive while a large crowd gathers."""
 WORKERS_PER_WAVE: Final = 2
 """Workers that start at the same moment, and race each other."""
+PASSES_PER_WAVE: Final = 5
+"""Passes of Trio's scheduler between two waves. A buyer needs about so many from one answer to its next request."""
 CARRIED_MAX: Final = 500
 """The most buyers of one worker. Their commands take it about a millisecond."""
 
@@ -115,12 +118,14 @@ class Stampede:
     async def _gather(self) -> None:
         """Make what each buyer brings along, its mark and the request for the seat that it wants most, and warm up."""
         event_id, seat_ids = self.new_run.event_id, self.new_run.seat_ids
-        with suppress(ServiceUnavailable):
-            await self._office.claims.warm_up(min(len(seat_ids), self._office.settings.claims_max))
         for buyer, wanted in enumerate(self._wanted):
             self._requests.append(self._holds.request(Hold(event_id, (seat_ids[wanted],), new_nonce())))
             if buyer % SPAWN_BATCH == 0:
                 await trio.lowlevel.checkpoint()
+        # This comes last, so that the connection which it has prepared is the one that the pool lends next.
+        rehearsal = [Claim(str(uuid.uuid4()), event_id, seat_ids[:1], "rehearsal")]
+        with suppress(ServiceUnavailable):
+            await self._office.claims.warm_up(min(len(seat_ids), self._office.settings.claims_max), rehearsal)
 
     async def _round(self, buyers: Iterable[int]) -> None:
         """Let these buyers rush the gate, in this order."""
@@ -162,22 +167,25 @@ class Stampede:
         outcomes, invoked_ns, decided_ns = history.outcomes, history.invoked_ns, history.decided_ns
         for buyer in buyers:
             history.seat[buyer] = wanted[buyer]
-
-        def requests() -> Iterator[HoldRequest]:
-            for buyer in buyers:
-                if invoked_ns[buyer]:
-                    history.retries[buyer] += 1
-                else:
-                    invoked_ns[buyer] = _now_ns()
-                yield self._requests[buyer]
+        requests = [self._requests[buyer] for buyer in buyers]
+        seats = {wanted[buyer] for buyer in buyers}
 
         await gate.wait()
-        verdicts = await self._holds.hold_each(self.new_run.event_id, requests())
+        # The commands of a group leave in one write, and their replies come back together.
+        now_ns = _now_ns()
+        for buyer in buyers:
+            if invoked_ns[buyer]:
+                history.retries[buyer] += 1
+            else:
+                invoked_ns[buyer] = now_ns
+        verdicts = await self._holds.hold_each(self.new_run.event_id, requests)
+        for seat in seats:
+            crowd_map.take(seat)
+        now_ns, is_full = _now_ns(), not crowd_map.free_count
         for buyer, verdict in zip(buyers, verdicts, strict=True):
-            crowd_map.take(wanted[buyer])
-            if verdict == TAKEN and not crowd_map.free_count:
+            if verdict == TAKEN and is_full:
                 outcomes[buyer] = outcome.HELD
-                decided_ns[buyer] = _now_ns()
+                decided_ns[buyer] = now_ns
             else:
                 nursery.start_soon(self._go_on, buyer, verdict)
 
@@ -232,7 +240,8 @@ class Stampede:
 
 
 async def _release(gate: Gate, workers: int) -> None:
-    """Let so many workers go, one wave per pass of the scheduler."""
+    """Let so many workers go, wave by wave. A winner's claim gets ahead, so Postgres commits during later waves."""
     for left in range(workers, 0, -WORKERS_PER_WAVE):
         gate.release(min(left, WORKERS_PER_WAVE))
-        await trio.lowlevel.checkpoint()
+        for _ in range(PASSES_PER_WAVE):
+            await trio.lowlevel.checkpoint()

@@ -177,6 +177,18 @@ async def test_script_that_raises_is_not_run_twice(redis):
     assert await redis.get("n") == b"1"
 
 
+async def test_many_commands_get_their_own_replies_under_the_rules_of_a_pipeline(redis):
+    assert await redis.execute_many([]) == []
+    first, wrong, second = await redis.execute_many([("SET", "a", 1, "NX"), ("SET", "a"), ("SET", "a", 2, "NX")])
+    assert (first, type(wrong), second) == (b"OK", ResponseError, None)
+    for refused in ([("DEL", "a"), ("BLPOP", "b", 0)], [("DEL", "a"), ("DEL", None)], [("DEL", "a")] * 10_001):
+        with pytest.raises(DataError):
+            await redis.execute_many(refused)
+    with pytest.raises(HostError, match="blocks the connection"):
+        await redis.execute_many([("BLPOP", "b", 0)])
+    assert await redis.get("a") == b"1"
+
+
 async def test_script_in_a_pipeline_works_when_the_server_does_not_know_it(redis):
     script = redis.register_script("return redis.call('INCR', KEYS[1])")
     await redis.script_flush()

@@ -2,6 +2,7 @@
 
 import pytest
 
+from plugins.frontrow.seats.claims import STATEMENTS_MAX
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.visitors import client_of, only_loopback
@@ -52,7 +53,8 @@ async def test_every_demo_sells_with_the_statement_of_a_purchase(site):
             await site.stampede.comparisons.live.finished()
         after, has_other = await postgres.fetch_one(SALES)
         assert not has_other, f"{path} sold with another statement"
-        assert after > before, f"{path} sold nothing"
+        rehearsals = STATEMENTS_MAX if path == "/stampede" else 0
+        assert after > before + rehearsals, f"{path} sold nothing"
 
     assert await postgres.fetch_all("SELECT DISTINCT booking_id::text FROM frontrow.outbox") == [(order["id"],)]
     assert site.sale.box_office.tally.bookings == 1

@@ -8,8 +8,9 @@ import pytest
 import trio
 
 from host.api import ServiceUnavailable
-from host.services.redis.pipeline import Pipeline
+from host.services.redis import Redis
 from plugins.frontrow.core import outcome
+from plugins.frontrow.seats.holds import GRANTED, KEPT, TAKEN
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.gate import Gate
 from tests.plugins.frontrow.conftest import invariant, run_stampede
@@ -47,8 +48,8 @@ async def test_one_seat_costs_each_buyer_one_command(front_row):
 async def test_every_buyer_sends_redis_its_own_request_for_a_hold(front_row, monkeypatch, wave_size):
     settings = front_row.ctx.config.model_copy(update={"wave_size": wave_size})
     monkeypatch.setattr(front_row.stampede.runs, "_settings", settings)
-    sent, stage = [], Pipeline.execute_command
-    monkeypatch.setattr(Pipeline, "execute_command", lambda unit, *words: sent.append(words) or stage(unit, *words))
+    sent, send = [], Redis.execute_many
+    monkeypatch.setattr(Redis, "execute_many", lambda redis, commands: sent.extend(commands) or send(redis, commands))
     live = await front_row.stampede.runs.start(301, 1, 1)
     await live.finished.wait()
     requests = [words for words in sent if "NX" in words]
@@ -56,6 +57,28 @@ async def test_every_buyer_sends_redis_its_own_request_for_a_hold(front_row, mon
     assert len(set(requests)) == 301
     tally = front_row.seats.box_office.holds.tally
     assert (tally.holds_granted, tally.holds_refused) == (1, 300)
+
+
+async def test_the_winner_asks_postgres_before_the_last_buyers_ask_redis(front_row, monkeypatch):
+    """Redis answers within a pass of the scheduler here, so that the order does not depend on the machine's speed."""
+    office, steps = front_row.seats.box_office, []
+    send = office.claims.send
+
+    async def hold_each(event_id, requests):
+        verdicts = [TAKEN if steps else GRANTED] + [TAKEN] * (len(requests) - 1)
+        steps.append("holds")
+        await trio.lowlevel.checkpoint()
+        return verdicts
+
+    async def keep(hold):
+        await trio.lowlevel.checkpoint()
+        return KEPT
+
+    monkeypatch.setattr(office.holds, "hold_each", hold_each)
+    monkeypatch.setattr(office.holds, "keep", keep)
+    monkeypatch.setattr(office.claims, "send", lambda claims: steps.append("claim") or send(claims))
+    assert (await run_stampede(front_row, 1000, 1))["booked"] == 1
+    assert steps.index("claim") <= len(steps) // 3
 
 
 async def test_workers_race_so_the_seed_does_not_name_the_winner(front_row):
