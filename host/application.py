@@ -181,7 +181,9 @@ class Application:
                         self._announce(trio.current_time() - began_s)
                     task_status.started(self)
                     await self._change_until_stopped(services)
+                    grace_ends = trio.current_time() + self.settings.server.drain_delay + limits.grace_s
                     await self._drain()
+                await self.dispatcher.await_background_work(grace_ends)
                 await self.supervisor.stop()
                 plugins.cancel_scope.cancel("the host has stopped")
             services.cancel_scope.cancel("the host has stopped")
@@ -198,6 +200,7 @@ class Application:
             policy=policy_of(server, loopback=is_loopback(sockets)),
             pages=Pages(WEB, self._page_site),
             rate_limits=server.rate_limit.to_rates(),
+            nursery=services,
         )
         token = settings.admin.token.reveal() if settings.admin.token else None
         authorize = admin_guard(token, trusts_machine=self._trusts_machine, workers=server.worker_count)

@@ -80,9 +80,11 @@ class Operation:
     `operations_of` returns the description. A handler can have several.
 
     `path` is complete (`/api/frontrow/holds/{token}`); `responses` maps a status code to a description, to a model of
-    its body, or to both; `request` is the model of the JSON body. `admin` says that it is for administrators. Statuses
-    from 400 on without a model are problems, and what the host itself answers need not be named. `example` is a JSON
-    body that works, which the API page offers.
+    its body, or to both; `request` is the model of the JSON body. Statuses from 400 on without a model are problems,
+    and what the host itself answers need not be named. `example` is a JSON body that works, which the API page offers.
+
+    With `admin`, the host lets only administrators in, if the plugin's `requires_api` is "1.5" or later. An older
+    plugin must call `ctx.require_admin` itself.
     """
 
     method: str
@@ -131,6 +133,8 @@ class Mount:
     themselves, by key for instance.
     `lifespan` runs the app's ASGI lifespan with the plugin; `mount_app` sets it for apps of frameworks.
     `workers="one"` sends all its requests to the same worker, for state that a plugin keeps in memory.
+    `detached` runs each request in a task of its own, which goes on after the answer and after the client has left;
+    `mount_app` sets it. `own_cors` leaves the HTTP requests of other sites' pages, and their preflights, to the app.
     """
 
     path: str
@@ -144,6 +148,8 @@ class Mount:
     rate_limit: Literal["site", "none"] | RateLimit = "site"
     lifespan: bool = False
     workers: Literal["one", "every"] = "every"
+    detached: bool = False
+    own_cors: bool = False
 
 
 PageContext = Callable[[Mapping[str, str]], Awaitable[Mapping[str, Any]]]

@@ -5,10 +5,12 @@ A literal segment wins over a parameter. The order in which routes are added doe
 
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
+from functools import wraps
 from inspect import isroutine
 from typing import Any, TypeVar
 from urllib.parse import unquote
 
+from host.asgi.admin_routes import ADMIN_ROUTES
 from host.asgi.answers import Response, empty_response, problem_from, problem_response, send_problem
 from host.asgi.body import ClientDisconnected
 from host.asgi.request import Request
@@ -75,10 +77,14 @@ class Router:
         """Add the routes that functions, or the methods of objects, declare with `Operation`."""
         assert not any(isinstance(source, type) for source in sources), "a router needs objects, not their classes"
         for operation, handler in routes_of(*sources, prefix=prefix):
-            self.add(operation.method, operation.path, handler)
+            self.add(operation.method, operation.path, _for_admins(operation, handler) if operation.admin else handler)
 
     def add(self, method: str, template: str, handler: Handler) -> None:
         """Add a route. Raises ValueError when the template is malformed or the route is taken."""
+        declared = Operation.declared_on(handler)
+        meant = [each for each in declared if each.method == method and template.endswith(each.path)] or declared
+        if any(each.admin for each in meant):
+            handler = _for_admins(Operation(method, template, ""), handler)
         assert method == method.upper(), f"methods are upper case: {method}"
         if not template.startswith("/"):
             raise ValueError(f"a path begins with '/': {template!r}")
@@ -176,6 +182,21 @@ class Router:
             return
         # A close before the accept is a refused handshake (ASGI websocket spec).
         await send({"type": "websocket.close", "code": 1000})
+
+
+def _for_admins(operation: Operation, handler: Handler) -> Handler:
+    """The handler behind its plugin's guard, which a router outside a plugin does not have."""
+
+    @wraps(handler, updated=())
+    async def guarded(request: Request) -> Response | None:
+        if (routes := request.scope.get(ADMIN_ROUTES)) is None:
+            return await handler(request)
+        request.send = routes.admit(operation, request.scope, request.send)
+        if (answer := await handler(request)) is not None:
+            routes.note_answer(operation, request.scope, answer.status)
+        return answer
+
+    return guarded
 
 
 def _methods_of(source: object) -> list[tuple[Any, tuple[Operation, ...]]]:

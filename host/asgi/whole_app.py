@@ -21,15 +21,27 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.asgi")
 SHUTDOWN_TIMEOUT_S: Final = 10.0
 """How long an app may take to shut down before it is cancelled."""
 
+# FastAPI's API pages have an inline script and load the rest from these sites. The host's policy leaves them blank.
+_API_PAGE_POLICY: Final = (
+    b"default-src 'self' 'unsafe-inline' https://cdn.jsdelivr.net https://fonts.googleapis.com; "
+    b"font-src 'self' https://fonts.gstatic.com; img-src 'self' data: https:; connect-src 'self' https:; "
+    b"worker-src blob:; frame-ancestors 'none'; base-uri 'none'; form-action 'self'; object-src 'none'"
+)
+# Swagger UI signs in through a second window, which must reach its opener.
+_API_PAGE_HEADERS: Final = (
+    (b"content-security-policy", _API_PAGE_POLICY),
+    (b"cross-origin-opener-policy", b"unsafe-none"),
+)
+
 
 def mount_app(path: str, app: Callable[..., Awaitable[None]], **options: Any) -> Mount:
     """Mount a whole app of any ASGI framework that runs on Trio. Its own paths are those below `path`.
 
     Its lifespan runs with the plugin: routes open when its start-up is complete, and it shuts down when its last
     request is done. What fails in the lifespan fails the plugin. `options` are further fields of `Mount`; every content
-    type is accepted unless `content_types` says otherwise.
+    type is accepted unless `content_types` says otherwise. Background tasks go on after their request's answer.
     """
-    return Mount(path, _WholeApp(path, app), **{"content_types": (), "lifespan": True, **options})
+    return Mount(path, _WholeApp(path, app), **{"content_types": (), "lifespan": True, "detached": True, **options})
 
 
 class _WholeApp:
@@ -39,6 +51,8 @@ class _WholeApp:
         self._path = path
         self._app = app
         self._state: dict[str, Any] = {}
+        pages = (getattr(app, name, None) for name in ("docs_url", "redoc_url", "swagger_ui_oauth2_redirect_url"))
+        self._api_pages = {path + page for page in pages if isinstance(page, str)}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan":
@@ -50,7 +64,6 @@ class _WholeApp:
             location = f"{self._path.rpartition('/')[2]}/{query and f'?{query}'}"
             await empty_response(307, {"location": location}).send(send)
             return
-        root_path = scope.get("root_path", "") + self._path
         has_left = has_answered = False
 
         async def watched_receive() -> Message:
@@ -62,12 +75,31 @@ class _WholeApp:
         async def watched_send(message: Message) -> None:
             nonlocal has_answered
             has_answered = True
+            if scope["path"] in self._api_pages and message["type"] == "http.response.start":
+                given = list(message.get("headers", ()))
+                added = [pair for pair in _API_PAGE_HEADERS if pair[0] not in dict(given)]
+                message = {**message, "headers": given + added}
             await send(message)
 
-        await self._app({**scope, "root_path": root_path, "state": self._state.copy()}, watched_receive, watched_send)
+        await self._app(self._scope_of(scope), watched_receive, watched_send)
         if has_left and not has_answered:
             # Frameworks return without an answer then, which the host would count as a crash.
             raise ClientDisconnected("the client left before the answer")
+
+    def _scope_of(self, scope: Scope) -> Scope:
+        """The request with the path that the browser sees, from which the app builds its links and redirects."""
+        prefix = scope.get("quartet.path_prefix", "")
+        extensions = dict(scope.get("extensions") or {})
+        # A file that is sent by its name would bypass the app's compression.
+        extensions.pop("http.response.pathsend", None)
+        return {
+            **scope,
+            "root_path": prefix + scope.get("root_path", "") + self._path,
+            "path": prefix + scope["path"],
+            "raw_path": scope.get("raw_path") and prefix.encode() + scope["raw_path"],
+            "extensions": extensions,
+            "state": self._state.copy(),
+        }
 
 
 async def run_lifespan(app: ASGIApp, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:

@@ -39,6 +39,7 @@ def route_problems(name: str, offer: Offer, enabled: Inventory) -> Iterator[str]
         return
     mounts = {route.path: route for route in offer.routes if isinstance(route, Mount)}
     yield from not_callable(list(mounts.values()), "app", "path")
+    yield from (str(shadow) for shadow in table.shadows() if name in (shadow.plugin, shadow.other))
     for operation in (operation for mount in mounts.values() for operation in mount.operations):
         entry = table.find(operation.path)
         assert entry is not None, "the host's overview is at /"

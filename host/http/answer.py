@@ -9,6 +9,9 @@ from host.descriptors import Message, Send
 from host.http.guards import security
 from host.http.pages.problem_pages import ProblemPage
 
+_ALLOW_ORIGIN = b"access-control-allow-origin"
+_SET_BY_EITHER = security.SECURITY_NAMES | {_ALLOW_ORIGIN}
+
 
 class Answer:
     """One answer on its way out: adds what every answer carries, and knows how far it has come."""
@@ -16,7 +19,7 @@ class Answer:
     def __init__(self, engine_send: Send, request_id: bytes) -> None:
         self.request_id = request_id
         self.extra = [(b"x-request-id", request_id)]
-        self._engine_send = engine_send
+        self.engine_send = engine_send
         self.status = 0
         self.has_begun = self.is_complete = False
         # By when it must have begun: looked at by the owner's clock, or, where none runs, by `limit`.
@@ -38,7 +41,7 @@ class Answer:
                 self.limit.deadline = math.inf
         elif kind == "http.response.pathsend":
             self.is_complete = True
-        await self._engine_send(message)
+        await self.engine_send(message)
 
     @property
     def app_send(self) -> Send:
@@ -54,7 +57,9 @@ class Answer:
         given = dict(headers)
         media_type = given.get(b"content-type")
         ours = security.DATA_HEADERS if media_type in security.DATA_TYPES else security.PAGE_HEADERS
-        if not security.SECURITY_NAMES.isdisjoint(given):
+        if not _SET_BY_EITHER.isdisjoint(given):
             # An app may be stricter or laxer about its own answers; the same header twice would be unclear.
             ours = [pair for pair in ours if pair[0] not in given]
+            if _ALLOW_ORIGIN in given:
+                self.extra = [pair for pair in self.extra if pair[0] != _ALLOW_ORIGIN]
         return [*headers, *ours, *self.extra]

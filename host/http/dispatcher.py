@@ -9,6 +9,7 @@ import itertools
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from functools import partial
 from typing import NoReturn
 
 import structlog
@@ -18,8 +19,10 @@ from host.asgi import ClientDisconnected, Request, Response, problem_from, probl
 from host.base.crashes import crash_in
 from host.base.errors import HttpProblem
 from host.base.redaction import redact_path
+from host.base.running_plugin import RUNNING_PLUGIN
 from host.descriptors import Message, Mount, Page, Receive, Scope, Send
 from host.http.answer import Answer
+from host.http.detached import BACKGROUND_MAX, DetachedRequest
 from host.http.guards import security
 from host.http.guards.rate_limits import RateLimiter, RateLimits
 from host.http.guards.request_checks import check_framing, check_size, limit_body, normal_path
@@ -54,6 +57,7 @@ class Dispatcher:
 
     `on_crash(owner, error)` is called once for each exception that left a mount; it must not raise.
     Workers set two hooks: `place` may wrap each mount, and `hold(owner)` delays requests while their owner moves.
+    The requests of detached mounts run in `nursery`. Without one, they run in the engine's task like all others.
     """
 
     def __init__(
@@ -64,8 +68,10 @@ class Dispatcher:
         pages: Pages | None = None,
         on_crash: OnCrash = lambda owner, error: None,
         rate_limits: RateLimits | None = None,
+        nursery: trio.Nursery | None = None,
     ) -> None:
         self.on_crash = on_crash
+        self._nursery = nursery
         self.place: Callable[[Mount], Mount] = lambda mount: mount
         self.hold: Callable[[str], Awaitable[None]] | None = None
         self._limits = limits or Limits()
@@ -85,7 +91,11 @@ class Dispatcher:
         Raises:
             HostError: a path is malformed, is there twice or belongs to another owner; a page's template is missing.
         """
+        known = self._table.shadows()
         self._table.mount(owner, [self.place(route) if isinstance(route, Mount) else route for route in routes])
+        for shadow in self._table.shadows():
+            if shadow not in known:
+                log.warning("a plugin shadows another's route", plugin=shadow.plugin, problem=str(shadow))
         self._wake_waiting()
 
     def unmount(self, owner: str, retry_after_s: float = 1) -> None:
@@ -103,6 +113,12 @@ class Dispatcher:
     async def await_answers(self, owners: Collection[str]) -> None:
         """Wait up to `request_s` until the owners' present requests have begun their answers. New ones are served."""
         await await_answers([self._table.owner(name) for name in owners], self._limits.request_s)
+
+    async def await_background_work(self, deadline: float) -> None:
+        """Wait until no request of a detached mount runs on without a client, or until the deadline."""
+        with trio.move_on_at(deadline):
+            while self._table.has_background_work:  # noqa: ASYNC110  Only a stopping host asks.
+                await trio.sleep(CLOCK_S)
 
     def explain(self, owner: str, waits_for: str) -> None:
         """Set the dependency named in the 503 of an owner that is not running; "" for none."""
@@ -207,7 +223,17 @@ class Dispatcher:
             await answer.send(exchange.app_send, head=scope["method"] == "HEAD")
             return
         assert entry is not None
-        await self._run_http(entry, scope, receive, exchange)
+        RUNNING_PLUGIN.set(owner.name)
+        # No more holds once the answer has begun: streams last as long as they like.
+        exchange.expires_at = trio.current_time() + entry.request_s
+        if entry.detached and self._nursery is not None:
+            own = DetachedRequest(entry, scope, receive, send)
+            exchange.engine_send = own.send
+            owner.enter(own.limit, exchange)
+            await own.serve(self._nursery, partial(self._run_http, entry, scope, own.receive, exchange, own.limit))
+        else:
+            owner.enter(limit := trio.CancelScope(), exchange)
+            await self._run_http(entry, scope, receive, exchange, limit)
 
     def _lead_to_readiness(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
         """Answer HAProxy's default check, `OPTIONS /`, as `/readyz?host`. It must fail while the host drains."""
@@ -219,11 +245,11 @@ class Dispatcher:
     ) -> Response | None:
         """The answer that needs no mount, if there is one. Raises `HttpProblem` when the request is refused."""
         policy, method = self._policy, scope["method"]
-        origin = headers.get(b"origin")
+        origin = None if entry.own_cors else headers.get(b"origin")
         before = len(exchange.extra)
         if origin is not None or policy.has_cors:
             exchange.extra += security.cors_headers(policy, origin, cross_origin=entry.cross_origin)
-        if method == "OPTIONS":
+        if method == "OPTIONS" and origin is not None:
             answer = security.preflight(policy, headers, cross_origin=entry.cross_origin)
             if answer is not None:
                 del exchange.extra[before:]
@@ -235,16 +261,17 @@ class Dispatcher:
                 security.check_content_type(headers, entry.content_types)
             exchange.extra += self.rate_limiter.check(scope, headers, entry)
         entry.owner.check_open()
+        if entry.detached and len(entry.owner.background) >= BACKGROUND_MAX:
+            raise HttpProblem(503, f"{entry.owner.name} has too much background work", headers={"Retry-After": "5"})
         return None
 
-    async def _run_http(self, entry: Entry, scope: Scope, receive: Receive, exchange: Answer) -> None:
+    async def _run_http(
+        self, entry: Entry, scope: Scope, receive: Receive, exchange: Answer, limit: trio.CancelScope
+    ) -> None:
+        """Run a request that has entered its owner with `limit`."""
         owner = entry.owner
-        # No more holds once the answer has begun: streams last as long as they like.
-        exchange.expires_at = trio.current_time() + entry.request_s
-        limit = trio.CancelScope()
         if not self._has_clock:
             exchange.limit, limit.deadline = limit, exchange.expires_at
-        owner.enter(limit, exchange)
         try:
             with limit:
                 try:
@@ -333,9 +360,19 @@ class Dispatcher:
             owner.count(problem.status)
             await refuse_websocket(scope, send, problem, request_id)
             return
-        await self._run_websocket(entry, scope, receive, send, request_id)
+        RUNNING_PLUGIN.set(owner.name)
+        if entry.detached and self._nursery is not None:
+            own = DetachedRequest(entry, scope, receive, send)
+            owner.enter(own.limit)
+            run = partial(self._run_websocket, entry, scope, own.receive, own.send, request_id, own.limit)
+            await own.serve(self._nursery, run)
+        else:
+            owner.enter(limit := trio.CancelScope())
+            await self._run_websocket(entry, scope, receive, send, request_id, limit)
 
-    async def _run_websocket(self, entry: Entry, scope: Scope, receive: Receive, send: Send, request_id: bytes) -> None:
+    async def _run_websocket(
+        self, entry: Entry, scope: Scope, receive: Receive, send: Send, request_id: bytes, limit: trio.CancelScope
+    ) -> None:
         owner = entry.owner
         state = "handshake"
 
@@ -355,8 +392,6 @@ class Dispatcher:
                 await refuse_websocket(scope, send, HttpProblem(status, reason), request_id)
 
         owner.enter_websocket()
-        limit = trio.CancelScope()
-        owner.enter(limit)
         try:
             with limit:
                 try:

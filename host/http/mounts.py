@@ -13,6 +13,7 @@ from host.descriptors import ASGIApp, Mount, Page, RateLimit, WebSocketPolicy
 from host.http.answer import Answer
 from host.http.pages.rendering import Pages
 from host.http.server.limits import Limits
+from host.http.shadowing import Shadow, find_shadows
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
@@ -52,6 +53,8 @@ class Owner:
         self.timeouts = 0
         self.rate_limited = 0
         self.waits_for = ""
+        # The requests of detached mounts that run on without a client.
+        self.background: set[trio.CancelScope] = set()
         self._by_class = [0] * 6
         self._retry_after_s = 1.0
         self._under_way: dict[trio.CancelScope, Answer | None] = {}
@@ -159,6 +162,8 @@ class Entry:
     cross_origin: bool = False
     websocket: WebSocketPolicy = field(default_factory=WebSocketPolicy)
     rate_limit: Literal["site", "none"] | RateLimit = "site"
+    detached: bool = False
+    own_cors: bool = False
 
 
 async def await_answers(owners: Collection[Owner], timeout_s: float) -> None:
@@ -184,6 +189,7 @@ class MountTable:
         # Paths that were asked for, as long as the entries stay the same.
         self._found: dict[str, Entry] = {}
         self._owners: dict[str, Owner] = {}
+        self._routes: dict[str, Sequence[Mount | Page]] = {}
         self.nobody = Owner("")
 
     @property
@@ -218,6 +224,7 @@ class MountTable:
                     f"{name} cannot have {path}: it belongs to {others[path].owner.name} — choose another path"
                 )
         self._entries = others | entries
+        self._routes[name] = routes
         self._found.clear()
         owner.is_open = True
 
@@ -226,12 +233,22 @@ class MountTable:
         """The path of each mount."""
         return self._entries.keys()
 
+    @property
+    def has_background_work(self) -> bool:
+        """Whether a request of a detached mount runs on without a client."""
+        return any(owner.background for owner in self._owners.values())
+
+    def shadows(self) -> list[Shadow]:
+        """The paths that take requests from another owner's routes."""
+        return list(find_shadows({path: entry.owner.name for path, entry in self._entries.items()}, self._routes))
+
     def entries_of(self, name: str) -> list[Entry]:
         return [entry for entry in self._entries.values() if entry.owner.name == name]
 
     def remove(self, name: str) -> None:
         owner = self.owner(name)
         owner.close(1.0)
+        self._routes.pop(name, None)
         self._entries = {path: entry for path, entry in self._entries.items() if entry.owner is not owner}
         self._found.clear()
 
@@ -272,6 +289,8 @@ class MountTable:
             cross_origin=mount.cross_origin,
             websocket=mount.websocket,
             rate_limit=mount.rate_limit,
+            detached=mount.detached,
+            own_cors=mount.own_cors,
         )
 
     def _page_entries(self, owner: Owner, pages: Sequence[Page]) -> list[Entry]:

@@ -99,7 +99,8 @@ class _Answer:
         headers = [(name, self._links.header(name, value)) for name, value in message.get("headers", ())]
         by_name = dict(headers)
         media_type = by_name.get(b"content-type", b"")
-        self._change = self._links.by_media_type(media_type, self._origin)
+        # A changed part would not fit its Content-Range.
+        self._change = None if message["status"] == 206 else self._links.by_media_type(media_type, self._origin)
         if self._change is not None:
             # The length will be another, and what was changed has a tag of its own.
             dropped = {b"last-modified"} if message["status"] == 304 else {b"last-modified", b"content-length"}
@@ -140,7 +141,8 @@ class _Answer:
         etag, encoding = by_name.get(b"etag", b""), by_name.get(b"content-encoding", b"")
         if encoding not in (b"", b"gzip") or not body:
             return body
-        key = (etag, by_name[b"content-type"])
+        # An app may give one tag to several documents, or to a compressed and a plain body.
+        key = (etag and etag + hashlib.sha256(body).digest(), by_name[b"content-type"])
         if etag and (kept := self._kept.get(key)) is not None:
             return kept
         work = partial(_rewrite, self._change, body, is_packed=encoding == b"gzip")

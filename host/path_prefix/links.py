@@ -71,6 +71,8 @@ class Links:
     def document(self, json: bytes) -> bytes:
         """A JSON document, or an event with one. An OpenAPI document gets the prefix as its server."""
         if json.startswith(_OPENAPI):
+            if b'"servers":[{"url":"%b/' % self.prefix in json:
+                return json
             return b'{"servers":[{"url":"%b"}],' % self.prefix + json[1:]
         # Most large documents have no address in them, which is quickly seen.
         if b'":"/' not in json and b'": "/' not in json:

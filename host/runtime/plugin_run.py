@@ -16,11 +16,13 @@ from typing import Any, Protocol
 import structlog
 import trio
 
+from host.asgi.admin_routes import AdminRoutes
 from host.asgi.whole_app import run_lifespan
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.data_dir import ensure_directory
 from host.base.errors import HostError, PluginError, ServiceError, ServiceUnavailable
 from host.base.other_workers import Siblings
+from host.base.running_plugin import RUNNING_PLUGIN, separate_threads
 from host.base.ticks import next_tick
 from host.context import Lent, PluginContext
 from host.descriptors import Card, HealthCheck, Mount, Page, Scope, Service, Task
@@ -171,6 +173,8 @@ class PluginRun:
         Whatever fails it is raised, as it came. Cancelling ends it at once, after the clean-up of tasks and services.
         """
         name = self.plugin.name
+        RUNNING_PLUGIN.set(name)
+        separate_threads(name, self._settings.threads_max)
         with structlog.contextvars.bound_contextvars(plugin=name):
             async with self._services.lend(self.plugin, self._settings) as self.lent:
                 ctx = self._context()
@@ -304,8 +308,9 @@ class PluginRun:
             nursery.cancel_scope.cancel("the plugin stopped")
 
     def _mount(self, routes: list[Mount | Page]) -> None:
+        admin_routes = AdminRoutes(self.plugin.name, self.plugin.info.requires_api, self._services.authorize)
         try:
-            self._services.routes.mount(self.plugin.name, routes)
+            self._services.routes.mount(self.plugin.name, admin_routes.guard(routes))
         except HostError as error:
             raise self.plugin.error("quartet_routes", error) from error
         self.routes = routes

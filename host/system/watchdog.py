@@ -17,7 +17,9 @@ from types import FrameType
 from typing import Final
 
 import structlog
+import trio
 
+from host.base.running_plugin import RUNNING_PLUGIN
 from host.base.ticks import next_tick
 from host.system.process import EXIT_FORCED
 
@@ -44,9 +46,11 @@ class LoopWatchdog:
         self._loop_thread = threading.get_ident()
         self._last_beat_s = time.monotonic()
         self._stopped = False
+        self._root_task: trio.lowlevel.Task | None = None
 
     async def run(self) -> None:
         """Watch until cancelled. Trio must already be receiving the signals."""
+        self._root_task = trio.lowlevel.current_root_task()
         with self._thread():
             while True:
                 self._last_beat_s = time.monotonic()
@@ -102,7 +106,7 @@ class LoopWatchdog:
         log.error("the event loop is blocked: nobody is served", plugin=plugin, at=place)
 
     def _blocker(self) -> tuple[str, str]:
-        """The plugin whose code runs now ("host" when it is none's), and its line."""
+        """The plugin whose code or task runs now ("host" when it is none's), and its line."""
         innermost = frame = sys._current_frames().get(self._loop_thread)
         modules = self._modules()
         while frame is not None:
@@ -111,7 +115,22 @@ class LoopWatchdog:
                 if name == module or name.startswith(f"{module}."):
                     return plugin, _line(frame)
             frame = frame.f_back
-        return "host", _line(innermost) if innermost else ""
+        while innermost and innermost.f_back and _is_standard_library(innermost):
+            innermost = innermost.f_back
+        return self._plugin_of_task(), _line(innermost) if innermost else ""
+
+    def _plugin_of_task(self) -> str:
+        """The plugin that the running task works for. Trio names that task only to its own thread, so search it."""
+        tasks = [self._root_task] if self._root_task else []
+        for task in tasks:
+            if getattr(task.coro, "cr_running", False):
+                return task.context.get(RUNNING_PLUGIN, "host")
+            tasks += [child for nursery in task.child_nurseries for child in nursery.child_tasks]
+        return "host"
+
+
+def _is_standard_library(frame: FrameType) -> bool:
+    return frame.f_globals.get("__name__", "").partition(".")[0] in sys.stdlib_module_names
 
 
 def _line(frame: FrameType) -> str:

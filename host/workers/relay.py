@@ -31,7 +31,7 @@ _ANSWERED: Final = "quartet.answered"
 _QUESTION: Final = "quartet.question"
 _GONE: Final = "the worker that runs this part of the site is being replaced"
 # The dispatcher in front adds these to what it passes on.
-_OWN_HEADERS: Final = (b"x-request-id", b"strict-transport-security", b"access-control-")
+_OWN_HEADERS: Final = (b"x-request-id", b"strict-transport-security")
 
 Answerer = Callable[[str, Any], Awaitable[Any]]
 """Answers a question of another worker, with its argument."""
@@ -41,10 +41,13 @@ class WorkerUnreachable(ServiceUnavailable):
     """The worker has ended. Nothing of the request was read or sent, so another worker can answer it."""
 
 
-async def pass_on(path: str, scope: Scope, receive: Receive, send: Send, *, is_rate_limited: bool = False) -> None:
+async def pass_on(
+    path: str, scope: Scope, receive: Receive, send: Send, *, is_rate_limited: bool = False, own_cors: bool = False
+) -> None:
     """Have the worker whose socket is at `path` answer a request or WebSocket.
 
     `is_rate_limited`: this worker's dispatcher adds the headers of the rate limit itself.
+    `own_cors`: it adds no CORS headers, so those of the app pass.
 
     Raises:
         WorkerUnreachable: that worker had ended before.
@@ -52,7 +55,8 @@ async def pass_on(path: str, scope: Scope, receive: Receive, send: Send, *, is_r
         OutcomeUnknown: it ended before it answered a request that may have changed something.
         AnswerAborted: it ended in the middle of the answer.
     """
-    own_headers = (*_OWN_HEADERS, b"ratelimit") if is_rate_limited else _OWN_HEADERS
+    own_headers: tuple[bytes, ...] = (*_OWN_HEADERS, b"ratelimit") if is_rate_limited else _OWN_HEADERS
+    own_headers += () if own_cors else (b"access-control-",)
     has_begun = False
     failure: BaseException | None = None
 

@@ -108,6 +108,7 @@ class RemotePlugins:
                     "path": entry.path,
                     "body_bytes_max": entry.body_bytes_max,
                     "cross_origin": entry.cross_origin,
+                    "own_cors": entry.own_cors,
                     "websocket": asdict(entry.websocket),
                 }
                 for entry in self._dispatcher.entries_of(unit.name)
@@ -126,19 +127,23 @@ class RemotePlugins:
             leader = self._link.state.leader
             if leader is not None and not self._link.leads and RELAYED not in scope:
                 with suppress(WorkerUnreachable):
-                    return await pass_on(self._link.path_of(leader), scope, receive, send, is_rate_limited=True)
+                    return await pass_on(
+                        self._link.path_of(leader), scope, receive, send, is_rate_limited=True, own_cors=mount.own_cors
+                    )
             return await mount.app(scope, receive, send)
 
         return replace(mount, app=in_leader) if mount.workers == "one" else mount
 
     def _mount(self, name: str, told: dict[str, Any]) -> Mount:
+        own_cors = told.get("own_cors", False)
+
         async def relay(scope: Scope, receive: Receive, send: Send) -> None:
             deadline = trio.current_time() + MOVE_S
             while trio.current_time() < deadline and name in self.single:
                 changed = self._changed
                 if (runner := self._runner_of(name)) is not None:
                     with suppress(WorkerUnreachable):
-                        return await pass_on(self._link.path_of(runner), scope, receive, send)
+                        return await pass_on(self._link.path_of(runner), scope, receive, send, own_cors=own_cors)
                 with trio.move_on_at(deadline):
                     await changed.wait()
             raise HttpProblem(503, f"{name} is moving to another worker", headers={"Retry-After": "1"}, plugin=name)
@@ -151,6 +156,7 @@ class RemotePlugins:
             body_bytes_max=told["body_bytes_max"],
             request_timeout_s=math.inf,
             cross_origin=told["cross_origin"],
+            own_cors=own_cors,
             websocket=WebSocketPolicy(**told["websocket"]),
             rate_limit="none",
         )

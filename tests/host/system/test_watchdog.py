@@ -1,16 +1,26 @@
 """A plugin that blocks the event loop is named, and the host can still be stopped."""
 
+import math
 import re
 import signal
+import threading
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import httpx
 import pytest
+import trio
+import trio.testing
 
+from host.api import Mount, Receive, Scope, Send
+from host.http.dispatcher import Dispatcher
+from host.system import watchdog
 from host.system.process import EXIT_FORCED
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
+from tests.host.http.memory import exchange
+from tests.host.http.serving import hello
 
 BLOCKING = """
 import time
@@ -46,6 +56,31 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[HostProces
     monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=":")
     with host_process({"blocking": {}}, data_dir=tmp_path) as host:
         yield host
+
+
+async def test_code_of_another_package_is_blamed_on_the_plugin_that_mounts_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    reported = threading.Event()
+
+    async def export() -> None:
+        watchdog.BLOCKED_S = 0
+        reported.wait(60)
+
+    async def app(scope: Scope, receive: Receive, send: Send) -> None:
+        async with trio.open_nursery() as middleware:
+            middleware.start_soon(export)
+        await hello(scope, receive, send)
+
+    monkeypatch.setattr(watchdog, "BLOCKED_S", math.inf)
+    monkeypatch.setattr(watchdog, "log", log := Mock(error=Mock(side_effect=lambda *_, **__: reported.set())))
+    dispatcher, made = Dispatcher(), exchange("GET", "/club")
+    dispatcher.mount("club", [Mount("/club", app)])
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watchdog.LoopWatchdog(dict).run)
+        await trio.testing.wait_all_tasks_blocked()
+        await dispatcher(made.scope, made.receive, made.send)
+        nursery.cancel_scope.cancel()
+    assert log.error.call_args.kwargs["plugin"] == "club"
+    assert log.error.call_args.kwargs["at"].startswith(__file__)
 
 
 def test_a_plugin_that_blocks_the_loop_is_named_with_its_line(host: HostProcess) -> None:
