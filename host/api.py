@@ -54,6 +54,7 @@ from host.base.errors import OutcomeUnknown as OutcomeUnknown
 from host.base.errors import PluginError as PluginError
 from host.base.errors import ServiceError as ServiceError
 from host.base.errors import ServiceUnavailable as ServiceUnavailable
+from host.base.extensions import Extensions as Extensions
 from host.base.other_workers import Siblings as Siblings
 from host.base.passwords import PasswordHasher as PasswordHasher
 from host.base.passwords import hash_password as hash_password
@@ -86,6 +87,7 @@ from host.descriptors import Service as Service
 from host.descriptors import Task as Task
 from host.descriptors import WebSocketPolicy as WebSocketPolicy
 from host.hookspecs import hookimpl as hookimpl
+from host.hookspecs import plugin_hookspec as _plugin_hookspec
 
 if TYPE_CHECKING:
     from host.http.client.body import Reply as Reply
@@ -144,6 +146,8 @@ _LATE = {
     "TemplateCache": ".http.pages.template_cache",
     "serve": ".http.server.serve",
 }
+
+hookspec = _plugin_hookspec
 
 
 def __getattr__(name: str) -> Any:

@@ -10,6 +10,7 @@ import trio
 
 from host.base.asgi_types import Scope
 from host.base.errors import HostError, HttpProblem, PluginError
+from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
 
 if TYPE_CHECKING:
@@ -102,6 +103,7 @@ class PluginContext:
     service_of: Callable[[str], AbstractContextManager[Any]] = _no_plugin_beside
     siblings: Siblings = field(default_factory=Siblings)
     shared_dir: Path = Path()
+    extensions_of: Callable[[str], Extensions[Any]] = Extensions
 
     @property
     def postgres(self) -> "Postgres":
@@ -152,6 +154,10 @@ class PluginContext:
                 found = "no service" if service is None else f"a {type(service).__name__}"
                 raise PluginError(self.name, "run", f"it borrows a {kind.__name__}, and {plugin!r} offers {found}")
             yield service
+
+    def extensions(self, hook: Callable[..., T]) -> Extensions[T]:
+        """The implementations of a hook that this plugin declares. `hook` is the function marked `@hookspec`."""
+        return self.extensions_of(hook.__name__)
 
     def _undeclared(self, service: Service) -> NoReturn:
         raise PluginError(

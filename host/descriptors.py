@@ -8,6 +8,7 @@ from argparse import ArgumentParser, Namespace
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from pydantic import BaseModel
@@ -49,6 +50,9 @@ class PluginInfo:
     `breaking_migrations` names the files that earlier versions of the plugin cannot run on. The host applies one only
     when no such version is connected. All other files must only add, and earlier versions still start after them.
     With None, the host waits for nobody, and an earlier version refuses to start after any new file.
+
+    `hookspecs` is the module or class with the hooks that it declares for other plugins. `extends` names the plugins
+    whose hooks it implements.
     """
 
     summary: str
@@ -66,6 +70,8 @@ class PluginInfo:
     workers_config: Mapping[str, Any] = field(default_factory=dict)
     starts_without_postgres: Callable[[Any], bool] | None = None
     breaking_migrations: tuple[str, ...] | None = None
+    hookspecs: ModuleType | type | None = None
+    extends: tuple[str, ...] = ()
 
 
 AnyFunction = TypeVar("AnyFunction", bound=Callable[..., Any])

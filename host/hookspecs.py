@@ -1,7 +1,8 @@
 """The hooks of a plugin. All are synchronous, optional but `quartet_info`, and called for one plugin at a time.
 
 Name only the arguments you need. Within one start of a plugin they are called in the order of this file: `info` once
-at load; then, at each start or restart, `metrics`, `setup`, `routes`, `tasks`, `health`, `card`, `service`;
+at load; then, at each start or restart, `metrics`, `setup`, `routes`, `tasks`, `health`, `card`, `service`,
+and the hooks of the plugins that it extends;
 `reconfigure` at a reload; `commands` only for the command line. An exception is attributed to the plugin and the hook,
 and fails that plugin alone.
 """
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
 
 hookspec = pluggy.HookspecMarker("quartet")
 hookimpl = pluggy.HookimplMarker("quartet")
+plugin_hookspec = hookspec(firstresult=True)
+"""`host.api.hookspec`: marks a hook that a plugin declares. Each implementation returns one object."""
 
 
 @hookspec(firstresult=True)

@@ -6,6 +6,7 @@ import os
 import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Sequence
+from pathlib import Path
 
 from host.base.errors import ConfigError, HostError, PluginError
 from host.commands import HELP, NAMES, Exit, command
@@ -113,13 +114,25 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
     return code
 
 
+def _plugin_files(words: list[str]) -> dict[str, Path]:
+    """The plugins of one file in the configuration that these arguments select."""
+    from host.commands.options import add_config_options, settings_from
+
+    parser = ArgumentParser(prog="quartet", add_help=False, allow_abbrev=False)
+    add_config_options(parser)
+    arguments, _ = parser.parse_known_args(words)
+    return {} if arguments.safe_mode else settings_from(arguments)[0].plugin_files
+
+
 def _plugin_command(words: list[str], terminal: Terminal) -> int:
     from host.commands import of_plugin
     from host.loader.discovery import find_candidates
 
     candidates, _ = find_candidates()
+    if words[0] not in candidates:
+        candidates, _ = find_candidates(files=_plugin_files(words[1:]))
     if words[0] in candidates:
-        return of_plugin.run(candidates[words[0]], words[1:], terminal)
+        return of_plugin.run(candidates[words[0]], words[1:], terminal, candidates)
     near = difflib.get_close_matches(words[0], [*NAMES, *candidates], n=1)
     hint = f'did you mean "{near[0]}"?' if near else "quartet --help lists them"
     terminal.problems([f'there is no command "{words[0]}" — {hint}'])

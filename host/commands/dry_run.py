@@ -4,7 +4,7 @@ Hooks do no I/O, so all of them can be called on a context whose services are re
 """
 
 import tempfile
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
@@ -41,6 +41,7 @@ class Offer:
     commands: list[Command]
     card: Card | None
     service: Any
+    extensions: dict[str, Any] = field(default_factory=dict)
 
 
 def offer_of(plugin: LoadedPlugin, config: Any) -> Offer:
@@ -110,6 +111,7 @@ def _call_hooks(plugin: LoadedPlugin, config: Any, lent: Lent, data_dir: Path) -
         commands=commands_of(plugin),
         card=card,
         service=plugin.call("quartet_service", **arguments),
+        extensions=plugin.extensions(**arguments),
     )
 
 

@@ -3,7 +3,7 @@
 import signal
 import threading
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, contextmanager
 from functools import partial
 from pathlib import Path
@@ -32,7 +32,9 @@ from host.services.migrations import migrate
 from host.services.old_hosts import WATCH_S
 
 
-def run(candidate: Candidate, words: Sequence[str], terminal: Terminal) -> int:
+def run(
+    candidate: Candidate, words: Sequence[str], terminal: Terminal, others: Mapping[str, Candidate] | None = None
+) -> int:
     """Parse the remaining arguments as the plugin declares them, and run its command.
 
     The plugin need not be enabled. Nothing of it runs but the command: no task, no route.
@@ -42,7 +44,7 @@ def run(candidate: Candidate, words: Sequence[str], terminal: Terminal) -> int:
         ConfigError: its section, or the host's part of the configuration, cannot be used.
         HostError: an embedded server is needed and does not start.
     """
-    plugin = load(candidate)
+    plugin = load(candidate, others)
     commands = {command.name: command for command in commands_of(plugin)}
     if not commands:
         terminal.problems([f"plugin {plugin.name!r} has no commands"])

@@ -246,4 +246,5 @@ def _offered(offer: Offer, of_routes: Iterable[str]) -> list[Step]:
         Step("commands", names(offer.commands, "name"), "; ".join(not_callable(offer.commands, "run"))),
         Step("card", offer.card.title if offer.card else "none"),
         Step("service", "none" if offer.service is None else type(offer.service).__name__),
+        *(Step("extension", hook) for hook in offer.extensions),
     ]

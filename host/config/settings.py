@@ -448,8 +448,10 @@ class PluginSettings(Section):
 
     enabled: bool | None = Field(
         default=None,
-        description="Whether the plugin runs. Without the key, built-in plugins run and installed ones do not.",
+        description="Whether the plugin runs. Without the key, built-in plugins and those with a `file` run, and "
+        "installed ones do not.",
     )
+    file: FilePath | None = Field(default=None, description="The Python file of a plugin that is not installed.")
     required: bool | None = Field(
         default=None,
         description="Whether the host is ready only while the plugin is up. While a required plugin is down, /readyz "
@@ -521,6 +523,12 @@ class Settings(Section):
         invites = server.trusted_proxies or server.allowed_hosts or server.host.startswith("unix:")
         return self.admin.token is None and not invites
 
+    @property
+    def plugin_files(self) -> dict[str, Path]:
+        """The `file` of each section that has one. An installed plugin may mean something else by this key."""
+        files = {name: section.get("file") for name, section in self.plugins.items() if isinstance(section, Mapping)}
+        return {name: Path(file).absolute() for name, file in files.items() if isinstance(file, str)}
+
     def is_enabled(self, name: str, *, built_in: bool) -> bool:
         """Whether the plugin is to be imported and run: as its section says, else whether it is a built-in."""
         return self._flag(name, "enabled", default=built_in)
@@ -546,7 +554,7 @@ SECTIONS: Final[Mapping[str, type[Section]]] = {
     "log": LogSettings,
 }
 RESERVED_KEYS: Final = frozenset(PluginSettings.model_fields)
-YIELDING_KEYS: Final = frozenset({"required"})
+YIELDING_KEYS: Final = frozenset({"required", "file"})
 """Came after the first release: a plugin whose own model declares one of them keeps it."""
 
 

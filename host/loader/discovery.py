@@ -12,14 +12,14 @@ import inspect
 import pkgutil
 import re
 import traceback
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
 from importlib.metadata import Distribution, EntryPoint, entry_points, version
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, cast
 
 import pluggy
 from packaging.requirements import InvalidRequirement, Requirement
@@ -30,6 +30,7 @@ from host.api import API_VERSION
 from host.base.crashes import crash_in, message_of
 from host.base.errors import PluginError
 from host.descriptors import Command, PluginInfo, Service
+from host.loader.single_file import name_files
 
 BUILT_IN_FOLDER = Path(__file__).parents[2] / "plugins"
 BUILT_IN_PACKAGE = __package__.rpartition("host")[0] + "plugins"
@@ -44,21 +45,24 @@ _HOOK_PREFIX = "quartet_"
 
 @dataclass(frozen=True)
 class Candidate:
-    """A plugin that could be enabled, known by its metadata alone. `distribution` is None for a built-in."""
+    """A plugin that could be enabled, known by its metadata alone. A built-in has no `distribution` or `file`."""
 
     name: str
     module: str
     distribution: Distribution | None = None
+    file: Path | None = None
 
     # Every page lists the plugins, and each read of metadata parses a file.
     @cached_property
     def version(self) -> str:
-        """The version of its distribution; a built-in has that of the host."""
+        """The version of its distribution; any other plugin has that of the host."""
         return self.distribution.version if self.distribution else version(HOST_DISTRIBUTION)
 
     @cached_property
     def origin(self) -> str:
-        """Where it comes from, for people: `built-in`, or distribution and version."""
+        """Where it comes from, for people: `built-in`, its file's name, or distribution and version."""
+        if self.file is not None:
+            return self.file.name
         return f"{self.distribution.name} {self.distribution.version}" if self.distribution else "built-in"
 
 
@@ -81,7 +85,26 @@ class LoadedPlugin:
     @property
     def hooks(self) -> list[str]:
         """The names of the hooks that it implements, sorted."""
-        return sorted(hook for hook in _hook_names() if getattr(self.manager.hook, hook).get_hookimpls())
+        return sorted(hook for hook, caller in vars(self.manager.hook).items() if caller.get_hookimpls())
+
+    @property
+    def extension_hooks(self) -> list[str]:
+        """Those of `hooks` that other plugins have declared."""
+        return [hook for hook in self.hooks if not hasattr(hookspecs, hook)]
+
+    def extensions(self, **arguments: Any) -> dict[str, Any]:
+        """Call each of `extension_hooks`, and return the results by hook.
+
+        Raises:
+            PluginError: a hook raised, or returned something else than its declaration names.
+        """
+        found = {hook: self.call(hook, **arguments) for hook in self.extension_hooks}
+        for hook, extension in found.items():
+            kind = getattr(self.manager.hook, hook).spec.function.__annotations__.get("return")
+            if extension is None or not _is_instance(extension, kind):
+                reason = f"expected {getattr(kind, '__name__', 'an object')}, found {type(extension).__name__}"
+                raise PluginError(self.name, hook, reason, origin=self.candidate.origin)
+        return found
 
     def services(self, config: Any) -> frozenset[Service]:
         """The services that it uses under this configuration (None: the plugin has none, or none that is valid).
@@ -121,10 +144,13 @@ class LoadedPlugin:
         return _plugin_error(self.candidate, phase, error)
 
 
-def find_candidates(*, safe_mode: bool = False) -> tuple[dict[str, Candidate], list[PluginError]]:
+def find_candidates(
+    *, safe_mode: bool = False, files: Mapping[str, Path] | None = None
+) -> tuple[dict[str, Candidate], list[PluginError]]:
     """All plugins that are there, by name, from metadata alone; in safe mode the built-in ones only.
 
-    An entry point whose name is malformed or taken is left out and returned as an error.
+    An entry point whose name is malformed or taken is left out and returned as an error. `files` are the plugins
+    that the configuration names; they count only where the name is free.
     """
     found = {
         module.name: Candidate(module.name, f"{BUILT_IN_PACKAGE}.{module.name}")
@@ -144,15 +170,81 @@ def find_candidates(*, safe_mode: bool = False) -> tuple[dict[str, Candidate], l
             found[entry.name] = candidate
             continue
         errors.append(PluginError(entry.name, "discovery", reason, origin=candidate.origin, hint=hint))
+    for name, file in (files or {}).items():
+        found.setdefault(name, Candidate(name, f"quartet_{name}", file=file))
     return found, errors
 
 
-def load(candidate: Candidate) -> LoadedPlugin:
-    """Import the plugin, check its hooks and get its info.
+def load(candidate: Candidate, others: Mapping[str, Candidate] | None = None) -> LoadedPlugin:
+    """Import the plugin, check its hooks and get its info. `others` are all candidates, with those of files.
 
     Raises:
         PluginError: it does not fit this host, cannot be imported, or breaks a rule of hooks.
     """
+    if others is not None:
+        name_files({each.module: each.file for each in others.values() if each.file})
+    plugin = _register(candidate)
+    if isinstance(cast(object, plugin.info.extends), str):
+        reason = f'extends is a tuple, and needs a comma: ("{plugin.info.extends}",)'
+        raise PluginError(candidate.name, "quartet_info", reason, origin=candidate.origin)
+    known = _hook_names()
+    for name in dict.fromkeys(plugin.info.extends):
+        specs = _specs_of(name, candidate, find_candidates()[0] if others is None else others)
+        known += _declared_in(specs)
+        try:
+            plugin.manager.add_hookspecs(specs)
+        except (pluggy.PluginValidationError, ValueError) as error:
+            raise _plugin_error(candidate, "hooks", error) from error
+    for hook in plugin.hooks:
+        if hook not in known:
+            near = suggestion(hook, known)
+            owners = [name for name in others or () if hook.startswith(f"{_HOOK_PREFIX}{name}_")]
+            missing = [name for name in owners if name not in plugin.info.extends]
+            hint = f'add extends=("{missing[0]}",) to its PluginInfo' if missing else ""
+            reason = f"there is no hook {hook!r}{'' if hint else near}"
+            raise PluginError(candidate.name, "hooks", reason, origin=candidate.origin, hint=hint)
+    return plugin
+
+
+def _specs_of(name: str, extender: Candidate, others: Mapping[str, Candidate]) -> ModuleType | type:
+    """The hooks that the plugin `name` declares. It is imported even if it is not enabled."""
+    trouble = f"is not installed{suggestion(name, others)}"
+    if name in others:
+        try:
+            if (specs := _register(others[name]).info.hookspecs) is not None:
+                return specs
+            trouble = "declares no hooks"
+        except PluginError as error:
+            trouble = f"cannot be loaded: {error.reason}"
+    raise PluginError(extender.name, "hooks", f"it extends {name!r}, which {trouble}", origin=extender.origin)
+
+
+def _declared_in(specs: object) -> list[str]:
+    return [name for name in dir(specs) if hasattr(getattr(specs, name), "quartet_spec")]
+
+
+def _check_specs(candidate: Candidate, specs: object) -> None:
+    prefix = f"{_HOOK_PREFIX}{candidate.name}_"
+    for name in _declared_in(specs):
+        spec = getattr(specs, name)
+        arguments = set(spec.__code__.co_varnames[: spec.__code__.co_argcount]) - {"self"}
+        if not name.startswith(prefix) or arguments != {"ctx", "state"} or not spec.quartet_spec["firstresult"]:
+            hint = f"name it {prefix}…(ctx, state), and mark it with host.api.hookspec"
+            raise PluginError(
+                candidate.name, "hooks", f"it declares {name} wrongly", origin=candidate.origin, hint=hint
+            )
+
+
+def _is_instance(extension: object, kind: Any) -> bool:
+    try:
+        return isinstance(extension, kind)
+    except TypeError:
+        # Only a type checker can judge by this annotation.
+        return True
+
+
+def _register(candidate: Candidate) -> LoadedPlugin:
+    """`load` without the hooks of other plugins."""
     _check_distribution(candidate)
     module = _import(candidate)
     _check_hooks(candidate, module)
@@ -160,7 +252,6 @@ def load(candidate: Candidate) -> LoadedPlugin:
     manager.add_hookspecs(hookspecs)
     try:
         manager.register(module, name=candidate.name)
-        manager.check_pending()
     except pluggy.PluginValidationError as error:
         raise _plugin_error(candidate, "hooks", error) from error
     info = LoadedPlugin(candidate, PluginInfo(""), manager).call("quartet_info")
@@ -173,6 +264,7 @@ def load(candidate: Candidate) -> LoadedPlugin:
             hint="return a host.api.PluginInfo",
         )
     _check_api(candidate, info.requires_api)
+    _check_specs(candidate, info.hookspecs)
     for name in info.breaking_migrations or ():
         if info.migrations is None or name not in [path.name for path in info.migrations.glob("*.sql")]:
             reason = f"breaking_migrations has {name!r}, which is no file of its migrations"
@@ -225,6 +317,18 @@ def start_order(plugins: Iterable[LoadedPlugin]) -> tuple[list[LoadedPlugin], li
                 errors.append(PluginError(name, "ordering", reason, origin=plugin.candidate.origin, hint=hint))
 
 
+def runs_in_one(plugins: Sequence[LoadedPlugin]) -> set[str]:
+    """The plugins that only one worker runs: those that say so, and those that require one of them.
+
+    A plugin uses what it requires by plain calls, so both must be in one process. `plugins` are in start order.
+    """
+    single: set[str] = set()
+    for plugin in plugins:
+        if plugin.info.workers == "one" or single.intersection(plugin.info.requires):
+            single.add(plugin.name)
+    return single
+
+
 def commands_of(plugin: LoadedPlugin) -> list[Command]:
     """The subcommands that the plugin adds to the command line."""
     commands: list[Command] = plugin.call("quartet_commands")
@@ -248,8 +352,12 @@ def _hook_names() -> list[str]:
 def _plugin_error(candidate: Candidate, phase: str, error: BaseException, hint: str = "") -> PluginError:
     """One line: the kind of error, its message, and the innermost place inside the plugin, when there is one."""
     reason = f"{type(error).__name__}: {message_of(error)}".splitlines()[0]
+    if isinstance(error, pluggy.PluginValidationError):
+        # Its last line names the wrong argument.
+        reason = "; ".join([reason, *str(error).splitlines()[1:]])
     frames = traceback.extract_tb(error.__traceback__)
-    own = [frame for frame in frames if f"/{candidate.module.replace('.', '/')}" in frame.filename]
+    place = str(candidate.file or f"/{candidate.module.replace('.', '/')}")
+    own = [frame for frame in frames if place in frame.filename]
     if own:
         reason += f" at {own[-1].filename}:{own[-1].lineno}"
     return PluginError(candidate.name, phase, reason, origin=candidate.origin, hint=hint)
@@ -323,7 +431,8 @@ def _check_hooks(candidate: Candidate, module: ModuleType) -> None:
         reason = ""
         if not marked and own and name.startswith(_HOOK_PREFIX):
             reason = f"{name} is not marked with @hookimpl"
-        elif marked and name not in known:
+        elif marked and name not in known and name.count("_") < 2:
+            # A longer name may belong to another plugin's hook, which `load` checks.
             reason = f"there is no hook {name!r}{suggestion(name, known)}"
         elif marked and (inspect.iscoroutinefunction(value) or inspect.isasyncgenfunction(value)):
             reason = f"{name} is asynchronous, and hooks are not: await in a task, route or check that it returns"

@@ -8,7 +8,7 @@ from pydantic import BaseModel
 from host.base.errors import ConfigError, PluginError
 from host.config.loading import Models, plugin_config, unknown_plugins
 from host.config.settings import PluginSettings, Settings
-from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, load, start_order
+from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, load, runs_in_one, start_order
 
 
 @dataclass(slots=True)
@@ -46,8 +46,8 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
 
     Never raises for a plugin: one that is broken is in `errors`, and the others are looked at all the same.
     """
-    candidates, errors = find_candidates(safe_mode=safe_mode)
-    everything = find_candidates()[0] if safe_mode else candidates
+    candidates, errors = find_candidates(safe_mode=safe_mode, files=settings.plugin_files)
+    everything = find_candidates(files=settings.plugin_files)[0] if safe_mode else candidates
     inventory = Inventory(candidates, errors={error.plugin: error for error in errors})
     # In safe mode the sections of plugins that are left out are no mistakes.
     inventory.problems += unknown_plugins(settings, everything)
@@ -58,10 +58,10 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
         if not wanted:
             inventory.disabled[name] = candidate
             continue
-        if settings.is_required(name, built_in=built_in):
+        if settings.is_required(name, built_in=built_in and candidate.file is None):
             inventory.required.add(name)
         try:
-            plugin = load(candidate)
+            plugin = load(candidate, candidates)
         except PluginError as error:
             inventory.errors[name] = error
             continue
@@ -69,6 +69,8 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
         defaults = plugin.info.workers_config if settings.server.worker_count > 1 else None
         try:
             inventory.configured[name] = plugin_config(settings, name, plugin.info.config, defaults)
+            if inventory.configured[name][0].file and not candidate.file:
+                raise ConfigError([f"plugins.{name}.file: the name is taken ({candidate.origin}) — rename the section"])
             plugin.services(inventory.configured[name][1])
         except ConfigError as error:
             inventory.problems += error.problems
@@ -78,7 +80,22 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
         inventory.loaded.append(plugin)
     inventory.ordered, unordered = start_order(inventory.loaded)
     inventory.errors |= {error.plugin: error for error in unordered}
+    if settings.server.worker_count > 1:
+        inventory.problems += _out_of_reach(inventory.ordered)
     return inventory
+
+
+def _out_of_reach(plugins: Sequence[LoadedPlugin]) -> list[str]:
+    """A line for each extension that only one of its owner's workers would have."""
+    single = runs_in_one(plugins)
+    everywhere = {plugin.name for plugin in plugins} - single
+    return [
+        f"plugins.{plugin.name}: it runs in one worker, but extends {owner!r}, which runs in all — "
+        'give it and the plugins that it requires PluginInfo(workers="every"), or set server.workers = 1'
+        for plugin in plugins
+        for owner in plugin.info.extends
+        if plugin.name in single and owner in everywhere
+    ]
 
 
 def take_valid_inventory(

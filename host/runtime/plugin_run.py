@@ -21,6 +21,7 @@ from host.asgi.whole_app import run_lifespan
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.data_dir import ensure_directory
 from host.base.errors import HostError, PluginError, ServiceError, ServiceUnavailable
+from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
 from host.base.running_plugin import RUNNING_PLUGIN, separate_threads
 from host.base.ticks import next_tick
@@ -104,6 +105,7 @@ class PluginRun:
         *,
         restart_count: int,
         service_of: Callable[[str], AbstractContextManager[Any]],
+        extensions_of: Callable[[str], Extensions[Any]] = Extensions,
     ) -> None:
         self.plugin = plugin
         self.checks: dict[str, CheckResult] = {}
@@ -118,6 +120,7 @@ class PluginRun:
         self._services = services
         self._restart_count = restart_count
         self._service_of = service_of
+        self._extensions_of = extensions_of
         self._draining = trio.Event()
         self._stop = trio.Event()
         self._starting = trio.CancelScope()
@@ -209,6 +212,7 @@ class PluginRun:
             lent=self.lent,
             authorize=self._services.authorize,
             service_of=self._service_of,
+            extensions_of=self._extensions_of,
         )
 
     async def _migrate(self, lent: Lent, folder: Path) -> None:
@@ -267,7 +271,8 @@ class PluginRun:
         tasks = [*_lifespans(routes), *call("quartet_tasks", ctx=ctx, state=state)]
         checks = call("quartet_health", ctx=ctx, state=state)
         self.card = call("quartet_card", ctx=ctx, state=state)
-        self.shared = SharedService(name, call("quartet_service", ctx=ctx, state=state))
+        service = call("quartet_service", ctx=ctx, state=state)
+        self.shared = SharedService(name, service, self.plugin.extensions(ctx=ctx, state=state))
         # Claims its paths: until the plugin is ready they answer 503, and a clash shows before anything is started.
         self._mount(routes)
         self._services.routes.unmount(name)

@@ -4,7 +4,7 @@ Others use it inside a block, which ends no later than the run: nobody holds on 
 an answer that nobody will give.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
@@ -14,18 +14,18 @@ from host.base.errors import OutcomeUnknown, ServiceUnavailable
 
 
 class SharedService:
-    """The object that `quartet_service` returned, and who uses it now. `owner` is the plugin's name."""
+    """What `quartet_service` and the hooks of other plugins returned, and who uses it now. `owner` is the plugin."""
 
-    def __init__(self, owner: str, service: Any) -> None:
+    def __init__(self, owner: str, service: Any, extensions: Mapping[str, Any] | None = None) -> None:
         self._owner = owner
-        self._service = service
+        self._offers = {"": service, **(extensions or {})}
         self._uses: set[trio.CancelScope] = set()
         self._left = trio.Event()
         self._is_closed = False
 
     @contextmanager
-    def use(self) -> Iterator[Any]:
-        """Lend the service for the block, which is cancelled when the plugin ends.
+    def use(self, hook: str = "") -> Iterator[Any]:
+        """Lend the service, or the result of `hook`, for the block, which is cancelled when the plugin ends.
 
         Raises:
             ServiceUnavailable: the plugin is ending already; nothing was done.
@@ -33,10 +33,12 @@ class SharedService:
         """
         if self._is_closed:
             raise ServiceUnavailable(f"plugin {self._owner!r} is stopping")
+        if hook not in self._offers:
+            raise ServiceUnavailable(f"plugin {self._owner!r} does not implement {hook}")
         with trio.CancelScope() as scope:
             self._uses.add(scope)
             try:
-                yield self._service
+                yield self._offers[hook]
             finally:
                 self._uses.remove(scope)
                 self._left.set()

@@ -21,6 +21,7 @@ import trio
 
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.errors import HostError, ServiceError, ServiceUnavailable
+from host.base.extensions import Extensions
 from host.base.restart_policy import SERVICE_BACKOFF_MAX_S, RestartSchedule, backoff_s
 from host.descriptors import Card, Mount, Page
 from host.loader.discovery import LoadedPlugin
@@ -110,6 +111,7 @@ class Supervisor:
         self.fatal: str = ""
         self.have_settled: set[str] = set()
         """The plugins that have been up, backing off, given up or stopped at least once."""
+        self._names_by_hook: dict[str, tuple[str, ...]] = {}
         self._services = services
         self._nursery = nursery
         self._on_run_end = on_run_end
@@ -125,6 +127,7 @@ class Supervisor:
         schedule = RestartSchedule(configured.restart_intensity, configured.restart_window_s)
         unit = Supervised(plugin, configured, schedule, since_s=trio.current_time())
         self.units[plugin.name] = unit
+        self._index_hooks()
         self._nursery.start_soon(self._supervise, unit, name=f"supervise {plugin.name}")
 
     async def wait_settled(self, only: Container[str] | None = None) -> None:
@@ -149,8 +152,8 @@ class Supervisor:
             if unit.run is not None:
                 unit.run.drain()
 
-    def service_of(self, name: str) -> AbstractContextManager[Any]:
-        """Borrow a plugin's shared service for the duration of a block.
+    def service_of(self, name: str, hook: str = "") -> AbstractContextManager[Any]:
+        """Borrow a plugin's shared service, or what it returned from `hook`, for the duration of a block.
 
         Raises:
             ServiceUnavailable: the plugin is not up.
@@ -160,7 +163,7 @@ class Supervisor:
             raise ServiceUnavailable(f"plugin {name!r} is not enabled, or could not be loaded")
         if unit.state not in UP or unit.run is None:
             raise ServiceUnavailable(f"plugin {name!r} is down ({unit.state}{unit.reason and f': {unit.reason}'})")
-        return unit.run.shared.use()
+        return unit.run.shared.use(hook)
 
     def with_dependents(self, names: set[str]) -> set[str]:
         """These plugins, and all that require one of them, directly or through others."""
@@ -179,6 +182,13 @@ class Supervisor:
         """Stop a plugin and its dependents for good, and forget it."""
         await self.stop([name])
         del self.units[name]
+        self._index_hooks()
+
+    def _index_hooks(self) -> None:
+        self._names_by_hook.clear()
+        for name, unit in sorted(self.units.items()):
+            for hook in unit.plugin.extension_hooks:
+                self._names_by_hook[hook] = (*self._names_by_hook.get(hook, ()), name)
 
     async def replace(
         self, name: str, plugin: LoadedPlugin, configured: SupervisedConfig, wait: Wait = trio.lowlevel.checkpoint
@@ -305,6 +315,7 @@ class Supervisor:
             self._services,
             restart_count=unit.restarts,
             service_of=self.service_of,
+            extensions_of=lambda hook: Extensions(hook, self._names_by_hook, self.service_of),
         )
         run.on_health = lambda: self._health_changed(unit)
         unit.run = run

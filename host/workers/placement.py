@@ -3,18 +3,7 @@
 from collections.abc import Sequence
 
 from host.loader.discovery import LoadedPlugin
-
-
-def runs_in_one(plugins: Sequence[LoadedPlugin]) -> set[str]:
-    """The plugins that only one worker runs: those that say so, and those that require one of them.
-
-    A plugin uses what it requires by plain calls, so both must be in one process. `plugins` are in start order.
-    """
-    single: set[str] = set()
-    for plugin in plugins:
-        if plugin.info.workers == "one" or single.intersection(plugin.info.requires):
-            single.add(plugin.name)
-    return single
+from host.loader.discovery import runs_in_one as runs_in_one
 
 
 def placed_here(plugins: Sequence[LoadedPlugin], *, leads: bool) -> list[LoadedPlugin]:

@@ -130,6 +130,9 @@ class RunningPlugins:
         self._site.disabled = dict(inventory.disabled)
         for error in inventory.errors.values():
             log.error("plugin not loaded", plugin=error.plugin, reason=str(error))
+        for plugin in inventory.ordered:
+            for owner in inventory.disabled.keys() & plugin.info.extends:
+                log.warning("plugin extends a plugin that is not enabled", plugin=plugin.name, extends=owner)
 
     def _configured(self, plugin: LoadedPlugin) -> SupervisedConfig:
         assert self._inventory is not None

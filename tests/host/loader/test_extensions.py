@@ -1,0 +1,107 @@
+"""Plugins of one file, and hooks between plugins, with the files that the manual prints."""
+
+import re
+import sys
+import tomllib
+from pathlib import Path
+
+import pytest
+
+from host.commands.command_line import carry_out
+from host.commands.plugins import check_plugin
+from host.config.loading import load_settings
+from host.loader.inventory import take_inventory
+from host.testing import running_host
+
+PAGE = (Path(__file__).parents[3] / "docs/plugins/extending.md").read_text(encoding="utf-8")
+CONFIG = re.search(r"```toml\n(.*?)```", PAGE, re.S)[1]
+
+
+@pytest.fixture(autouse=True)
+def _files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name, source in re.findall(r"`(\w+\.py)`:\n\n```python\n(.*?)```", PAGE, re.S):
+        Path(name).write_text(source)
+    Path("config.toml").write_text(CONFIG)
+    yield
+    for name in ("quartet_notes", "quartet_shout"):
+        sys.modules.pop(name, None)
+
+
+def edit(name, old, new):
+    source = Path(name).read_text()
+    assert old in source
+    Path(name).write_text(source.replace(old, new))
+
+
+def settings(*sets):
+    return load_settings(Path("config.toml"), {}, sets)
+
+
+async def test_the_owner_follows_an_extension_that_stops_leaves_and_returns(tmp_path):
+    async with running_host(tomllib.loads(CONFIG)["plugins"], data_dir=tmp_path) as host:
+        assert (await host.http.get("/notes/hello")).text == "HELLO"
+        supervisor = host.application.supervisor
+        shout = supervisor.units["shout"]
+        await supervisor.stop(["shout"])
+        refused = await host.http.get("/notes/hello")
+        assert refused.status_code == 503
+        assert "'shout' is down" in refused.text
+        await supervisor.remove("shout")
+        assert (await host.http.get("/notes/hello")).text == "hello"
+        supervisor.add(shout.plugin, shout.configured)
+        await supervisor.wait_settled()
+        assert (await host.http.get("/notes/hello")).text == "HELLO"
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new", "told"),
+    [
+        ("shout.py", "notes_editor", "notes_editr", "did you mean 'quartet_notes_editor'"),
+        ("shout.py", "editor()", "editor(text)", "{'text'}"),
+        ("shout.py", "def quartet_notes", "async def quartet_notes", "is asynchronous"),
+        ("shout.py", ', extends=("notes",)', "", 'add extends=("notes",)'),
+        ("shout.py", '("notes",)', '("note",)', "not installed (did you mean 'notes'?)"),
+        ("shout.py", '("notes",)', '("notes")', "needs a comma"),
+        ("shout.py", "return Shout()", "return Shout", "expected Editor, found type"),
+        ("shout.py", "return Shout()", "Shout()", "expected Editor, found NoneType"),
+        ("shout.py", "class Shout", "clas Shout", "shout.py, line 5"),
+        ("notes.py", ", hookspecs=Hooks", "", "declares no hooks"),
+        ("notes.py", "quartet_notes_editor", "editor", "declares editor wrongly"),
+        ("config.toml", "shout.py", "shuot.py", "there is no file"),
+    ],
+)
+def test_the_check_names_a_mistake(file, old, new, told):
+    edit(file, old, new)
+    assert told in " ".join(step.problem for step in check_plugin(settings(), "shout"))
+
+
+@pytest.mark.parametrize("saved", [{}, {"encoding": "utf-8-sig", "newline": "\r\n"}])
+def test_the_check_passes_a_correct_extension_whose_owner_is_off(saved):
+    Path("shout.py").write_text(Path("shout.py").read_text(), **saved)
+    steps = check_plugin(settings("plugins.notes.enabled=false"), "shout")
+    assert [step.problem for step in steps if step.problem] == []
+    assert steps[-1].found == "quartet_notes_editor"
+
+
+@pytest.mark.parametrize(("everywhere", "problems"), [((), 0), (("notes.py",), 1), (("notes.py", "shout.py"), 0)])
+def test_an_extension_must_run_in_each_worker_of_its_owner(everywhere, problems):
+    for name in everywhere:
+        edit(name, "requires_api", 'workers="every", requires_api')
+    assert take_inventory(settings()).problems == []
+    assert len(take_inventory(settings("server.workers=2")).problems) == problems
+
+
+def test_safe_mode_imports_no_file():
+    assert take_inventory(settings(), safe_mode=True).problems == []
+    assert "quartet_notes" not in sys.modules
+
+
+def test_a_file_cannot_take_the_name_of_another_plugin():
+    (problem,) = take_inventory(settings("plugins.raft.file=notes.py")).problems
+    assert "the name is taken (built-in)" in problem
+
+
+def test_the_command_line_knows_the_plugin_of_a_file(capsys):
+    assert carry_out(["shout", "--config", "config.toml"]) == 2
+    assert "plugin 'shout' has no commands" in capsys.readouterr().err
