@@ -202,7 +202,14 @@ def quartet_card(ctx: PluginContext, state: Plugin) -> Card:
     )
     if state.settings.demo:
         return card
-    return replace(card, promise="No seat is sold twice.", proof_url="", proof_body={}, proves_at_start=False)
+    return replace(
+        card,
+        href="/frontrow/programme",
+        promise="No seat is sold twice.",
+        proof_url="",
+        proof_body={},
+        proves_at_start=False,
+    )
 
 
 @hookimpl

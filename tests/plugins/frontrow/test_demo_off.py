@@ -22,3 +22,4 @@ async def test_host_without_the_demo_has_no_samples_no_proofs_and_no_buttons(pos
         assert f"{API}/stampede" not in (await http.get("/openapi.json")).text
         (card,) = (await http.get("/-/overview.json")).json()["cards"]
         assert not card["proof_url"]
+        assert (await http.get("/", headers={"accept": "text/html"})).headers["location"] == "/frontrow/programme"
