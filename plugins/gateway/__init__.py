@@ -25,6 +25,7 @@ from host.api import (
     operations_of,
 )
 from plugins.gateway.config.settings import Settings
+from plugins.gateway.extension import Models
 from plugins.gateway.providers.proxies import proxy_of
 
 if TYPE_CHECKING:
@@ -104,6 +105,14 @@ def quartet_setup(ctx: PluginContext) -> "Gateway":
     from plugins.gateway.service import Gateway
 
     return Gateway(ctx)
+
+
+@hookimpl
+def quartet_service(state: "Gateway") -> Models:
+    """Other plugins call models through this."""
+    from plugins.gateway.api.model_service import ModelService
+
+    return ModelService(state.serve_v1, state.admission)
 
 
 @hookimpl
