@@ -73,6 +73,14 @@ def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Ope
     expect(other.locator("#empty")).to_be_visible()
     other.goto(page.url)
     expect_revision(other, 1)
+    # The hint is gone from a board with drawings, so the first stroke warns.
+    for each in ("#empty", "#second"):
+        expect(other.locator(each)).to_be_hidden()
+    other.mouse.move(400, 300)
+    other.mouse.down()
+    expect(other.get_by_text("To keep work, choose New board").first).to_be_visible()
+    other.mouse.up()
+    expect_revision(page, 2)
 
     # The link outlives the board.
     page.close()
@@ -107,16 +115,6 @@ def test_full_store_is_explained_and_the_strokes_are_saved_when_there_is_space(o
     expect_revision(page, 3)
     expect(page.locator("#trouble")).to_be_hidden()
     expect(page.locator("#state")).to_have_text("Saved")
-
-
-def test_demo_board_with_drawings_warns_before_the_first_stroke(open_page: Open) -> None:
-    page = enter(open_page, "lobby")
-    draw(page, (400, 300), (500, 350))
-    expect(page.locator("#empty")).to_be_hidden()
-    late = enter(open_page, "lobby")
-    late.mouse.move(400, 300)
-    late.mouse.down()
-    expect(late.get_by_text("To keep work, choose New board").first).to_be_visible()
 
 
 def test_import_into_a_full_store_says_why_its_images_are_missing(open_page: Open) -> None:
