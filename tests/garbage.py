@@ -10,7 +10,9 @@ from contextlib import contextmanager
 def counted_garbage() -> Iterator[Counter[str]]:
     """After the block, the counter has the unreachable instances of the host's and the plugins' classes, by name."""
     found = Counter[str]()
-    gc.collect()
+    # Freeing the garbage of earlier tests, such as a TLS context, can leave more.
+    while gc.collect():
+        pass
     gc.set_debug(gc.DEBUG_SAVEALL)
     try:
         yield found

@@ -89,6 +89,10 @@ class _Answer:
         if message["type"] == "http.response.start":
             await self._begin(message)
         elif message["type"] != "http.response.body" or self._change is None:
+            if self._start:
+                # A file that is sent by its name goes out unchanged.
+                await self._send(self._start)
+                self._start = {}
             await self._send(message)
         elif not self._start:
             await self._send({**message, "body": self._change(message.get("body", b""))})

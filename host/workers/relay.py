@@ -25,7 +25,7 @@ LEAVE_S: Final = 2.0
 """How long a WebSocket handler may keep running once its peer's disconnect is readable."""
 _KEPT: Final = (
     *("type", "asgi", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "headers"),
-    *("client", "server", "subprotocols"),
+    *("client", "server", "subprotocols", "quartet.path_prefix"),
 )
 _ANSWERED: Final = "quartet.answered"
 _QUESTION: Final = "quartet.question"

@@ -212,3 +212,18 @@ async def test_a_host_with_a_prefix_serves_its_pages_and_its_api_document(tmp_pa
         document = (await host.http.get("/quartet/openapi.json")).json()
         assert document["servers"] == [{"url": "/quartet"}]
         assert "/livez" in document["paths"]
+
+
+async def test_a_page_that_is_sent_by_its_file_name_keeps_its_head() -> None:
+    sent = []
+
+    async def app(scope, receive, send) -> None:
+        await send({"type": "http.response.start", "status": 200, "headers": [(b"content-type", b"text/html")]})
+        await send({"type": "http.response.pathsend", "path": "page.html"})
+
+    async def send(message) -> None:
+        sent.append(message["type"])
+
+    scope = {"type": "http", "method": "GET", "scheme": "http", "path": "/town/page", "headers": []}
+    await PathPrefix(app, "/town", list)(scope, None, send)
+    assert sent == ["http.response.start", "http.response.pathsend"]

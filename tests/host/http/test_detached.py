@@ -1,5 +1,8 @@
 """Work that outlives its client is bounded, logged, and kept away from the connection."""
 
+import ssl
+
+import httpx
 import pytest
 import structlog
 import trio
@@ -9,7 +12,7 @@ from host.api import Mount
 from host.http.dispatcher import Dispatcher
 from tests.host.http.memory import exchange
 from tests.host.http.server.kit import connected, frame
-from tests.host.http.serving import GET, every_engine, hello, serving
+from tests.host.http.serving import CERTIFICATE, GET, every_engine, hello, serving
 
 
 @pytest.fixture(autouse=True)
@@ -123,3 +126,23 @@ async def test_a_websockets_handler_reads_its_last_messages_after_the_connection
     gone.set()
     await dispatcher.drain("club", 60)
     assert seen == [b"bye", 4000]
+
+
+@every_engine
+async def test_background_work_outlives_an_http2_connection(engine_name, nursery):
+    gone, done = trio.Event(), []
+
+    async def app(scope, receive, send):
+        await hello(scope, receive, send)
+        await gone.wait()
+        done.append(scope["http_version"])
+
+    dispatcher, trust = mounted(nursery, app), ssl.create_default_context(cafile=CERTIFICATE.certfile)
+    async with (
+        serving(dispatcher, engine_name=engine_name, tls=CERTIFICATE) as server,
+        httpx.AsyncClient(http2=True, verify=trust, trust_env=False, timeout=60) as client,
+    ):
+        assert (await client.get(f"https://localhost:{server.port}/club")).text == "hello"
+    gone.set()
+    await dispatcher.drain("club", 60)
+    assert done == ["2"]

@@ -7,7 +7,8 @@ import pytest
 import trio
 import trio.testing
 
-from host.api import Message, Receive, Scope, Send, ServiceUnavailable
+from host.api import Message, Receive, Scope, Send, ServiceUnavailable, mount_app
+from host.http.server.engine import bind
 from host.workers.frames import Frames
 from host.workers.link import ASK_TIMEOUT_S, Assignment, WorkerLink
 from host.workers.relay import pass_on, serve_relayed
@@ -76,3 +77,22 @@ async def test_a_cancelled_send_leaves_the_channel_usable() -> None:
             cancelled.cancel_scope.cancel()
         nursery.start_soon(sender.send, "next")
         assert [await receiver.receive(), await receiver.receive()] == [large, "next"]
+
+
+async def test_an_app_in_another_worker_has_the_path_prefix_and_its_own_cors(tmp_path, nursery) -> None:
+    allowed, roots, sent = (b"access-control-allow-origin", b"https://friend.example"), [], []
+
+    async def app(scope, receive, send) -> None:
+        roots.append(scope["root_path"])
+        await send({"type": "http.response.start", "status": 200, "headers": [allowed]})
+        await send({"type": "http.response.body"})
+
+    async def send(message) -> None:
+        sent.append(message)
+
+    [sock] = bind(f"unix:{tmp_path}/s", 0)
+    listener = trio.SocketListener(trio.socket.from_stdlib_socket(sock))
+    nursery.start_soon(serve_relayed, mount_app("/club", app).app, None, listener)
+    scope = {"type": "http", "path": "/club/", "headers": [], "quartet.path_prefix": "/town"}
+    await pass_on(f"{tmp_path}/s", scope, trio.sleep_forever, send, own_cors=True)
+    assert (roots, tuple(sent[0]["headers"][0])) == (["/town/club"], allowed)

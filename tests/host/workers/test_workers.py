@@ -218,6 +218,7 @@ async def test_killing_the_boards_service_reaches_each_worker(host: HostProcess)
 
 @pytest.mark.slow
 async def test_a_killed_worker_loses_nothing_and_the_other_goes_on(host: HostProcess) -> None:
+    await whole(host)
     drawn = Client("drawn")
     async with drawn.connected(host.url, "kept"):
         await drawn.draw(stroke(1))

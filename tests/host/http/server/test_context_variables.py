@@ -42,7 +42,7 @@ async def test_http2_streams_start_clean(engine_name: str) -> None:
     app, trust = Remembering(), ssl.create_default_context(cafile=CERTIFICATE.certfile)
     async with (
         serving(app, engine_name=engine_name, tls=CERTIFICATE) as server,
-        httpx.AsyncClient(http2=True, verify=trust, trust_env=False) as client,
+        httpx.AsyncClient(http2=True, verify=trust, trust_env=False, timeout=60) as client,
     ):
         for _ in range(3):
             assert (await client.get(f"https://localhost:{server.port}/")).http_version == "HTTP/2"
