@@ -26,13 +26,20 @@ class AdminRoutes:
         self._is_enforced = tuple(map(int, requires_api.split("."))) >= ENFORCED_FROM_API
         self._authorize = authorize
         self._reported: set[tuple[str, str]] = set()
+        self._public: set[tuple[str, str]] = set()
 
     def guard(self, routes: Sequence[Mount | Page]) -> list[Mount | Page]:
         """The routes with guarded apps. An operation counts for every mount that could serve it."""
         operations = [each for route in routes if isinstance(route, Mount) for each in route.operations]
+        self._public = {(each.method, each.path) for each in operations}
+        self._public -= {(each.method, each.path) for each in operations if each.admin}
         # As in a router, a literal segment wins over a parameter.
         operations.sort(key=lambda each: ([_rank(part) for part in each.path.split("/")], not each.admin))
         return [replace(each, app=self._app(each, operations)) if isinstance(each, Mount) else each for each in routes]
+
+    def is_public(self, operation: Operation) -> bool:
+        """Whether a mount lists a handler's operation without `admin`, for example because of a setting."""
+        return (operation.method, operation.path) in self._public
 
     def admit(self, operation: Operation, scope: Scope, send: Send) -> Send:
         """Check a request for an administrator's operation, and return its `send`. Raises like `require_admin`."""

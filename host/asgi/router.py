@@ -189,7 +189,7 @@ def _for_admins(operation: Operation, handler: Handler) -> Handler:
 
     @wraps(handler, updated=())
     async def guarded(request: Request) -> Response | None:
-        if (routes := request.scope.get(ADMIN_ROUTES)) is None:
+        if (routes := request.scope.get(ADMIN_ROUTES)) is None or routes.is_public(operation):
             return await handler(request)
         request.send = routes.admit(operation, request.scope, request.send)
         if (answer := await handler(request)) is not None:

@@ -55,6 +55,7 @@ def host_with(tmp_path, monkeypatch):
 
 
 @Operation("GET", "/router/secret", "Secret", admin=True)
+@Operation("GET", "/router/opened", "Secret by default", admin=True)
 @Operation("GET", "/router/open", "Open")
 @Operation("WEBSOCKET", "/router/feed", "Feed", admin=True)
 async def handler(request):
@@ -67,6 +68,7 @@ def guarded_routes():
     secret = ("/app/secret", "/app/items/{id}", "/app/files/{rest:path}", "/app/inner/secret")
     operations = [Operation("GET", path, "Secret", admin=True) for path in secret]
     operations += [Operation("GET", "/app/items/new", "Open"), Operation("WEBSOCKET", "/app/feed", "Feed", admin=True)]
+    operations += [Operation("GET", "/router/opened", "Opened by a setting")]
     return [Mount("/router", router), Mount("/app", hello, tuple(operations)), Mount("/app/inner", hello)]
 
 
@@ -78,7 +80,7 @@ async def test_only_an_administrator_reaches_an_admin_operation(host_with):
             assert (await host.http.get(path)).status_code == (await host.http.head(path)).status_code == 401, path
             assert (await host.http.get(path, headers={"authorization": f"Bearer {TOKEN}"})).status_code == 200
         assert (await host.http.get("/app/secret", headers={"authorization": "Bearer no"})).status_code == 403
-        for path in ("/router/open", "/app/items/new", "/app/secrets"):
+        for path in ("/router/open", "/router/opened", "/app/items/new", "/app/secrets"):
             assert (await host.http.get(path)).status_code == 200
         for path in (b"router/feed", b"app/feed"):
             async with Peer(await trio.open_tcp_stream("127.0.0.1", host.http.base_url.port)) as peer:
