@@ -5,6 +5,8 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).parent
+START_FIRST = (TESTS / "released", TESTS / "soak")
+"""These tests take long and mostly wait. At the end of a run they would leave the cores idle."""
 
 
 def read_list(text: str) -> dict[Path, list[str]]:
@@ -31,6 +33,8 @@ def pytest_ignore_collect(collection_path, config):
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(items):
     """This runs before `-m` selects. A test that copies a database for each case keeps only its first case."""
+    early = {path for path in {item.path for item in items} if any(map(path.is_relative_to, START_FIRST))}
+    items.sort(key=lambda item: item.path not in early)
     copying = set()
     for item in items:
         names = FIRST_TIER.get(item.path)
