@@ -47,6 +47,7 @@ from host.asgi.websocket import WebSocketFrame as WebSocketFrame
 from host.asgi.whole_app import mount_app as mount_app
 from host.base.crashes import crash_in as crash_in
 from host.base.crashes import first_error as first_error
+from host.base.crashes import first_line as first_line
 from host.base.durable import sync_file as sync_file
 from host.base.durable import sync_folder as sync_folder
 from host.base.errors import HostError as HostError

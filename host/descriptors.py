@@ -201,6 +201,9 @@ class Task:
 
     `restart` decides what its end means: "permanent" must never end, "transient" may return but not raise, and either
     breach fails the plugin, which is restarted whole; a "temporary" task that raises is logged and counted, no more.
+
+    A `singleton` task runs in only one of all hosts and workers that share the database. It is cancelled when its
+    process loses the lease, and called again when it regains it. The plugin is ready without it.
     """
 
     name: str
@@ -208,6 +211,7 @@ class Task:
     restart: RestartPolicy = "permanent"
     start_timeout_s: float = 30.0
     stop_timeout_s: float = 0.0
+    singleton: bool = False
 
 
 @dataclass(frozen=True, slots=True)
