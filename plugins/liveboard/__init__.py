@@ -30,6 +30,7 @@ from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.pages import pages as board_pages
 from plugins.liveboard.core.operations import IMAGE_TYPES
+from plugins.liveboard.for_plugins.boards import BoardService
 from plugins.liveboard.service import Liveboard
 from plugins.liveboard.settings import Settings
 
@@ -109,6 +110,12 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
         websocket=WebSocketPolicy(high_water_bytes=settings.send_bytes_max),
     )
     yield from board_pages(settings)
+
+
+@hookimpl
+def quartet_service(state: Liveboard) -> BoardService:
+    """The boards, for other plugins."""
+    return BoardService(state.rooms)
 
 
 @hookimpl

@@ -22,7 +22,8 @@ from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.features import NAMES, Change, Features, featured
 from plugins.liveboard.core.ids import MOVER_SITE, STAND_IN_SITE
 from plugins.liveboard.core.octets import Writer
-from plugins.liveboard.core.properties import PROPERTIES, Arrange, Reshape, StandIn
+from plugins.liveboard.core.properties import PROPERTIES, Arrange, Reshape, StandIn, Write
+from plugins.liveboard.core.words import Letter, merge_letters
 
 Range = tuple[int, int]
 Rank = tuple[int, o.Order, o.Order]
@@ -96,6 +97,13 @@ class Picture:
         if id not in self._shown and self._is_mark(id):
             self._shown[id] = self._look(self._operations[id])
         return self._shown.get(id)
+
+    def letters(self, id: o.OpId) -> list[Letter]:
+        """The letters that a mark shows."""
+        body = self._operations[id].body
+        changes = (self._operations[o.OpId(order.site, order.seq)] for order, _ in self._changes_of(id))
+        writes = ((each.id, each.body, not self.is_hidden(each.id)) for each in changes if isinstance(each.body, Write))
+        return list(merge_letters(id, body.text if isinstance(body, o.Text) else "", writes))
 
     def add(self, operation: o.Operation) -> set[o.OpId]:
         """Take one more operation into account; the ids of the marks whose appearance may have changed."""

@@ -86,6 +86,10 @@ class Memory:
         self._uncounted -= needed
         return True
 
+    def fits(self) -> bool:
+        """Whether the open boards are within the budget, if need be after closing idle ones."""
+        return self._make_space(0) >= 0
+
     def _fits_share(self, visitor: str, needed: int) -> bool:
         return needed + sum(room.memory_bytes for room in self._held.get(visitor, ())) <= self._bytes_max // 2
 

@@ -123,6 +123,15 @@ class Rooms:
             room = self.open.get(name)
             return room if room is not None and not room.is_closed else await self._load(name, scope, may_create)
 
+    async def get_for_plugin(self, name: str, *, may_create: bool) -> Room:
+        """Like `get`, without a visitor's shares. The room has all that other hosts have saved."""
+        if not ROOM_NAME.fullmatch(name):
+            raise NoRoom(name)
+        await self.current_row(name)
+        async with self._opening.setdefault(name, trio.Lock()):
+            room = self.open.get(name)
+            return room if room is not None and not room.is_closed else await self._load(name, None, may_create)
+
     async def current_row(self, name: str) -> RoomRow | None:
         """The room's row as the database has it now, marked as used; while that is away, the copy of an open room.
 
@@ -174,6 +183,7 @@ class Rooms:
         """The host is about to stop: send everybody away, to come back one after another."""
         self.is_leaving = True
         for room in self.open.values():
+            room.followers.unpark_all()
             for at, subscriber in enumerate(room.fanout.subscribers):
                 subscriber.bye(Goodbye(ByeReason.RESTART, "the server restarts", 200 + at % 50 * 20))
 
@@ -203,21 +213,22 @@ class Rooms:
             raise HttpProblem(429, text, headers={"Retry-After": "60"})
         return visitor
 
-    async def _load(self, name: str, scope: Scope, may_create: bool) -> Room:
+    async def _load(self, name: str, scope: Scope | None, may_create: bool) -> Room:
         row = await self.store.room(name)
         if row is None:
             ending = (await self.store.endings([name])).get(name)
             if ending or not may_create:
                 raise RoomEnded(ending)
-            visitor = "" if name == LOBBY else await self.admit_maker(scope)
+            visitor = "" if name == LOBBY or scope is None else await self.admit_maker(scope)
             secret, rooms_max = secrets.token_bytes(32), self.settings.rooms_max
-            demo = wants_demo(name, scope, self.settings)
+            demo = wants_demo(name, scope or {}, self.settings)
             title = "Demo" if is_landing(name) else name
             row = await self.store.create_room(name, title, "open", True, secret, None, rooms_max, None, visitor, demo)
         if row is None:
             raise RoomsFull(name)
         self._check_running()
-        self.visitors.reads.take(scope, row.rev)
+        if scope is not None:
+            self.visitors.reads.take(scope, row.rev)
         self.memory.reserve(row)
         room = Room(row, self.store, self.settings, self.publish, self.host, self._logger, self.slices)
         assert self._nursery is not None, "rooms are opened while they are run"

@@ -40,6 +40,8 @@ PERSON_NUMBERS: Final = 1 << 28
 CLOSE_BASE: Final = 4000
 LEAVES_HASHED: Final = 512
 """Operations whose hashes are taken into the tree at a time: half a millisecond."""
+COPY_FACTOR: Final = 3
+"""A plugin's copy of a board is decoded, and takes about so many times the memory of the log."""
 REV, MOVES, WHO = b"r", b"p", b"w"
 """The kinds of message that hosts exchange about a room."""
 
@@ -71,6 +73,9 @@ class Room:
         self.idle_since: float | None = None
         self.is_closed = False
         self.sessions: set[Any] = set()
+        # How many copies plugins have open, and their tasks that wait for a commit or the end.
+        self.copies = 0
+        self.followers = trio.lowlevel.ParkingLot()
         self.counts = Counter(checks_passed=0, checks_failed=0, joined=0, resumed=0, resynced=0, presence_dropped=0)
         self.scope = trio.CancelScope()
         self._store = store
@@ -98,12 +103,12 @@ class Room:
     @property
     def memory_bytes(self) -> int:
         """The board's approximate memory use."""
-        return memory_bytes(self.log.rev, self.log.board.bytes)
+        return memory_bytes(self.log.rev, self.log.board.bytes) * (1 + COPY_FACTOR * self.copies)
 
     @property
     def is_idle(self) -> bool:
         """Whether the room is empty and has nothing left to save."""
-        return self.idle_since is not None and not self.committer.is_busy
+        return self.idle_since is not None and not self.committer.is_busy and not self.copies
 
     async def load(self) -> None:
         """Read the board from the database. Raises `ServiceUnavailable`."""
@@ -176,6 +181,7 @@ class Room:
         self.redactor = Redactor()
         self.committer.waiting.clear()
         self.committer.rules = self._rules()
+        self.followers.unpark_all()
 
     async def settle(self) -> None:
         """Hash the board's new operations so that its root is available immediately."""
@@ -267,6 +273,8 @@ class Room:
 
     def _on_saved(self, first: int, is_ours: bool) -> None:
         self.fanout.committed(first, is_ours)
+        if self.copies:
+            self.followers.unpark_all()
         if self._versions[1] or self._versions[2]:
             self._write_for_old_clients()
         if is_ours:

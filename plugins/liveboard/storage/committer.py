@@ -102,6 +102,33 @@ class Committer:
             self.waiting.append(each)
         self._wanted.set()
 
+    async def save_whole(self, make: Callable[[], Sequence[Entry]]) -> list[Entry] | Refused:
+        """Save a few operations in the caller's task, all or none. `make` stamps them anew after each conflict.
+
+        Raises what `catch_up` raises. After a cancellation or `OutcomeUnknown`, the next poll finds what was saved.
+        """
+        async with self._lock:
+            log = self.log
+            while True:
+                draft, rev = Draft(log.board, log.board.bytes), log.rev
+                for entry in make():
+                    if (refused := admit(draft, entry, self.rules)) is not None:
+                        self.counts.refused += 1
+                        return refused
+                    draft.add(entry)
+                if await self.store.append(self.room, rev, draft.entries):
+                    break
+                self.counts.conflicts += 1
+                await self._fetch()
+            self.counts.commits += 1
+            self.counts.saved += len(draft.entries)
+            # A room that has closed meanwhile has another log.
+            if log is self.log:
+                for entry in draft.entries:
+                    log.append(entry)
+                self.on_saved(rev + 1, True)
+            return draft.entries
+
     def retire(self, sites: Set[bytes]) -> None:
         """Refuse new operations of these sites."""
         self.rules = replace(self.rules, retired=frozenset({*self.rules.retired, *sites}))
