@@ -4,6 +4,7 @@ Hooks are synchronous and do no I/O; the asynchronous work lives in the function
 host's supervisor runs it inside the plugin's own nursery.
 """
 
+import re
 from argparse import ArgumentParser, Namespace
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -26,6 +27,33 @@ if TYPE_CHECKING:
     from host.context import PluginContext
 
 RestartPolicy = Literal["permanent", "transient", "temporary"]
+
+
+@dataclass(frozen=True, slots=True)
+class RedisRights:
+    """What a plugin does with one group of keys or channels. `quartet doctor` names the rights that the user lacks.
+
+    Attributes:
+        pattern: the rule of `ACL SETUSER` for the keys ("~weather:*") or the channels ("&weather:*").
+        commands: the commands, also those of scripts, with spaces between them: "get set xgroup|create".
+        loss: what happens without these rights, as a clause that follows "so".
+        vital: the rules ("+get", or the pattern) without which the plugin cannot work.
+        sample: the beginning of a real key or channel, if the pattern without its * is too short for a narrower rule.
+    """
+
+    pattern: str
+    commands: str
+    loss: str = ""
+    vital: tuple[str, ...] = ()
+    sample: str = ""
+
+    def __post_init__(self) -> None:
+        if not re.fullmatch(r"[~&][^\s*?\[\\]*\*?", self.pattern):
+            raise ValueError(f"a pattern is ~ or &, a name, and perhaps * at its end; found {self.pattern!r}")
+        if not re.fullmatch(r"[a-z][a-z0-9_.| -]*", str(self.commands)):
+            raise ValueError(f'commands are one string in lower case, such as "get set"; found {self.commands!r}')
+        if not {*self.vital} <= {self.pattern, *(f"+{command}" for command in self.commands.split())}:
+            raise ValueError(f'vital names the pattern or commands, such as ("+get",); found {self.vital!r}')
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +80,7 @@ class PluginInfo:
     With None, the host waits for nobody, and an earlier version refuses to start after any new file.
 
     `hookspecs` is the module or class with the hooks that it declares for other plugins. `extends` names the plugins
-    whose hooks it implements.
+    whose hooks it implements. `redis_rights` are the keys, channels and commands that it uses in Redis.
     """
 
     summary: str
@@ -72,6 +100,12 @@ class PluginInfo:
     breaking_migrations: tuple[str, ...] | None = None
     hookspecs: ModuleType | type | None = None
     extends: tuple[str, ...] = ()
+    redis_rights: tuple[RedisRights, ...] = ()
+
+    def __post_init__(self) -> None:
+        rights: object = self.redis_rights
+        if not isinstance(rights, tuple | list) or not all(isinstance(each, RedisRights) for each in rights):
+            raise TypeError("redis_rights is a tuple of RedisRights; a single one needs a comma after it")
 
 
 AnyFunction = TypeVar("AnyFunction", bound=Callable[..., Any])
