@@ -109,6 +109,7 @@ if TYPE_CHECKING:
     from host.http.pages.cached_document import KeptDocument as KeptDocument
     from host.http.pages.template_cache import TemplateCache as TemplateCache
     from host.http.server.serve import serve as serve
+    from host.services.asyncio_thread import AsyncioThread as AsyncioThread
     from host.services.child_process import ChildProcess as ChildProcess
     from host.services.child_process import JobLimits as JobLimits
     from host.services.child_process import OverLimit as OverLimit
@@ -123,6 +124,7 @@ API_VERSION = "1.5"
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {
+    "AsyncioThread": ".services.asyncio_thread",
     "CachedDocument": ".http.pages.cached_document",
     "ChildProcess": ".services.child_process",
     "JobLimits": ".services.child_process",

@@ -70,6 +70,8 @@ from host.workers.whole_host import WholeHost
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
 WEB = Path(__file__).parents[1] / "web"
+HOLD_REQUESTS_S = 5.0
+"""With `--reload`, how long requests wait for the plugins to start before they get 503."""
 
 
 class Application:
@@ -79,7 +81,7 @@ class Application:
         self.settings = settings
         self.options = options or Options()
         self.urls: list[str] = []
-        self._servers = EmbeddedServers(self.options.announce)
+        self._servers = self.options.servers or EmbeddedServers(self.options.announce)
         self._stop = trio.Event()
         self._draining = trio.Event()
         self._change_asked = trio.Event()
@@ -141,7 +143,7 @@ class Application:
             freeze_imports()
         limits = self.settings.server.limits.to_limits()
         link = self.options.link
-        sockets = self._systemd.sockets() if link is None else link.sockets()
+        sockets = [*self.options.sockets, *self._systemd.sockets()] if link is None else link.sockets()
         if not sockets:
             sockets = bind_configured(self.settings)
             self._socket_files = socket_files(sockets)
@@ -169,6 +171,9 @@ class Application:
                             # A worker that failed its trial must not take connections from the others.
                             while self._stop.is_set() and sockets:
                                 sockets.pop().close()
+                    elif self.options.sockets:
+                        with trio.move_on_after(HOLD_REQUESTS_S):
+                            await self._settle()
                     balance = link.assignment.balance() if link is not None and sockets else None
                     serve = partial(engine.serve, self._app, sockets, limits, drain=self._draining, balance=balance)
                     await serving.start(serve)

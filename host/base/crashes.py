@@ -6,6 +6,7 @@ exceptions too, so the type alone does not decide.
 """
 
 import math
+import re
 import signal
 import threading
 import traceback
@@ -20,6 +21,12 @@ from host.base.redaction import redact_text
 
 PASSING: Final = (trio.Cancelled, KeyboardInterrupt, GeneratorExit)
 """The types that may go on through the host. `crash_in` decides for each exception."""
+
+_LACKS_ASYNCIO: Final = re.compile(
+    r"no (running|current) event loop|received unrecognized yield message|should be used inside a task"
+)
+"""What asyncio, Trio and aiohttp say when code for asyncio runs on Trio."""
+_ASYNCIO_HINT: Final = "plugins run on Trio: call asyncio code through host.api.AsyncioThread (docs/plugins/asyncio.md)"
 
 
 def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:
@@ -92,13 +99,15 @@ def join_host_errors() -> Iterator[None]:
 
 
 def message_of(error: BaseException) -> str:
-    """`str(error)`, also of a plugin's exception whose `__str__` raises."""
+    """`str(error)`, also of a plugin's exception whose `__str__` raises. A lack of asyncio gets its remedy."""
     try:
-        return str(error)
+        text = str(error)
     except BaseException as failure:
         if crash_in(failure)[0] is None:
             raise
         return "(its message cannot be shown)"
+    lacks_asyncio = isinstance(error, RuntimeError | TypeError) and _LACKS_ASYNCIO.search(text)
+    return f"{text} — {_ASYNCIO_HINT}" if lacks_asyncio else text
 
 
 def first_line(error: BaseException) -> str:

@@ -3,6 +3,7 @@
 import os
 import signal
 from argparse import ArgumentParser, Namespace
+from contextlib import suppress
 from pathlib import Path
 
 import structlog
@@ -14,15 +15,17 @@ from host.commands.options import add_config_options, settings_from
 from host.commands.start_lines import start_lines
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
+from host.config.sources import CONFIG_NAME, ENV_CONFIG
 from host.loader.inventory import take_inventory
 from host.services.logs import configure_logging
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
-EXAMPLE = "quartet run\nquartet run --config production.toml --set log.format=json"
+EXAMPLE = "quartet run\nquartet run --reload\nquartet run --config production.toml --set log.format=json"
 
 
 def add_arguments(parser: ArgumentParser) -> None:
+    parser.add_argument("--reload", action="store_true", help="restart when a plugin or the configuration is saved")
     parser.add_argument("--strict-plugins", action="store_true", help="exit when any enabled plugin fails")
     parser.add_argument("--log-format", choices=["auto", "console", "json"], help="the same as --set log.format=…")
     loudness = parser.add_mutually_exclusive_group()
@@ -33,10 +36,18 @@ def add_arguments(parser: ArgumentParser) -> None:
 
 def run(arguments: Namespace, terminal: Terminal) -> int:
     from host.application import Application, Options
+    from host.reloader.child import VARIABLE, Parent
     from host.system.listeners import warn_of_few_descriptors
     from host.workers.link import Assignment, WorkerLink
     from host.workers.manager import Manager
 
+    parent = None
+    if getattr(arguments, "reload", False):
+        if VARIABLE not in os.environ:
+            return _run_reloader(arguments, terminal)
+        arguments.sets = ["overview.prove_at_start=false", *arguments.sets, "server.workers=1", "server.drain_delay=0"]
+        parent = Parent(terminal.note)
+        trio.run(parent.watch_plugins, _read(arguments)[0])
     assignment = Assignment.taken_from(os.environ)
     if assignment is not None:
         # A worker is in the terminal's background, where `stty tostop` would stop it at its first log line.
@@ -55,6 +66,8 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         reload=lambda: _settings(arguments),
         announce=say,
         link=WorkerLink(assignment) if assignment is not None else None,
+        servers=parent,
+        sockets=parent.sockets if parent is not None else (),
     )
     if assignment is None:
         say(f"Quartet reads {settings.path}")
@@ -70,15 +83,39 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         return Exit.CONFIG if isinstance(error, ConfigError) else Exit.FAILURE
 
 
+def _run_reloader(arguments: Namespace, terminal: Terminal) -> int:
+    from host.reloader.parent import Reloader
+
+    def read() -> Settings:
+        settings, problems = _read(arguments)
+        if problems:
+            raise ConfigError(problems)
+        return settings
+
+    settings = Settings()
+    # The host shows the mistakes.
+    with suppress(ConfigError):
+        settings = _read(arguments)[0]
+    configure_logging(settings.log.format, settings.log.level)
+    say = start_lines(terminal, settings.log.format)
+    say("Quartet runs one worker, and restarts when you save a plugin or the configuration.")
+    config = Path(arguments.config or os.environ.get(ENV_CONFIG) or CONFIG_NAME)
+    return trio.run(Reloader(config, read, say).run)
+
+
+def _read(arguments: Namespace) -> tuple[Settings, list[str]]:
+    sets = [f"log.format={arguments.log_format}"] if arguments.log_format else []
+    sets += ["log.level=debug"] if arguments.verbose else ["log.level=warning"] if arguments.quiet else []
+    return settings_from(arguments, sets)
+
+
 def _settings(arguments: Namespace) -> Settings:
     """The settings, once nothing is wrong with them.
 
     Raises:
         ConfigError: with all problems, those of the plugins' sections included.
     """
-    sets = [f"log.format={arguments.log_format}"] if arguments.log_format else []
-    sets += ["log.level=debug"] if arguments.verbose else ["log.level=warning"] if arguments.quiet else []
-    settings, problems = settings_from(arguments, sets)
+    settings, problems = _read(arguments)
     if problems:
         # The plugins' problems belong to the same list, so that one look mends them all.
         problems += take_inventory(settings, safe_mode=arguments.safe_mode).problems

@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 from functools import partial
+from pathlib import Path
 from typing import Literal
 
 import trio
@@ -42,8 +43,16 @@ class EmbeddedServers:
             if plugin.name in configured
             for service in plugin.services(configured[plugin.name][1])
         ]
-        needed = {service for service, _ in users} - self.endpoints.keys()
-        data_dir = ensure_directory(settings.data.dir.absolute())
+        embedded = {service for service in ("postgres", "redis") if getattr(settings, service).url.is_embedded}
+        needed = embedded & {service for service, _ in users}
+        # One more worker runs while they are replaced.
+        workers = settings.server.worker_count + 1
+        connections = sum(most for service, most in users if service == "postgres") * workers
+        await self.start_these(nursery, ensure_directory(settings.data.dir.absolute()), needed, connections)
+
+    async def start_these(self, nursery: trio.Nursery, data_dir: Path, services: set[str], connections: int) -> None:
+        """Start those of `services` that do not run yet. The plugins open up to `connections` to Postgres."""
+        needed = services - self.endpoints.keys()
 
         async def start(service: str, run: Callable[..., Awaitable[None]]) -> None:
             began_s = trio.current_time()
@@ -52,12 +61,9 @@ class EmbeddedServers:
             self._announce(start_line(service, f"embedded {self.endpoints[service].version}", took_s))
 
         async with trio.open_nursery() as starting:
-            if "postgres" in needed and settings.postgres.url.is_embedded:
-                # One more worker runs while they are replaced.
-                workers = settings.server.worker_count + 1
-                wanted = sum(most for service, most in users if service == "postgres") * workers
-                most = max(CONNECTIONS_MIN, wanted + CONNECTIONS_SPARE)
+            if "postgres" in needed:
+                most = max(CONNECTIONS_MIN, connections + CONNECTIONS_SPARE)
                 run = partial(run_embedded_postgres, settings={"max_connections": str(most)})
                 starting.start_soon(start, "postgres", run)
-            if "redis" in needed and settings.redis.url.is_embedded:
+            if "redis" in needed:
                 starting.start_soon(start, "redis", run_embedded_redis)

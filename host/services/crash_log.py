@@ -64,6 +64,11 @@ def shorten(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> Muta
     return event
 
 
+def summarise(logger: Any, method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
+    """Like `shorten`, but the traceback stays."""
+    return {**event, **shorten(logger, method, dict(event))}
+
+
 def _exception(logged: Any) -> BaseException | None:
     """Resolve `exc_info=`: an exception, a triple, or True for the exception being handled."""
     if isinstance(logged, BaseException):

@@ -81,7 +81,7 @@ def configure_logging(
         return _WithoutPasswords(foreign_pre_chain=shared, processors=[without_meta, *processors])
 
     handler = logging.StreamHandler(out)
-    handler.setFormatter(formatter(*renderer) if level == "debug" else formatter(crash_log.shorten, *renderer))
+    handler.setFormatter(formatter(crash_log.summarise if level == "debug" else crash_log.shorten, *renderer))
     root = logging.getLogger()
     root.handlers[:] = [handler]
     if crash_file is not None:

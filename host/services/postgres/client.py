@@ -114,6 +114,11 @@ class Postgres:
         """A new pool to the same server, for work that must not take this pool's connections. The caller closes it."""
         return self._make_apart(self._conninfo, connections_max=connections_max)
 
+    @property
+    def conninfo(self) -> str:
+        """The database's URL, for a library with its own connections. It may contain a password."""
+        return self._conninfo
+
     async def __aenter__(self) -> Self:
         return self
 
