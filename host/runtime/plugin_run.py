@@ -11,7 +11,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager, asyn
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 import structlog
 import trio
@@ -31,6 +31,9 @@ from host.loader.discovery import LoadedPlugin
 from host.runtime.service_checks import trouble_of, with_services
 from host.runtime.shared_service import SharedService
 from host.services.metrics import MetricsPage, plugin_metrics
+
+if TYPE_CHECKING:
+    from host.runtime.singleton import Singleton
 
 TASK_CANCEL_WARN_S = 5.0
 """How long a cancelled task may clean up before the log names it."""
@@ -91,6 +94,12 @@ class _RunningTask:
     task: Task
     scope: trio.CancelScope = field(default_factory=trio.CancelScope)
     ended: trio.Event = field(default_factory=trio.Event)
+    singleton: "Singleton | None" = None
+
+    @property
+    def label(self) -> str:
+        waits_for = self.singleton and self.singleton.waits_for
+        return f"{self.task.name} (waits for {waits_for})" if waits_for else self.task.name
 
 
 class PluginRun:
@@ -132,8 +141,8 @@ class PluginRun:
 
     @property
     def task_names(self) -> list[str]:
-        """The names of the tasks that run now."""
-        return [running.task.name for running in self._tasks if not running.ended.is_set()]
+        """The names of the tasks that run now. A singleton task that waits says for whom."""
+        return [running.label for running in self._tasks if not running.ended.is_set()]
 
     @property
     def troubles(self) -> list[str]:
@@ -322,9 +331,9 @@ class PluginRun:
 
     async def _start(self, nursery: trio.Nursery, task: Task) -> None:
         """Start a task and wait until it is ready, if it says when it is."""
-        running = _RunningTask(task)
+        running = _RunningTask(task, singleton=self._singleton(task) if task.singleton else None)
         self._tasks.append(running)
-        if not _takes_task_status(task.run):
+        if task.singleton or not _takes_task_status(task.run):
             nursery.start_soon(self._run_task, running, name=f"{self.plugin.name}.{task.name}")
             return
         with trio.move_on_after(task.start_timeout_s) as scope:
@@ -335,13 +344,27 @@ class PluginRun:
                 raise ServiceUnavailable(f"{reason}: {trouble}")
             raise PluginError(self.plugin.name, "start", reason, origin=self.plugin.candidate.origin)
 
+    def _singleton(self, task: Task) -> "Singleton":
+        from host.runtime.singleton import Singleton
+
+        if self.lent.postgres is None:
+            reason, hint = f"singleton task {task.name!r} has no database", 'add "postgres" to PluginInfo.services'
+        elif any(other.singleton and other.task.name == task.name for other in self._tasks):
+            reason, hint = f"two singleton tasks are named {task.name!r}", "rename one"
+        else:
+            return Singleton(self.lent.postgres, self.plugin.name, task.name, self._log)
+        raise PluginError(self.plugin.name, "start", reason, origin=self.plugin.candidate.origin, hint=hint)
+
     async def _run_task(
         self, running: _RunningTask, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
         task = running.task
         try:
             with running.scope:
-                if task_status is trio.TASK_STATUS_IGNORED:
+                if running.singleton is not None:
+                    work = partial(task.run, task_status=task_status) if _takes_task_status(task.run) else task.run
+                    await running.singleton.run(work, self._draining)
+                elif task_status is trio.TASK_STATUS_IGNORED:
                     await task.run()
                 else:
                     await task.run(task_status=task_status)

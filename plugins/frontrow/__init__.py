@@ -21,6 +21,7 @@ from host.api import (
     Page,
     PluginContext,
     PluginInfo,
+    RedisRights,
     Router,
     Task,
     hookimpl,
@@ -30,6 +31,7 @@ from host.api import (
 from plugins.frontrow.accounts import commands as account_commands
 from plugins.frontrow.door import routes as door_routes
 from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX
+from plugins.frontrow.extension import FrontRow, Hooks
 from plugins.frontrow.figures import routes as figure_routes
 from plugins.frontrow.metrics import metrics
 from plugins.frontrow.office import audit_routes, invoice_routes, operator_routes
@@ -44,6 +46,7 @@ from plugins.frontrow.pages import BUYERS_PATHS, SalePages
 from plugins.frontrow.sale import booking_routes, event_routes, shop_routes, waiting_room_routes
 from plugins.frontrow.service import Plugin, open_front_row
 from plugins.frontrow.settings import Settings
+from plugins.frontrow.shared_service import SharedFrontRow
 from plugins.frontrow.stampede import commands as stampede_commands
 from plugins.frontrow.stampede import run_routes
 from plugins.frontrow.stampede.chaos import routes as chaos_routes
@@ -62,6 +65,16 @@ def quartet_info() -> PluginInfo:
     return PluginInfo(
         summary="Seat booking that never sells a seat twice, proved by a stampede.",
         services=frozenset({"postgres", "redis", "http"}),
+        redis_rights=(
+            # The key pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.
+            RedisRights(
+                "~frontrow:*",
+                "ping eval evalsha get set mget del exists pttl pexpireat time xadd xrange xrevrange"
+                " zadd zrange zrem zremrangebyscore",
+                "FrontRow cannot protect holds or update seat maps",
+                vital=("+eval", "+evalsha", "+get", "+set", "+exists"),
+            ),
+        ),
         config=Settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=(
@@ -74,6 +87,7 @@ def quartet_info() -> PluginInfo:
             "0039_real_events_are_no_samples.sql",
         ),
         workers="every",
+        hookspecs=Hooks,
     )
 
 
@@ -122,6 +136,12 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
     for path in (run_routes.RUNS, comparison_routes.COMPARISONS, audit_routes.INVARIANTS):
         yield Mount(path, state.router, body_bytes_max=BODY_BYTES_MAX, request_timeout_s=slow_s, workers="one")
     yield Mount("/api/frontrow", state.router, operations, body_bytes_max=BODY_BYTES_MAX)
+    yield Mount(
+        operator_routes.RECONCILIATION,
+        state.router,
+        body_bytes_max=BODY_BYTES_MAX,
+        request_timeout_s=operator_routes.RECONCILIATION_S,
+    )
     yield Mount(event_routes.VENUES, state.router, body_bytes_max=event_routes.PLAN_BYTES_MAX)
     yield Mount(
         run_routes.STAMPEDE,
@@ -176,6 +196,12 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
 def quartet_tasks(ctx: PluginContext, state: Plugin) -> Iterable[Task]:
     """One task, which holds all of the plugin's work."""
     yield Task("box-office", state.serve)
+
+
+@hookimpl
+def quartet_service(ctx: PluginContext, state: Plugin) -> FrontRow:
+    """Events and payment notifications, for other plugins."""
+    return SharedFrontRow(lambda: ctx.postgres, lambda: state.front_row.orders.checkout)
 
 
 @hookimpl

@@ -9,6 +9,7 @@ import trio
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, operations_of
 from plugins.frontrow.door.routes import DoorRoutes
 from plugins.frontrow.door.service import open_door
+from plugins.frontrow.extension import Hooks
 from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
 from plugins.frontrow.office.app.attention_pages import sentence_of
@@ -97,6 +98,11 @@ class Plugin:
         """Open all parts, and keep them at work until cancelled."""
         async with open_front_row(self.ctx, self.router) as self._front_row:
             task_status.started()
+            for name in self.ctx.extensions(Hooks.quartet_frontrow_payment_provider).names:
+                if name != self.settings.payment_plugin:
+                    self.ctx.log.warning("a payment plugin is unused: payment_plugin does not name it", provider=name)
+            if self.settings.payment_plugin:
+                await self._front_row.orders.payment_status.run()
             await trio.sleep_forever()
 
     async def figures(self) -> Sequence[Figure]:

@@ -35,6 +35,7 @@ class Settings(BaseModel):
         description="The longest that seats may be held unpaid: hold_ttl and payment_ttl together.",
     )
     payment_url: str = Field("", description="The payment provider's URL. Empty runs a simulated provider on loopback.")
+    payment_plugin: str = Field("", description="The plugin that is the payment provider. It needs public_url.")
     payment_secret: Secret | None = Field(
         None, description="The key that signs the provider's webhooks. By default it is generated."
     )
@@ -131,6 +132,14 @@ class Settings(BaseModel):
     def _stripe_can_answer(self) -> Self:
         if self.stripe_key is not None and not (self.stripe_webhook_secret is not None and self.public_url):
             raise ValueError("stripe_key: needs stripe_webhook_secret and public_url, too")
+        return self
+
+    @model_validator(mode="after")
+    def _payment_plugin_is_alone(self) -> Self:
+        if self.payment_plugin and (self.stripe_key is not None or self.payment_url):
+            raise ValueError("payment_plugin: there is only one provider, so remove stripe_key and payment_url")
+        if self.payment_plugin and not self.public_url:
+            raise ValueError("payment_plugin: needs public_url, too")
         return self
 
     @model_validator(mode="after")

@@ -222,6 +222,7 @@ DELETE /api/liveboard/storage/{room}
 DELETE /api/raft/kv/{key}
 GET /-/admin
 GET /api/frontrow/operations
+GET /api/frontrow/reconciliation
 GET /api/frontrow/orders.csv
 GET /api/frontrow/subscriptions
 GET /api/gateway/keys

@@ -11,12 +11,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
+import httpx
+
 from host.api import Command, HostError, HttpProblem, PluginContext
 from plugins.frontrow.core.samples import SAMPLES
+from plugins.frontrow.office.operator_routes import RECONCILIATION, RECONCILIATION_S
 from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.plan_files import read_plan_file
 from plugins.frontrow.office.service import Office
-from plugins.frontrow.orders.reconciliation import reconcile
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.venues import VenueExists
@@ -44,6 +46,8 @@ class _OfficeCommand:
             parser.epilog = f"example: quartet frontrow {self.example}"
 
         async def run(ctx: PluginContext, given: Namespace) -> int:
+            if self.run is _reconcile and ctx.config.payment_plugin:
+                return await _reconcile_in_host(ctx, given)
             codes: list[int] = []
             async with open_office(ctx) as office:
                 codes.append(await self.run(office, given))
@@ -187,9 +191,21 @@ async def _audit(office: Office, given: Namespace) -> int:
 
 
 async def _reconcile(office: Office, given: Namespace) -> int:
-    found = await reconcile(office.orders.checkout.store, office.orders.checkout.provider, given.event)
+    found = await office.operators.reconcile(given.event)
     _print(found.document())
     return 1 if found.differences else 0
+
+
+async def _reconcile_in_host(ctx: PluginContext, given: Namespace) -> int:
+    try:
+        async with ctx.open_host_client(timeout=RECONCILIATION_S) as host:
+            answer = await host.get(RECONCILIATION, params={} if given.event is None else {"event_id": given.event})
+    except httpx.HTTPError as error:
+        return _complain(f"only a running host can ask the payment plugin, and none answers: {error}")
+    if not answer.is_success:
+        return _complain(f"the host answered {answer.status_code}: {answer.text}")
+    _print(found := answer.json())
+    return 1 if found["differences"] else 0
 
 
 def _cancel_arguments(parser: ArgumentParser) -> None:

@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
+from host.api import HttpProblem, Operation, OutcomeUnknown, PluginContext, Request, Response, json_response
 from plugins.frontrow import problems
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.office.operators import SEATS_MAX, Operators
@@ -20,6 +20,8 @@ BLOCKS: Final = f"{EVENTS}/{{event_id}}/blocks"
 REFUND: Final = f"{ORDERS}/{{order_id}}/refund"
 EXPORT: Final = "/api/frontrow/orders.csv"
 OPERATIONS_LOG: Final = "/api/frontrow/operations"
+RECONCILIATION: Final = "/api/frontrow/reconciliation"
+RECONCILIATION_S: Final = 3600.0
 
 _AWAY: Final = "The database is away"
 Actor = Annotated[str, StringConstraints(min_length=1, max_length=64, pattern=r"^[\x21-\x7e]+$")]
@@ -163,6 +165,22 @@ class OperatorRoutes:
         async for part in self._operators.export(query.event_id):
             await request.send({"type": "http.response.body", "body": part.encode(), "more_body": True})
         await request.send({"type": "http.response.body", "body": b""})
+
+    @Operation(
+        "GET",
+        RECONCILIATION,
+        "Compare the orders with the payment provider's records",
+        parameters=(_EVENT_ID,),
+        responses={200: "The differences", 422: "Not an event's id", 503: "The database or the provider is away"},
+        admin=True,
+    )
+    async def reconciliation(self, request: Request) -> Response:
+        self._ctx.require_admin(request.scope)
+        try:
+            found = await self._operators.reconcile(request.query_as(ExportQuery).event_id)
+        except OutcomeUnknown as error:
+            raise HttpProblem(503, str(error)) from None
+        return json_response(found.document(), 200, {"cache-control": "no-store"})
 
     @Operation(
         "GET",

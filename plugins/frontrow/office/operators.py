@@ -15,6 +15,7 @@ from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.seating import BLOCKED, FREE
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
+from plugins.frontrow.orders.reconciliation import Reconciliation, reconcile
 from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.drafts import Drafts
@@ -148,6 +149,10 @@ class Operators:
     async def refunds_of(self, order_id: str) -> list[Refund]:
         """The refunds of an order."""
         return await self._checkout.refunds.of_order(order_id)
+
+    async def reconcile(self, event_id: int | None) -> Reconciliation:
+        """Compare all orders, or those of one event, with the payment provider's records."""
+        return await reconcile(self._checkout.store, self._checkout.provider, event_id)
 
     async def trail(self, event_id: int | None, before: int | None, limit: int) -> list[dict[str, Any]]:
         """The audit trail, the newest first."""

@@ -34,7 +34,7 @@ class PaymentStatus:
     def __init__(
         self,
         postgres: Postgres,
-        provider: Literal["simulated", "stripe", "other"],
+        provider: Literal["simulated", "stripe", "other", "plugin"],
         log: "structlog.stdlib.BoundLogger",
         *,
         is_test_mode: bool,
@@ -47,6 +47,7 @@ class PaymentStatus:
         self.provider = provider
         self.is_test_mode = is_test_mode
         self.probe: Callable[[], Awaitable[object]] = trio.lowlevel.checkpoint
+        self.is_down: Callable[[], bool] = lambda: False
         self._postgres = postgres
         self._log = log
 
@@ -56,15 +57,18 @@ class PaymentStatus:
 
     async def run(self) -> None:
         """Test the key at the start and from time to time, until cancelled."""
-        with suppress(ServiceError):
-            await self.test()
-        test_at = trio.current_time() + TEST_INTERVAL_S
+        test_at = trio.current_time()
+        # A payment plugin may still be starting.
+        if not self.is_down():
+            with suppress(ServiceError):
+                await self.test()
+            test_at += TEST_INTERVAL_S
         while True:
             await trio.sleep(LOOK_INTERVAL_S)
             with suppress(ServiceError):
                 problem, status, _ = await self._postgres.fetch_one(_READ) or ("", 0, None)
                 problem = problem or await self.connection.problem()
-                if status != _MAY_NOT and (problem or trio.current_time() > test_at):
+                if status != _MAY_NOT and (problem or self.is_down() or trio.current_time() > test_at):
                     test_at = trio.current_time() + TEST_INTERVAL_S
                     await self.test()
 

@@ -18,6 +18,7 @@ from plugins.frontrow.orders.invoices import Invoices
 from plugins.frontrow.orders.payment_router import PaymentRouter
 from plugins.frontrow.orders.payment_status import PaymentStatus
 from plugins.frontrow.orders.payments import HttpPaymentProvider, PaymentProvider
+from plugins.frontrow.orders.plugin_provider import PluginProvider
 from plugins.frontrow.orders.refunds import AT_ONCE_MAX as REFUNDS_AT_ONCE_MAX
 from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.simulated.ledger import Ledger
@@ -51,7 +52,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     """Start the checkout, and the simulated provider with a listener for its reports."""
     settings: Settings = ctx.config
     secret = payment_secret(settings, seats.installation)
-    is_simulated = settings.stripe_key is None and not settings.payment_url
+    is_simulated = settings.stripe_key is None and not settings.payment_url and not settings.payment_plugin
     # It also runs with `demo = false`, because demo sales from before may still be paid or refunded.
     simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
     simulated_url = await nursery.start(simulated.run)
@@ -64,12 +65,16 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         api = StripeApi(ctx.http, settings.stripe_url, key, settings.payment_timeout, status.note_refusal)
         online = stripe = StripeProvider(api, ctx.postgres, settings.public_url, status.pages)
         status.probe, status.page_probe = stripe.check_key, stripe.check_page
+    elif settings.payment_plugin:
+        online = plugin = PluginProvider(ctx, status)
+        status.probe, status.is_down = plugin.check, plugin.is_down
     else:
         url = settings.payment_url or simulated_url
         online = generic = HttpPaymentProvider(transport, url, settings.payment_timeout)
         generic.on_refused_key = status.note_refusal
         status.probe_with(generic)
-    if not is_simulated:
+    # Only a host tests a payment plugin. A command cannot reach it, and would raise a false alarm.
+    if not is_simulated and not settings.payment_plugin:
         nursery.start_soon(status.run)
     for_demos = online if is_simulated else HttpPaymentProvider(transport, simulated_url, settings.payment_timeout)
     provider = PaymentRouter(online, for_demos)
@@ -112,6 +117,8 @@ def _payment_status(ctx: PluginContext, settings: Settings) -> PaymentStatus:
         secret = settings.stripe_webhook_secret.reveal() if settings.stripe_webhook_secret else ""
         is_test_mode = "_test_" in settings.stripe_key.reveal()
         return PaymentStatus(ctx.postgres, "stripe", ctx.log, is_test_mode=is_test_mode, webhook_secret=secret)
+    if settings.payment_plugin:
+        return PaymentStatus(ctx.postgres, "plugin", ctx.log, is_test_mode=False)
     provider: Final = "other" if settings.payment_url else "simulated"
     return PaymentStatus(ctx.postgres, provider, ctx.log, is_test_mode=not settings.payment_url)
 

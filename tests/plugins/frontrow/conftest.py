@@ -10,7 +10,7 @@ import pytest
 import structlog
 import trio
 
-from host.api import PluginContext, Router, Scope, open_client
+from host.api import Extensions, PluginContext, Router, Scope, open_client
 from host.context import Lent
 from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
@@ -31,6 +31,7 @@ async def open_front_row(
     *,
     redis_timeout_s: float = 5.0,
     authorize: Callable[[Scope], None] = lambda scope: None,
+    extensions_of: Callable[[str], Extensions[Any]] = Extensions,
     **settings: Any,
 ) -> AsyncIterator[FrontRow]:
     """The plugin as the host would have it, serving, until the end of the block."""
@@ -54,6 +55,7 @@ async def open_front_row(
             draining=trio.Event(),
             lent=Lent(postgres, redis, http),
             authorize=authorize,
+            extensions_of=extensions_of,
         )
         async with open_parts(ctx, Router()) as front_row:
             yield front_row

@@ -1,6 +1,6 @@
 """Judge the whole life of performances on a real host.
 
-    python -m tests.plugins.frontrow.life [--minutes 10] [--seed 0] [--workers 2 --kills]
+    python -m tests.plugins.frontrow.life [--minutes 10] [--seed 0] [--workers 2 --kills] [--payment-plugin]
 
 It takes the fixed tours first, then random steps for the given time.
 Prints what was done and each kind of fault with its shortest story. The exit code is 1 if there is a fault.
@@ -25,6 +25,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--workers", type=int, default=1)
     parser.add_argument("--kills", action="store_true", help="kill -9 workers and the host during steps")
+    parser.add_argument("--payment-plugin", action="store_true", help="pay through a plugin and the payment hook")
     parser.add_argument("--checkout", type=Path, default=CHECKOUT, help="judge the host of another checkout")
     parser.add_argument("--patience", type=float, default=PATIENCE_S, help="seconds to wait for agreement after a step")
     parser.add_argument("--log", type=Path, metavar="FILE", help="write what the host has logged")
@@ -33,6 +34,7 @@ def main() -> None:
         print(f"NOT RUN: {HOW_TO_INSTALL}")
         sys.exit(1 if os.environ.get("CI") else 0)
     with open_theatre(options.checkout.resolve(), options.workers, options.patience, options.log) as theatre:
+        theatre.servers.use_payment_plugin(options.payment_plugin)
         for tour in TOURS:
             take_tour(theatre, tour)
         live(theatre, options.minutes * 60, options.seed, options.kills)

@@ -3,8 +3,9 @@
 from dataclasses import dataclass
 from typing import Literal
 
-from tests.plugins.frontrow.life.browser import API, Browser
+from tests.plugins.frontrow.life.browser import Browser
 from tests.plugins.frontrow.life.model import Order
+from tests.plugins.frontrow.life.servers import Servers
 from tests.plugins.frontrow.stripe_mock import StripeMock
 from tests.plugins.frontrow.stripe_mock.books import Document
 from tests.plugins.frontrow.stripe_mock.currencies import major
@@ -72,8 +73,8 @@ def money_of(stripe: StripeMock, order: Order) -> Money:
 class Webhooks:
     """Reports Stripe's events to the host. Like Stripe, it sends an event again until the host answers 2xx."""
 
-    def __init__(self, stripe: StripeMock, browser: Browser) -> None:
-        self._stripe, self._browser = stripe, browser
+    def __init__(self, servers: Servers, browser: Browser) -> None:
+        self._servers, self._stripe, self._browser = servers, servers.stripe, browser
         self.refused: list[Document] = []
         self.lost: list[Document] = []
         """They come at the end of the performance's life, when they are long out of date."""
@@ -90,7 +91,7 @@ class Webhooks:
         events, self.refused = events + self.refused, []
         for event in events:
             body, headers = self._stripe.signed(event)
-            if not self._browser.send("POST", f"{API}/payments/stripe", content=body, headers=headers).is_success:
+            if not self._browser.send("POST", self._servers.webhook_path, content=body, headers=headers).is_success:
                 self.refused.append(event)
 
     def deliver_lost(self) -> None:

@@ -62,6 +62,7 @@ class Servers:
         self.url = f"http://127.0.0.1:{self.port}"
         self.log = folder / "host.log"
         self.kills = 0
+        self.has_payment_plugin = False
         self.killer = ThreadPoolExecutor(1)
         self._sockets = folder / "servers"
         self._host: subprocess.Popen[bytes] | None = None
@@ -107,6 +108,17 @@ class Servers:
         self._host = self._spawn(command, self.log, environment, os.geteuid(), os.getegid())
         self.until_serving()
 
+    def use_payment_plugin(self, is_used: bool = True) -> None:
+        """Restart the host, so that it reaches the stand-in through the payment hook, or directly again."""
+        if is_used != self.has_payment_plugin:
+            self.stop_host()
+            self.has_payment_plugin = is_used
+            self.start_host()
+
+    @property
+    def webhook_path(self) -> str:
+        return "/api/payments" if self.has_payment_plugin else "/api/frontrow/payments/stripe"
+
     def until_serving(self) -> None:
         """Wait until all workers are there."""
         _until(lambda: len(self.worker_pids()) == self.workers, "the host")
@@ -130,9 +142,13 @@ class Servers:
             host = httpx.get(f"{self.url}/-/plugins.json", trust_env=False, verify=False).json()["host"]
         except (httpx.HTTPError, ValueError, KeyError):
             return []
-        state = next((plugin["state"] for plugin in host["plugins"] if plugin["name"] == "frontrow"), None)
+        up = {plugin["name"] for plugin in host["plugins"] if plugin["state"] in ("ready", "degraded")}
         # A refund that keeps failing marks FrontRow as degraded, and it still serves.
-        return [worker["pid"] for worker in host.get("workers", [host])] if state in ("ready", "degraded") else []
+        return [worker["pid"] for worker in host.get("workers", [host])] if {"frontrow", self._payer} <= up else []
+
+    @property
+    def _payer(self) -> str:
+        return "payments" if self.has_payment_plugin else "frontrow"
 
     def _kill(self, after_s: float, nth: int) -> None:
         assert self._host is not None
@@ -173,13 +189,16 @@ class Servers:
             "plugins.frontrow.enabled": True,
             "plugins.frontrow.samples": False,
             "plugins.frontrow.public_url": self.url,
-            "plugins.frontrow.stripe_url": self.stripe.address,
-            "plugins.frontrow.stripe_key.env": "STRIPE_KEY",
-            "plugins.frontrow.stripe_webhook_secret.env": "STRIPE_WEBHOOK_SECRET",
+            f"plugins.{self._payer}.stripe_url": self.stripe.address,
+            f"plugins.{self._payer}.stripe_key.env": "STRIPE_KEY",
+            f"plugins.{self._payer}.stripe_webhook_secret.env": "STRIPE_WEBHOOK_SECRET",
             "plugins.frontrow.mail_server": f"127.0.0.1:{self.mail_port}",
             "plugins.frontrow.mail_security": "none",
             "plugins.frontrow.mail_from": "tickets@example.org",
         }
+        if self.has_payment_plugin:
+            values["plugins.frontrow.payment_plugin"] = "payments"
+            values["plugins.payments.file"] = str(Path(__file__).parents[1] / "payment_plugin.py")
         return "".join(f"{name} = {json.dumps(value)}\n" for name, value in values.items())
 
 

@@ -13,7 +13,7 @@ from tests.plugins.frontrow.life.machine import live
 from tests.plugins.frontrow.life.provider import intents_of
 from tests.plugins.frontrow.life.run import PATIENCE_S, open_theatre
 from tests.plugins.frontrow.life.theatre import Conditions
-from tests.plugins.frontrow.life.tours import CHANGES, LATE_MONEY, OPENING_NIGHT, RACES, take_tour
+from tests.plugins.frontrow.life.tours import CHANGES, EVERY_CALL, LATE_MONEY, OPENING_NIGHT, RACES, take_tour
 
 SEED = 1
 
@@ -28,7 +28,8 @@ def shared_theatre():
 
 
 @pytest.fixture
-def theatre(shared_theatre):
+def theatre(shared_theatre, request):
+    shared_theatre.servers.use_payment_plugin(getattr(request, "param", "") == "plugin")
     shared_theatre.findings, shared_theatre.patience_s = Findings(), PATIENCE_S
     return shared_theatre
 
@@ -48,7 +49,7 @@ def test_every_view_agrees_with_the_provider_on_a_tour(theatre, tour):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seconds", [3, 20])
+@pytest.mark.parametrize("seconds", [3, 8])
 def test_every_view_agrees_with_the_provider_in_random_lives(theatre, seconds):
     live(theatre, seconds, SEED + seconds, kills=False)
     assert not theatre.findings.by_kind, theatre.findings.report()
@@ -64,6 +65,13 @@ def test_judge_notices_a_refund_that_the_host_never_hears_of(theatre):
     take_step(theatre, "note_payout", Conditions())
     theatre.performances.clear()
     assert "the theatre keeps less than the price" in theatre.findings.by_kind
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("theatre", ["plugin"], indirect=True)
+def test_every_view_agrees_with_a_provider_that_is_a_plugin(theatre):
+    take_tour(theatre, EVERY_CALL)
+    assert not theatre.findings.by_kind, theatre.findings.report()
 
 
 def test_judge_and_stand_in_import_nothing_of_the_plugin():

@@ -47,7 +47,7 @@ class Theatre:
         self.servers, self.patience_s = servers, patience_s
         self.stripe, self.clock = servers.stripe, servers.clock
         self.browser = Browser(servers.url)
-        self.webhooks = Webhooks(self.stripe, self.browser)
+        self.webhooks = Webhooks(servers, self.browser)
         self.findings = Findings()
         self.counts: Counter[str] = Counter()
         self.numbers = itertools.count(1)

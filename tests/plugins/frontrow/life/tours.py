@@ -89,6 +89,17 @@ RACES: Tour = (
     ("retry_a_refund", {}, CALM),
     ("pay_into_an_outage", {"span": "a month", "status": 500}, CALM),
 )
+EVERY_CALL: Tour = (
+    ("publish", {"currency": 4}, CALM),
+    ("buy", {"count": 3}, AT_ONCE),
+    ("refund_a_place", {}, Conditions(stripe="500 before the effect", refunds="pending")),
+    ("decide_a_pending_refund", {}, TWICE),
+    ("refund_in_the_dashboard", {}, CALM),
+    ("dispute", {"percent": 100}, CALM),
+    ("close_a_dispute", {"status": "lost"}, TWICE),
+    ("pay_unnoticed", {"then": "cancel"}, CALM),
+)
+"""A short way through the methods of a payment plugin."""
 TOURS = (OPENING_NIGHT, CHANGES, LATE_MONEY, RACES)
 
 

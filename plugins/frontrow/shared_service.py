@@ -1,0 +1,72 @@
+"""The service that other plugins borrow. `extension.FrontRow` describes it."""
+
+import uuid
+from collections.abc import Callable
+from typing import Final
+
+from host.api import HostError, Postgres, ServiceUnavailable
+from plugins.frontrow.core.checkout import MAY_GET_MONEY
+from plugins.frontrow.extension import Event, FrontRow
+from plugins.frontrow.orders.checkout import Checkout
+from plugins.frontrow.orders.payment_reports import Report
+from plugins.frontrow.orders.payments import Refused
+from plugins.frontrow.orders.store import NoOrder
+
+_UNSUBSCRIBE: Final = """
+WITH gone AS (DELETE FROM frontrow.readers WHERE name = %s) DELETE FROM frontrow.unread WHERE reader = %s
+"""
+_UNREAD: Final = """
+SELECT told.id::text, told.kind, told.booking_id::text, told.event_id, event.name,
+       extract(epoch FROM told.created_at)::float8, told.payload, position
+  FROM (SELECT position FROM frontrow.unread WHERE reader = %s ORDER BY position LIMIT %s) AS next
+  LEFT JOIN frontrow.outbox AS told USING (position) LEFT JOIN frontrow.events AS event ON event.id = told.event_id
+ ORDER BY position
+"""
+_ACKNOWLEDGE: Final = "DELETE FROM frontrow.unread WHERE reader = %s AND position = ANY(%s::bigint[])"
+
+
+class SharedFrontRow(FrontRow):
+    def __init__(self, postgres: Callable[[], Postgres], checkout: Callable[[], Checkout]) -> None:
+        self._postgres = postgres
+        self._checkout = checkout
+
+    async def subscribe(self, reader: str) -> None:
+        await self._postgres().execute("INSERT INTO frontrow.readers VALUES (%s) ON CONFLICT DO NOTHING", [reader])
+
+    async def unsubscribe(self, reader: str) -> None:
+        await self._postgres().execute(_UNSUBSCRIBE, [reader, reader])
+
+    async def read_events(self, reader: str, limit: int = 100) -> list[Event]:
+        rows = await self._postgres().fetch_all(_UNREAD, [reader, limit])
+        if not rows and not await self._postgres().execute("SELECT FROM frontrow.readers WHERE name = %s", [reader]):
+            raise HostError(f"FrontRow keeps no events for {reader!r}: call subscribe first")
+        return [Event(*row) if row[0] else _lost(row[-1]) for row in rows]
+
+    async def acknowledge(self, reader: str, *events: Event) -> None:
+        await self._postgres().execute(_ACKNOWLEDGE, [reader, [event.receipt for event in events]])
+
+    async def payment_changed(self, order_id: str) -> bool:
+        checkout = self._checkout()
+        try:
+            order = await checkout.store.find(str(uuid.UUID(order_id)))
+        except (ValueError, NoOrder):
+            return False
+        try:
+            payment = await checkout.provider.find(order.id)
+        except Refused as refused:
+            raise ServiceUnavailable(str(refused)) from None
+        if payment is None:
+            return False
+        if payment.has_money and (order.state in MAY_GET_MONEY or payment.captured > order.captured):
+            sums = payment.amount, payment.authorised, payment.captured, 0
+            report = Report(str(uuid.uuid4()), f"payment.{payment.state}", payment.id, order.id, *sums)
+            (answer,) = await checkout.accept_reports([report])
+            if isinstance(answer, Exception):
+                raise answer
+        if payment.refunds and (payment.has_money or order.captured):
+            await checkout.refunds.accept(order.id, payment)
+        return True
+
+
+def _lost(position: int) -> Event:
+    return Event(f"lost-{position}", "event.lost", "", 0, "", 0.0, {}, position)
