@@ -25,7 +25,7 @@ from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import pytest
 
@@ -50,6 +50,7 @@ STOP_TIMEOUT_S = 40.0
 # Names the engine that serves the hosts of tests; without it they run on the default.
 ENGINE_VARIABLE = "QUARTET_TEST_ENGINE"
 
+T = TypeVar("T")
 Sections = Mapping[str, Mapping[str, Any]]
 
 
@@ -71,6 +72,13 @@ class RunningHost:
     url: str
     http: "httpx.AsyncClient"
     application: "Application"
+
+    @contextmanager
+    def borrow(self, plugin: str, kind: type[T]) -> Iterator[T]:
+        """Use a plugin's service for the block, as `PluginContext.borrow` does."""
+        with self.application.supervisor.service_of(plugin) as service:
+            assert isinstance(service, kind), f"plugin {plugin!r} offers no {kind.__name__}"
+            yield service
 
 
 @asynccontextmanager

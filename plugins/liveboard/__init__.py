@@ -19,6 +19,7 @@ from host.api import (
     Page,
     PluginContext,
     PluginInfo,
+    RedisRights,
     Task,
     WebSocketPolicy,
     hookimpl,
@@ -68,6 +69,13 @@ def quartet_info() -> PluginInfo:
     return PluginInfo(
         summary="A shared whiteboard on which every screen ends with the same picture.",
         services=frozenset({"postgres", "redis"}),
+        redis_rights=(
+            RedisRights(
+                "&liveboard:*",
+                "ping publish subscribe unsubscribe",
+                "Liveboard cannot pass changes between hosts or workers through Redis",
+            ),
+        ),
         config=Settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0003_owners.sql", "0004_shares.sql", "0005_pseudonyms.sql"),

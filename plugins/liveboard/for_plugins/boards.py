@@ -91,6 +91,9 @@ class BoardCopy(Board):
                 await self._advance()
                 if self._unreported:
                     return await self._report(self._unreported)
+            # An orderly stop waits for borrowers. Writes may finish, but this wait would never end.
+            if self._rooms.is_leaving:
+                raise ServiceUnavailable(f"board {self._room.id!r} closes because Liveboard stops; open it again later")
             await self._room.followers.park()
 
     async def add(self, kind: Kind, **fields: Unpack[Fields]) -> str:
@@ -148,5 +151,5 @@ class BoardCopy(Board):
         return removed | {each.id: each for _, each in sorted(ranked.items())}
 
     def _check_open(self) -> None:
-        if self.is_closed or self._room.is_closed or self._rooms.is_leaving:
+        if self.is_closed or self._room.is_closed:
             raise ServiceUnavailable(f"board {self._room.id!r} was closed; open it again")

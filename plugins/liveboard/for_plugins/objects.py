@@ -15,7 +15,7 @@ from plugins.liveboard.extension import BoardObject, Fields, Kind
 
 UNITS_PER_PIXEL: Final = 8
 NEW_TEXT_BYTES_MAX: Final = 4000
-_SHAPE: Final = {"text": "", "x": 0, "y": 0, "width": 200, "height": 100, "size": 2, "color": "#1c1b19", "fill": None}
+_SHAPE: Final = {"text": "", "x": 0, "y": 0, "width": 200, "height": 100, "size": 2, "color": "#1d1b17", "fill": None}
 _DEFAULTS: Final[dict[str, Fields]] = {"note": {"size": 20, "fill": "#fbe7a1"}, "text": {"size": 20, "width": 0}}
 _LACKING: Final = {
     "note": {"height"},
