@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar, cast
 
 import trio
 
@@ -138,7 +138,7 @@ class PluginContext:
         return True
 
     @contextmanager
-    def borrow(self, plugin: str, kind: type[T]) -> Iterator[T]:
+    def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
         """Use the service of another plugin for the block: the object that its `quartet_service` returned.
 
         `kind` is the class of that object. Ask anew for each use, and keep nothing beyond the block: the plugin may
@@ -149,6 +149,8 @@ class PluginContext:
             OutcomeUnknown: the plugin ended during the block.
             PluginError: it offers no such service.
         """
+        # The annotation has `Callable` only because mypy takes no abstract class for `type[T]`.
+        kind = cast("type[T]", kind)
         with self.service_of(plugin) as service:
             if not isinstance(service, kind):
                 found = "no service" if service is None else f"a {type(service).__name__}"

@@ -21,11 +21,11 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import AsyncIterator, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import pytest
 
@@ -74,10 +74,10 @@ class RunningHost:
     application: "Application"
 
     @contextmanager
-    def borrow(self, plugin: str, kind: type[T]) -> Iterator[T]:
+    def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
         """Use a plugin's service for the block, as `PluginContext.borrow` does."""
         with self.application.supervisor.service_of(plugin) as service:
-            assert isinstance(service, kind), f"plugin {plugin!r} offers no {kind.__name__}"
+            assert isinstance(service, cast("type[T]", kind)), f"plugin {plugin!r} offers no {kind.__name__}"
             yield service
 
 
