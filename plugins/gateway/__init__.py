@@ -18,6 +18,7 @@ from host.api import (
     PluginContext,
     PluginInfo,
     RateLimit,
+    RedisRights,
     Router,
     Service,
     Task,
@@ -81,6 +82,15 @@ def quartet_info() -> PluginInfo:
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
         services_of=_services,
         notes_of=_notes,
+        redis_rights=(
+            RedisRights(
+                "~quartet:gateway:*",
+                "eval evalsha get set del unlink scan time hget hmget hgetall hset hdel incrby expire pexpire pttl",
+                "the gateway cannot share its limits and its cache",
+                vital=("~quartet:gateway:*", "+eval", "+evalsha", "+hset"),
+                sample="quartet:gateway:limit:1:",
+            ),
+        ),
         config=Settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0013_reservations.sql", "0014_owners.sql"),
