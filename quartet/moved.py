@@ -283,6 +283,7 @@ MOVED_NAMES: Final = {
     "host.services.redis.client:STABLE_S": "host.services.redis.link",
     "host.services.redis.connection:RECEIVE_BYTES": "host.services.redis.transport",
     "host.services.redis.connection:SocketTransport TLSTransport Transport": "host.services.redis.transport",
+    "host.services.redis.rights:PLUGINS": "quartet.former.redis_rights",
     "host.workers.link:log": "host.workers.pool",
     "plugins.frontrow.door.admissions:KEEPER_ANSWERS_S": "quartet.former.frontrow",
     "plugins.frontrow.door.admissions:Verdict": "plugins.frontrow.tickets.check_in",

@@ -63,8 +63,10 @@ async def examine_postgres(settings: Settings, users: Sequence[LoadedPlugin]) ->
 async def examine_redis(settings: Settings, users: Sequence[LoadedPlugin]) -> "RedisExamination":
     """Examine the configured Redis for these plugins. Raises `HostError` if it cannot be asked."""
     from host.services.redis.examination import examine
+    from host.services.redis.rights import needs_of
 
-    return await examine(settings.redis.url.reveal(), [plugin.name for plugin in users])
+    needs = [need for plugin in users for need in needs_of(plugin.name, plugin.info)]
+    return await examine(settings.redis.url.reveal(), (), needs)
 
 
 async def refuse_unusable_servers(settings: Settings, inventory: Inventory) -> None:

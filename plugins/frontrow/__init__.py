@@ -66,7 +66,7 @@ def quartet_info() -> PluginInfo:
         summary="Seat booking that never sells a seat twice, proved by a stampede.",
         services=frozenset({"postgres", "redis", "http"}),
         redis_rights=(
-            # The key pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.
+            # The pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.
             RedisRights(
                 "~frontrow:*",
                 "ping eval evalsha get set mget del exists pttl pexpireat time xadd xrange xrevrange"

@@ -2,9 +2,11 @@
 
 ACL DRYRUN and ACL GETUSER are usually denied. So each command is tried in a form that changes nothing: on a key that
 does not exist, or with an argument that the command itself rejects. Redis checks the rights first, also before it
-redirects the command or refuses it as a replica.
+redirects the command or refuses it as a replica. A command without such a form is queued in a transaction, which is
+then discarded.
 """
 
+import re
 import secrets
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass
@@ -12,6 +14,7 @@ from typing import Final
 
 from redis.exceptions import NoPermissionError
 
+from host.descriptors import PluginInfo
 from host.services.obstacles import Obstacle
 from host.services.redis.server import Connection
 
@@ -25,8 +28,10 @@ _TRIALS: Final = {
     "cluster|slots": "",
     "command": "count",
     "del": "NAME",
+    "discard": "",
     "eval": "( 0",
     "evalsha": "0 0",
+    "exec": "",
     "exists": "NAME",
     "expire": "NAME x",
     "get": "NAME",
@@ -49,6 +54,7 @@ _TRIALS: Final = {
     "time": "",
     "unlink": "NAME",
     "unsubscribe": "NAME",
+    "watch": "NAME",
     "xadd": "NAME x x x",
     "xrange": "NAME - +",
     "xrevrange": "NAME + -",
@@ -57,6 +63,9 @@ _TRIALS: Final = {
     "zrem": "NAME x",
     "zremrangebyscore": "NAME 0 0",
 }
+# Every user may send these, and they would end a transaction.
+_ALWAYS_ALLOWED: Final = ("quit", "reset")
+_ARGUMENTS_MAX: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,53 +99,54 @@ CLUSTER: Final = Need(
     "asking cluster|info cluster|myid cluster|slots command exists setrange",
     "the host cannot follow and check all nodes of the cluster",
 )
-PLUGINS: Final = {
-    # The key pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.
-    "frontrow": Need(
-        "~frontrow:*",
-        "frontrow:",
-        "ping eval evalsha get set mget del exists pttl pexpireat time xadd xrange xrevrange"
-        " zadd zrange zrem zremrangebyscore",
-        "FrontRow cannot protect holds or update seat maps",
-        vital=("+eval", "+evalsha", "+get", "+set", "+exists"),
-    ),
-    "gateway": Need(
-        "~quartet:gateway:*",
-        "quartet:gateway:limit:1:",
-        "eval evalsha get set del unlink scan time hget hmget hgetall hset hdel incrby expire pexpire pttl",
-        "the gateway cannot share its limits and its cache",
-        vital=("~quartet:gateway:*", "+eval", "+evalsha", "+hset"),
-    ),
-    "liveboard": Need(
-        "&liveboard:*",
-        "liveboard:",
-        "ping publish subscribe unsubscribe",
-        "Liveboard cannot pass changes between hosts or workers through Redis",
-    ),
-}
+
+
+def needs_of(plugin: str, info: PluginInfo) -> list[Need]:
+    """The needs that a plugin declares."""
+    return [
+        Need(
+            rights.pattern,
+            rights.sample or rights.pattern[1:].removesuffix("*"),
+            rights.commands,
+            rights.loss or f"plugin {plugin} may fail",
+            rights.vital,
+        )
+        for rights in info.redis_rights
+    ]
+
+
+def built_in_needs(names: Collection[str] | None = None) -> list[tuple[str, Need]]:
+    """Import these built-in plugins, or all, and return each need with its plugin's name."""
+    from host.loader.discovery import find_candidates, load
+
+    found = [each for name, each in find_candidates(safe_mode=True)[0].items() if names is None or name in names]
+    return [(each.name, need) for each in found for need in needs_of(each.name, load(each).info)]
 
 
 def user_rules(*, is_cluster: bool = False) -> str:
     """The rules of `ACL SETUSER` for the host and all built-in plugins. A database other than 0 also needs +select."""
-    needs = [HOST, *[CLUSTER] * is_cluster, *PLUGINS.values()]
+    needs = [HOST, *[CLUSTER] * is_cluster, *(need for _, need in built_in_needs())]
     # INFO only lets the examination read the eviction policy. Redis 6.2 gives a new user all channels.
     return "resetchannels " + _text({"+info", *(rule for need in needs for rule in need.rules)})
 
 
 async def rights_missing(
-    connection: Connection, username: str | None, plugins: Collection[str] | None
+    connection: Connection, username: str | None, plugins: Collection[str] | None, declared: Iterable[Need] = ()
 ) -> list[Obstacle]:
     """The obstacles of each part of Quartet that lacks a right or a command. Raises one of `BROKEN`.
 
-    `plugins` are the names of the plugins that use Redis. With None all built-in ones are tried, and nothing is fatal.
+    It tries the `declared` needs and those of the built-in `plugins`. None means all of them, and nothing is fatal.
     """
     is_cluster = connection.mode == "cluster"
-    needs = [HOST, *[CLUSTER] * is_cluster, *(PLUGINS[name] for name in PLUGINS if plugins is None or name in plugins)]
+    needs = [HOST, *[CLUSTER] * is_cluster, *(need for _, need in built_in_needs(plugins)), *declared]
     obstacles = []
     for need in needs:
-        replies = await connection.ask(*_trials(need))
+        replies = await _try(connection, need)
+        if untried := [f"+{name}" for name in need.commands.split() if name not in replies]:
+            remedy = "allow +multi +discard and name subcommands in full, or compare with ACL GETUSER yourself"
+            obstacles.append(Obstacle(f"{_text(untried)} could not be tried on {need.pattern}", remedy, False))
         vital = need.vital if plugins is not None else ()
-        if unknown := [name for name, reply in zip(need.commands.split(), replies, strict=True) if _is_unknown(reply)]:
+        if unknown := [name for name, reply in replies.items() if _is_unknown(reply)]:
             cause = f"the server has no command {', '.join(unknown).upper().replace('|', ' ')}, so {need.loss}"
             remedy = "remove its rename-command from redis.conf, or allow it in the proxy before the server"
             obstacles.append(Obstacle(cause, remedy, any(f"+{name}" in vital for name in unknown)))
@@ -144,7 +154,7 @@ async def rights_missing(
             # Only the missing rules, because Redis rejects a pattern for a user that has all keys or all channels.
             servers = "node" if is_cluster else "data server"
             remedy = f"run on every {servers}: ACL SETUSER {username or 'default'} {_text(missing)}"
-            if all(f"+{name}" in missing for name in need.commands.split() if "NAME" in _TRIALS[name]):
+            if all(f"+{name}" in missing for name in replies if "NAME" in _TRIALS.get(name, "NAME")):
                 remedy += f" (and {need.pattern}, unless the user has it)"
             is_fatal = not missing.isdisjoint(vital)
             obstacles.append(Obstacle(f"the user lacks {_text(missing)}, so {need.loss}", remedy, is_fatal))
@@ -159,15 +169,51 @@ def sentinel_rights_missing(username: str | None) -> Obstacle:
     )
 
 
-def _trials(need: Need) -> Iterator[tuple[str, ...]]:
+async def _try(connection: Connection, need: Need) -> dict[str, object]:
+    """The reply to each command that can be tried."""
     name = need.sample + (f"{{check-{secrets.token_hex(8)}}}" if need.pattern.endswith("*") else "")
-    for command in need.commands.split():
-        yield (*command.split("|"), *(name if word == "NAME" else word for word in _TRIALS[command].split()))
+    # In this order nothing is published to the subscription.
+    commands = sorted({*need.commands.split()})
+    # Without a *, a plugin's pattern names a key or channel that is in use.
+    is_unused = need.pattern.endswith("*") or need is HOST
+    trials = {
+        command: (*command.split("|"), *(name if word == "NAME" else word for word in _TRIALS[command].split()))
+        for command in commands
+        if command in _TRIALS and (is_unused or command == "watch" or "NAME" not in _TRIALS[command])
+    }
+    ending = [("unsubscribe", name)] * ("subscribe" in trials and "unsubscribe" not in trials)
+    replies: dict[str, object] = dict.fromkeys({*commands} & {*_ALWAYS_ALLOWED})
+    # A subscription to a pattern needs a rule with that very pattern.
+    rest = {each: need.pattern[1:] if each == "psubscribe" else name for each in commands}
+    if rest := {command: word for command, word in rest.items() if command not in (*trials, *replies)}:
+        replies |= await _try_queued(connection, rest)
+    if trials:
+        replies |= zip(trials, await connection.ask(*trials.values(), *ending), strict=False)
+    return replies
 
 
-def _refused_rules(need: Need, replies: list[object]) -> Iterator[str]:
-    for command, reply in zip(need.commands.split(), replies, strict=True):
-        if isinstance(reply, NoPermissionError):
+async def _try_queued(connection: Connection, names: dict[str, str]) -> dict[str, object]:
+    """Try commands, each on its key or channel, without running them."""
+    if "without MULTI" not in str((await connection.ask(("discard",)))[0]):
+        return {}
+    (begun,) = await connection.ask(("multi",))
+    replies: dict[str, object] = {"multi": begun} if "multi" in names else {}
+    if isinstance(begun, Exception):
+        return replies
+    for command in sorted(names.keys() - {"multi"}):
+        # Redis counts the arguments before it checks the rights.
+        forms = [(*command.split("|"), *[names[command]] * count) for count in range(_ARGUMENTS_MAX + 1)]
+        for reply in await connection.ask(*forms):
+            if not re.search("wrong number of arguments|unknown subcommand|inside a transaction", str(reply)):
+                replies.setdefault(command, reply)
+    await connection.ask(("discard",))
+    return replies
+
+
+def _refused_rules(need: Need, replies: dict[str, object]) -> Iterator[str]:
+    for command, reply in replies.items():
+        # EXEC wraps the refusal in an error of its own.
+        if isinstance(reply, NoPermissionError) or "NOPERM" in str(reply):
             yield need.pattern if "permissions to access" in str(reply) else f"+{command}"
 
 

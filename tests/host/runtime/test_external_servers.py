@@ -98,14 +98,25 @@ def test_doctor_names_the_set_ups_that_work(postgres, doctor):
             assert kind in findings[0]["found"]
 
 
-def test_doctor_accepts_a_user_without_info_and_warns_of_missing_channels(doctor):
+WEATHER = """
+from host.api import PluginInfo, RedisRights, hookimpl
+
+@hookimpl
+def quartet_info():
+    return PluginInfo("Weather.", services=frozenset({"redis"}), redis_rights=(RedisRights("~weather:*", "lpush"),))
+"""
+
+
+def test_doctor_accepts_a_user_without_info_and_warns_of_any_plugins_missing_rights(doctor, tmp_path):
+    (tmp_path / "weather.py").write_text(WEATHER)
+    (tmp_path / "config.toml").write_text('[plugins.forecasts]\nfile = "weather.py"\n')
     with redis_server() as server:
         without_info = doctor("Redis", server.add_user("a", "~* &* +@all -@dangerous"))
-        without_channels = doctor("Redis", server.add_user("b", "~* +@all resetchannels"))
+        without_channels = doctor("Redis", server.add_user("b", "~* +@all -lpush resetchannels"))
     assert {found["state"] for found in without_info} == {"ok"}
-    (warning,) = [found for found in without_channels if found["state"] != "ok"]
-    assert warning["state"] == "warning"
-    assert "&liveboard:*" in warning["mend"]
+    warnings = [found for found in without_channels if found["state"] != "ok"]
+    assert [found["state"] for found in warnings] == ["warning", "warning"]
+    assert all(any(rule in found["mend"] for found in warnings) for rule in ("&liveboard:*", "b +lpush"))
 
 
 def test_silent_server_does_not_stop_the_start(tmp_path):

@@ -8,11 +8,12 @@ from contextlib import contextmanager
 import pytest
 import trio
 
+from host.api import PluginInfo, RedisRights
 from host.base.errors import ServiceUnavailable
 from host.base.secret import ServiceUrl
 from host.commands.doctor.servers import check_redis
 from host.services.redis.examination import examine
-from host.services.redis.rights import PLUGINS, user_rules
+from host.services.redis.rights import PLUGINS, needs_of, user_rules
 from tests.closed_port import CLOSED
 from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import redis_cluster
@@ -149,6 +150,40 @@ async def test_each_missing_rule_is_found_and_its_remedy_works(server):
 async def test_only_what_an_enabled_plugin_cannot_work_without_is_fatal(server, rules, plugins, fatal):
     found = await examine(server.add_user("some", rules), plugins)
     assert [obstacle.is_fatal for obstacle in found.obstacles] == fatal
+
+
+def declaring(*rights):
+    return needs_of("weather", PluginInfo("", redis_rights=rights))
+
+
+async def test_any_declared_command_is_tried_and_none_takes_effect(server):
+    needs = declaring(
+        RedisRights("&news:*", "subscribe publish psubscribe"),
+        RedisRights("~weather:*", "get lpush incr lmove flushall watch multi exec xgroup|create"),
+        RedisRights("~today", "del set"),
+    )
+    server.call("SET", "today", "rain")
+    rules = {rule for need in needs for rule in need.rules}
+
+    async def causes(*without):
+        granted = " ".join({*rules, "+discard"} - {*without})
+        url = server.add_user("theirs", f"resetchannels ~quartet:check +ping +setrange +unsubscribe {granted}")
+        return [obstacle.cause for obstacle in (await examine(url, (), needs)).obstacles]
+
+    assert await causes() == []
+    for rule in rules - {"+multi"}:
+        assert await causes(rule) == [f"the user lacks {rule}, so plugin weather may fail"]
+    for rule in ("+multi", "+discard"):
+        assert "+del +set could not be tried on ~today" in await causes(rule)
+    assert (server.call("GETDEL", "today"), server.call("KEYS", "weather:*")) == (b"rain", [])
+    (misspelt,) = (await examine(server.url, (), declaring(RedisRights("~a:*", "lpusj quit reset")))).obstacles
+    assert "no command LPUSJ," in misspelt.cause
+
+
+@pytest.mark.parametrize("fields", [("a:*", "get"), ("~a:*:b", "get"), ("~a", ("get",)), ("~a", "get", "", ("get",))])
+def test_malformed_declaration_is_refused(fields):
+    with pytest.raises(ValueError, match="found"):
+        RedisRights(*fields)
 
 
 async def test_examination_changes_nothing():
