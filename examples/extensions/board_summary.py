@@ -57,7 +57,8 @@ class Bot:
             return
         # A new note each time, because a note that stays keeps all its edits.
         if self.summary:
-            x, y = max(note.x + note.width for note in notes) + 40, min(note.y for note in notes)
+            x = max(each.x + each.width for each in objects if not each.is_own) + 40
+            y = min(note.y for note in notes)
             await board.add("note", text=self.summary, x=x, y=y, width=320, fill="#cfe8ff")
         for each in old:
             await board.remove(each.id)
