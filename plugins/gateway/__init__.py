@@ -26,7 +26,7 @@ from host.api import (
     operations_of,
 )
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.extension import Models
+from plugins.gateway.extension import Hooks, Models
 from plugins.gateway.providers.proxies import proxy_of
 
 if TYPE_CHECKING:
@@ -92,6 +92,7 @@ def quartet_info() -> PluginInfo:
             ),
         ),
         config=Settings,
+        hookspecs=Hooks,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0013_reservations.sql", "0014_owners.sql"),
         workers="every",

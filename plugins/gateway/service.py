@@ -4,6 +4,7 @@ import os
 import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final
 
 import trio
@@ -48,9 +49,13 @@ from plugins.gateway.core.usage import Price, Usage
 from plugins.gateway.demo.keyless import Keyless
 from plugins.gateway.demo.routes import DemoRoutes
 from plugins.gateway.demo.sandbox import simulated_providers
-from plugins.gateway.keys.admission import Admission
+from plugins.gateway.extension import Hooks
+from plugins.gateway.extension_calls import ExtensionCalls
+from plugins.gateway.filters.chain import Filters
+from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.limits import LocalLimits, SharedLimits
 from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.providers.credentials import Lease
 from plugins.gateway.providers.price_list import PriceList
 from plugins.gateway.providers.price_updates import PriceUpdates
 from plugins.gateway.providers.proxies import proxy_of
@@ -62,6 +67,7 @@ from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.responses.store import ResponseStore
 from plugins.gateway.shared_redis import SharedRedis
 from plugins.gateway.telemetry.counters import Telemetry
+from plugins.gateway.telemetry.observers import Observers
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
@@ -122,6 +128,10 @@ class Gateway:
         self._disconnects = DisconnectWatcher(ctx.draining)
         self._semantic = SemanticCache(settings.cache.semantic) if settings.cache.semantic.embedder else None
         self.request_log = RequestLog(settings.request_log, postgres)
+        self.filters = Filters(ExtensionCalls("filter", ctx.extensions(Hooks.quartet_gateway_filter)), settings.filters)
+        self._observers = Observers(ExtensionCalls("observer", ctx.extensions(Hooks.quartet_gateway_observer)))
+        self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
+        self._connect_observers()
         self.keyed = KeyedRoutes(self.admission, self.limits)
         self.batches = Batches(ctx, self.keyed, self.serve_v1, lambda: not self.admission.awaits_stored_keys)
         self._shared = SharedState(
@@ -137,6 +147,8 @@ class Gateway:
             self.batches.read_file,
             self._semantic,
             _spans(settings, self._dialect_of),
+            filters=self.filters,
+            lease_of=cache(partial(Lease, self._suppliers)),
         )
         self.current = generation(settings, self._shared)
         self._retries_refused_before = 0
@@ -154,10 +166,11 @@ class Gateway:
             self.request_log,
             opener,
             lambda: self.current.targets,
+            partial(self.filters.check_unseen, "realtime"),
         )
         self.mcp = _mcp(ctx, self.request_log)
         if self.mcp is not None:
-            self.keyed.add(MCP_OPERATION.method, MCP_OPERATION.path, self.mcp.serve)
+            self.keyed.add(MCP_OPERATION.method, MCP_OPERATION.path, partial(self._serve_mcp, self.mcp))
         demos = self.demo.total if settings.has_demo else None
         self._card = CardFigures(self.telemetry, demos, workers)
         stats = Stats(self.telemetry, self.store, self.simulated, lambda: self.current, demos)
@@ -211,6 +224,8 @@ class Gateway:
         self.store.configure(settings.cache)
         self._responses.store.configure(settings.stored_responses)
         self.request_log.configure(settings.request_log)
+        self.filters.required = settings.filters
+        self.filters.warn_of_gaps(self.admission)
         self._renew(settings)
         self.keyless.configure(settings)
         return True
@@ -241,7 +256,8 @@ class Gateway:
             nursery.start_soon(self._disconnects.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._run_sweeps)
-            self.current.api.delivery.nursery = nursery
+            self.current.api.delivery.nursery = self._observers.nursery = nursery
+            self.filters.warn_of_gaps(self.admission)
             task_status.started()
 
     async def figures(self) -> Sequence[Figure]:
@@ -283,6 +299,19 @@ class Gateway:
         if tenant != VISITORS:
             self.keys.bill(tenant, model, usage, cost_nano_usd, team)
 
+    def _connect_observers(self) -> None:
+        """Requests pay nothing for observers until there is one. A reload can add the first."""
+        if self._observers.calls.extensions.names:
+            self.request_log.on_record, self.telemetry.on_charge = self._observers.finished, self._charged
+
+    def _charged(self, request_id: str, tenant: str, team: str, target: str, usage: Usage, cost_nano_usd: int) -> None:
+        if tenant != VISITORS:
+            self._observers.charged(request_id, tenant, team, target, usage, cost_nano_usd)
+
+    async def _serve_mcp(self, mcp: "McpEndpoint", request: Request, key: Key) -> None:
+        self.filters.check_unseen("mcp", key)
+        await mcp.serve(request, key)
+
     def _book(self, postgres: "Postgres | None") -> Book | None:
         if postgres is not None:
             return PostgresBook(postgres, seat=f"{socket.gethostname()}:{self.ctx.data_dir.resolve()}")
@@ -311,6 +340,7 @@ class Gateway:
         while True:
             self.transport.close_expired()
             self._dashboard.expire_viewers()
+            self._connect_observers()
             await next_tick(SWEEP_INTERVAL_S)
 
     def _read_metrics(self) -> dict[str | tuple[str, ...], float]:
@@ -326,7 +356,10 @@ class Gateway:
         }
         self.telemetry.publish(gauges, worst)
         without_redis = self.limits.unavailable_count if isinstance(self.limits, SharedLimits) else 0
-        return self.telemetry.counted() | {
+        counted = self.telemetry.counted()
+        for calls in (self.filters.calls, self._observers.calls, self._suppliers):
+            counted |= {("extension_failures_total", name, calls.kind): count for name, count in calls.failures.items()}
+        return counted | {
             "cache_evictions_total": memory.evicted_count,
             "retries_refused_total": self._retries_refused_before + self.current.pipeline.retry_budget.refused_count,
             "limits_unavailable_total": without_redis + self.keys.budgets.unavailable_count,

@@ -33,6 +33,7 @@ MODELS_SHOWN: Final = 500
 DETAIL_CHARS_MAX: Final = 500
 ADVICE: Final = {
     "wrong_key": "The provider refused the key. Check api_key or its environment variable.",
+    "no_credentials": "The plugin for this provider's credentials supplied none. Check its state and the log.",
     "unreachable": "The provider cannot be reached. Check base_url, the network, the proxy and the certificate.",
     "timeout": "The provider did not answer in time.",
     "unknown_model": "The provider does not know this model. Check its name, and that base_url has the right path.",
@@ -110,6 +111,8 @@ def _document(outcome: _Passed | ApiError, provider: Provider, test: ProviderTes
 def _reason_of(error: ApiError, *, has_model: bool) -> str:
     if error.code == "upstream_authentication":
         return "wrong_key"
+    if error.code == "credentials_unavailable":
+        return "no_credentials"
     if error.code in ("upstream_unreachable", "connect_timeout"):
         return "unreachable"
     if error.code == "upstream_malformed":
@@ -150,6 +153,8 @@ async def _ask_model(own: Generation, name: str, test: ProviderTest) -> _Passed 
 
 
 async def _ask_for_list(shared: SharedState, provider: Provider) -> _Passed | ApiError:
+    if (failure := await provider.renew_credentials()) is not None:
+        return failure.error
     url = httpx.URL(provider.address() + LIST_PATHS[provider.dialect])
     timer = Timer(Clocks(), trio.current_time() + TIMEOUT_S)
     try:

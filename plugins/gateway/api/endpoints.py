@@ -15,6 +15,7 @@ from host.api import HttpProblem, Receive, Scope, Send, read_body
 from plugins.gateway.api.delivery import Delivery
 from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.api.file_references import inline_files
+from plugins.gateway.api.filtering import filter_request, filter_stored
 from plugins.gateway.api.forms import read_form
 from plugins.gateway.api.http_input import decoded, media_type
 from plugins.gateway.api.models import model_document, models_document
@@ -88,6 +89,8 @@ class Api:
         self._responses = shared.responses
         self._read_file = shared.read_file
         self._check_body = shared.check_body
+        self._shared = shared
+        self._filters = shared.filters
         self._memo: LRUCache[bytes, ParsedRequest] = LRUCache(MEMO_MAX)
         self._memo_sizes: set[int] = set()
         """The sizes of the remembered requests. A request of any other size is not hashed to look it up."""
@@ -127,6 +130,9 @@ class Api:
             exchange.failed(error)
             # The call keeps its failures, and the traceback keeps the call with its whole prompt.
             error.__traceback__ = None
+            if exchange.send is not send:
+                # A filter reads the answers, and the details can hold one, such as Groq's `failed_generation`.
+                error.details = {}
             await (
                 abort_stream(exchange, error) if exchange.has_begun else send_error(send, error, endpoint, request_id)
             )
@@ -145,7 +151,9 @@ class Api:
                 if exchange.is_stranger:
                     self._request_log.append_of_stranger(record, scope)
                 else:
-                    self._request_log.append(record, exchange.headers, exchange.raw, capture)
+                    self._request_log.append(
+                        record, exchange.headers, b"" if exchange.guards else exchange.raw, capture
+                    )
                 if self._spans is not None:
                     self._spans.finished(exchange)
 
@@ -168,6 +176,9 @@ class Api:
         if path.startswith(RESPONSES) and not exchange.endpoint:
             key = self._admission.identify(exchange.headers)
             await self._limits.charge(key, now_ms())
+            if self._filters is not None and method != "DELETE":
+                exchange.key, exchange.team = key.tenant, key.team_name
+                filter_stored(exchange, self._filters.of(key))
             await self._responses.serve(exchange, key.tenant, is_visitor=self._is_visitor(key, exchange))
             return
         if is_models or exchange.endpoint:
@@ -179,6 +190,9 @@ class Api:
     async def _serve(self, exchange: Exchange) -> None:
         """Admit, parse and deliver a request. A cache hit whose bytes were seen before skips the parsing."""
         key = await self._admit(exchange)
+        if exchange.guards:
+            is_visitor = self._is_visitor(key, exchange)
+            await filter_request(exchange, self._shared, self._settings.body_bytes_max, is_visitor=is_visitor)
         controls = controls_of(exchange.headers)
         is_seen = len(exchange.raw) in self._memo_sizes and not controls.no_store
         digest = _digest(exchange, controls) if is_seen else b""
@@ -203,6 +217,9 @@ class Api:
         key = self._admission.identify(headers, exchange.scope.get(TENANT))
         exchange.key, exchange.team = key.tenant, key.team_name
         exchange.is_stranger = key.tenant == VISITORS
+        filters = self._filters
+        if filters is not None and (filters.required or filters.calls.extensions.names):
+            exchange.guards = filters.of(key)
         bytes_max = self._settings.body_bytes_max
         exchange.raw = decoded(await read_body(exchange.receive, bytes_max), headers, bytes_max)
         if key.has_limits:

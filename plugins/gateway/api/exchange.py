@@ -13,6 +13,7 @@ from plugins.gateway.api.parsed_request import ParsedRequest
 from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_stream, error_frame, joined
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage
+from plugins.gateway.filters.chain import Guard
 from plugins.gateway.telemetry.counters import Record
 from plugins.gateway.upstream.calls import Call, Meta
 
@@ -39,6 +40,8 @@ class Exchange:
     first_token_us = keepalive_s = 0.0
     call: Call | None = None
     usage: Usage | None = None
+    guards: tuple[Guard, ...] = ()
+    """The filters that `raw` has yet to pass. Until then it must not be logged."""
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, endpoint: str, request_id: str) -> None:
         self.began_ns = time.perf_counter_ns()

@@ -32,6 +32,10 @@ def generation(
     earlier = None if before is None else before.targets
     price_list = price_list or (INSTALLED if earlier is None else earlier.price_list)
     targets = Targets(settings, shared.simulated, earlier, price_list)
+    for name, provider in targets.providers.items():
+        if provider.supplier is not None and shared.lease_of is not None:
+            plugin, region = provider.supplier
+            provider.lease = shared.lease_of(plugin, name, region)
     pipeline = Pipeline(settings, Upstreams(shared.transport, settings.clocks), shared.telemetry)
     api = Api(settings, targets, pipeline, shared)
     if before is not None:

@@ -11,8 +11,10 @@ from plugins.gateway.api.file_references import ReadFile
 from plugins.gateway.api.response_routes import Responses
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
+from plugins.gateway.filters.chain import Filters
 from plugins.gateway.keys.admission import Admission
 from plugins.gateway.keys.limits import LocalLimits
+from plugins.gateway.providers.credentials import Lease
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.telemetry.counters import Telemetry
@@ -39,3 +41,6 @@ class SharedState:
     spans: "Spans | None" = None
     check_body: Callable[[Exchange, dict[str, Any]], None] | None = None
     """Raises `ApiError` to refuse a parsed request before it is routed."""
+    filters: Filters | None = None
+    lease_of: Callable[[str, str, str], Lease] | None = None
+    """Takes a plugin, a provider and a region, and returns the same lease for them in every generation."""

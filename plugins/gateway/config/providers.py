@@ -70,6 +70,13 @@ class ProviderSettings(Part):
         default="auto",
         description="How it serves Responses: it stores them, it does not, or it has Chat Completions only.",
     )
+    credentials: str = Field(default="", description="The plugin that supplies its changing credentials.")
+
+    @model_validator(mode="after")
+    def _has_one_source_of_credentials(self) -> Self:
+        if self.credentials and (self.first_key or self.aws.access_key_id):
+            raise ValueError("a provider has either credentials from a plugin, or keys of its own")
+        return self
 
     @property
     def first_key(self) -> Secret | None:

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, Literal, Self
 from pydantic import Field, model_validator
 
 from host.api import Duration, Secret, Size
+from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.part import Part as Part
 from plugins.gateway.config.prices import PriceSettings as PriceSettings
 from plugins.gateway.config.prices import PriceUpdateSettings
@@ -385,6 +386,11 @@ class Settings(Part):
     batches: BatchSettings = BatchSettings()
     stored_responses: StoredResponsesSettings = StoredResponsesSettings()
     traces: TracesSettings = TracesSettings()
+    filters: dict[Name, FilterSettings] = Field(
+        default={},
+        description="Required filters, by the name of their plugin. While one is missing or fails, the keys that it "
+        "guards are refused. See docs/plugins/gateway.md.",
+    )
 
     @property
     def has_demo(self) -> bool:
@@ -403,7 +409,8 @@ class Settings(Part):
         environment = os.environ if self.providers_from_environment else {}
         for name, provider in self.providers.items():
             if provider.dialect_as(name) == "bedrock":
-                if provider.enabled and not access_to_bedrock(provider, environment).is_complete:
+                access = access_to_bedrock(provider, environment)
+                if provider.enabled and not (access.base_url if provider.credentials else access.is_complete):
                     raise ValueError(
                         f"providers.{name} needs aws.region and, as api_key or as aws.access_key_id and "
                         "aws.secret_access_key, its credentials; missing values are read from AWS_REGION, "

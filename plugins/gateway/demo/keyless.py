@@ -41,6 +41,7 @@ class Keyless:
             telemetry=real.telemetry,
             request_log=real.request_log,
             check_body=self._shares.charge,
+            filters=real.filters,
         )
 
     def configure(self, settings: Settings) -> None:

@@ -2,7 +2,7 @@
 
 from base64 import b64encode
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Final, Literal, NamedTuple
 
@@ -16,6 +16,7 @@ from plugins.gateway.core.dialects.anthropic import VERSION
 from plugins.gateway.core.dialects.table import Dialect
 from plugins.gateway.core.errors import Failure, failure_of_status
 from plugins.gateway.core.redaction import redacted, secrets_in_url
+from plugins.gateway.providers.credentials import Lease
 from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
@@ -47,6 +48,9 @@ class Provider:
     known_as: str = ""
     responses: str = "auto"
     accounts: tuple[Account, ...] = ()
+    supplier: tuple[str, str] | None = None
+    """The plugin that supplies its credentials, and the AWS region that they sign for."""
+    lease: Lease | None = field(default=None, compare=False)
 
     def __post_init__(self) -> None:
         self.accounts = self.accounts or (Account(self.name, self.key),)
@@ -78,6 +82,8 @@ class Provider:
         held = [value for _, value in self.headers] + [key for _, key in self.accounts if key is not None]
         if self.signer is not None:
             held += self.signer.secrets
+        if self.lease is not None:
+            held += self.lease.secrets
         return redacted(text, [*(secret.reveal() for secret in held), *secrets_in_url(self.base_url)])
 
     def failure(
@@ -85,7 +91,7 @@ class Provider:
     ) -> Failure:
         """Classify an error that the provider has reported. The failure has none of the provider's secrets."""
         clean = self.without_secrets
-        return failure_of_status(
+        failure = failure_of_status(
             self.name,
             status,
             code=code and clean(code),
@@ -94,6 +100,13 @@ class Provider:
             param=param and clean(param),
             retry_after_s=wait_s,
         )
+        if self.lease is not None and failure.cause == "auth":
+            self.lease.expire()
+        return failure
+
+    async def renew_credentials(self) -> Failure | None:
+        """Call this before `auth_headers`. A failure means that the provider cannot be asked."""
+        return None if self.lease is None else await self.lease.renew()
 
     def auth_headers(self, account: int = 0) -> list[tuple[bytes, bytes]]:
         """The headers for a request to this provider, including the key of the account with this index."""
@@ -107,6 +120,11 @@ class Provider:
         if self.dialect == "anthropic":
             made.append(VERSION)
         key = self.accounts[account].key
+        if self.lease is not None:
+            supplied = self.lease.current
+            key = Secret(supplied.api_key) if supplied.api_key else None
+            if supplied.bearer_token:
+                made.append((b"authorization", f"Bearer {supplied.bearer_token}".encode()))
         if key is not None:
             value = key.reveal().encode("latin-1", "replace")
             if self.dialect in ("openai", "bedrock"):
@@ -129,9 +147,13 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
     if dialect == "bedrock":
         access = access_to_bedrock(given, environment)
         base_url, key, signer = access.base_url, access.key, access.signer
+    supplier = None
+    if given.credentials:
+        region = given.aws.completed(environment).region if dialect == "bedrock" else ""
+        key, signer, supplier = None, None, (given.credentials, region)
     headers = {name.lower().encode(): value for name, value in given.headers.items()}
     url = httpx.URL(base_url)
-    if url.username and key is None:
+    if url.username and key is None and supplier is None:
         shown = b64encode(f"{url.username}:{url.password}".encode()).decode()
         headers.setdefault(b"authorization", Secret(f"Basic {shown}"))
     return Provider(
@@ -147,6 +169,7 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
         known_as=_known_as(name, dialect, url.host),
         responses=given.responses,
         accounts=_accounts(name, given),
+        supplier=supplier,
     )
 
 

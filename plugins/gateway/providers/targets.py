@@ -112,7 +112,7 @@ class Target:
     def template(self, path: str, account: int = 0) -> RequestTemplate:
         """The requests to a path of it, but for what each of them carries."""
         template = self._templates.get((path, account))
-        if template is None:
+        if template is None or self.provider.lease is not None:
             url = httpx.URL(self._address_of(path))
             template = RequestTemplate("POST", url, self.provider.auth_headers(account))
             self._templates[path, account] = template
@@ -120,7 +120,7 @@ class Target:
 
     def signature(self, path: str, content: bytes) -> tuple[tuple[bytes, bytes], ...]:
         """The signature headers for a request to `path`. Empty unless the target signs each request."""
-        signer = self.provider.signer
+        signer = (self.provider.lease or self.provider).signer
         return () if signer is None else signer.headers(httpx.URL(self._address_of(path)), content, time.time())
 
     def _address_of(self, path: str) -> str:

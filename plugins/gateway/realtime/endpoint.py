@@ -42,7 +42,9 @@ class Realtime:
         request_log: RequestLog,
         opener: SessionOpener,
         targets: Callable[[], Targets],
+        check_key: Callable[[Key], None] = lambda _: None,
     ) -> None:
+        self._check_key = check_key
         self._app = app
         self._admission = admission
         self._limits = limits
@@ -104,6 +106,7 @@ class Realtime:
         def authorize() -> Key:
             current = self._admission.identify(headers)
             self._admission.check(current, exchange.model, route, scope, headers)
+            self._check_key(current)
             return current
 
         reservations = SessionReservations(self._limits, route)

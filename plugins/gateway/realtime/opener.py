@@ -62,6 +62,9 @@ class SessionOpener:
             raise ApiError(400, "unsupported_endpoint", message, param="model")
         forwarded = [(name, headers[name]) for name in FORWARDED if name in headers]
         for target in targets:
+            if (lacking := await target.provider.renew_credentials()) is not None:
+                self._on_failure(target, failure := lacking)
+                continue
             failure = failure_of_clock(target.provider.name, "connect")
             try:
                 with trio.move_on_after(self._connect_s()):

@@ -6,7 +6,7 @@ Logging a request appends it to a queue. The queue is written once per second, s
 import heapq
 import time
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
@@ -88,6 +88,8 @@ class RequestLog:
     def __init__(self, settings: RequestLogSettings, postgres: "Postgres | None") -> None:
         self._settings = settings
         self._postgres = postgres
+        self.on_record: Callable[[Record], None] | None = None
+        """Learns of each request but a stranger's, also while the log is off."""
         self._noted: deque[Noted] = deque()
         """All that are kept in memory, or those that are not in Postgres yet."""
         self._of_strangers: deque[Noted] = deque(maxlen=STRANGERS_KEPT)
@@ -115,6 +117,8 @@ class RequestLog:
 
     def append(self, record: Record, headers: Mapping[bytes, bytes], raw: bytes, capture: Capture | None) -> None:
         """A request has ended."""
+        if self.on_record is not None:
+            self.on_record(record)
         settings = self._settings
         if not settings.enabled:
             return

@@ -57,6 +57,7 @@ def metrics() -> Iterable[Metric]:
     yield Metric("counter", "limits_unavailable_total", "Requests whose shared limits Redis did not answer for in time")
     yield Metric("gauge", "redis_away", "1 while Redis does not serve, and cache and limits are this host's own")
     yield Metric("counter", "retries_refused_total", "Further attempts not made because their budget was spent")
+    yield Metric("counter", "extension_failures_total", "Calls of other plugins that failed", ("extension", "hook"))
 
 
 class Record(NamedTuple):
@@ -106,6 +107,7 @@ class Telemetry:
         self.sequence = 0
         self.live = Live()
         self.bill: Callable[[str, str, Usage, int, str | None], None] = lambda *_: None
+        self.on_charge: Callable[[str, str, str, str, Usage, int], None] | None = None
         self._buckets = {state: [0] * (len(_BUCKETS) + 1) for state in CACHE_STATES}
         self._seconds = dict.fromkeys(CACHE_STATES, 0.0)
 
@@ -142,7 +144,15 @@ class Telemetry:
         if status >= 500:
             slot[3] += 1
 
-    def billed(self, tenant: str, target: Target, usage: Usage, cost_nano_usd: int, team: str | None = None) -> None:
+    def billed(
+        self,
+        tenant: str,
+        target: Target,
+        usage: Usage,
+        cost_nano_usd: int,
+        team: str | None = None,
+        request_id: str = "",
+    ) -> None:
         """Count the tokens and the cost of one upstream call, and bill the key and its team for them."""
         provider = target.provider.name
         self.upstream_requests[provider] += 1
@@ -154,6 +164,8 @@ class Telemetry:
             self.totals["unpriced_requests_total"] += 1
             self.unpriced[target.name[:MODEL_CHARS_MAX]] = time.time()
         self.bill(tenant, target.name, usage, cost_nano_usd, team)
+        if self.on_charge is not None:
+            self.on_charge(request_id, tenant, team or "", target.name, usage, cost_nano_usd)
 
     def saved(self, usage: Usage, cost_nano_usd: int) -> None:
         """An answer came from the cache instead of from an upstream."""

@@ -82,6 +82,9 @@ class Upstreams:
         self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
     ) -> UpstreamResponse:
         is_stream = call.stream and codec.streams
+        lease = target.provider.lease
+        if lease is not None and (failure := await lease.renew()) is not None:
+            raise AttemptFailed(failure)
         try:
             outgoing = _outgoing(call, target, codec, body, is_stream)
             template = target.template(outgoing.path, attempt.account)
@@ -100,7 +103,7 @@ class Upstreams:
         began_ns = time.perf_counter_ns()
         try:
             headers = _headers_of(call, target, outgoing)
-            if target.provider.signer is not None:
+            if target.provider.signer is not None or lease is not None:
                 headers = (*headers, *target.signature(outgoing.path, outgoing.content))
             reply = await self._transport.call(template, outgoing.content, timer, headers)
             opened = UpstreamResponse(target, reply, began_ns, reader=reader, left_out=outgoing.left_out)

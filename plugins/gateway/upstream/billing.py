@@ -134,7 +134,7 @@ def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_na
     if usage.cost_nano_usd is None and not _is_exact(call, target, usage):
         usage = usage._replace(is_estimated=True)
     call.cost_nano_usd += cost_nano_usd
-    telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team)
+    telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team, call.request_id)
 
 
 def _is_exact(call: Call, target: Target, usage: Usage) -> bool:

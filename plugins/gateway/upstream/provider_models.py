@@ -40,6 +40,8 @@ class ProviderModels:
                     nursery.start_soon(self._ask, provider)
 
     async def _ask(self, provider: Provider) -> None:
+        if await provider.renew_credentials() is not None:
+            return
         names: list[str] = []
         url = httpx.URL(provider.address() + LIST_PATHS[provider.dialect])
         deadline_s = trio.current_time() + TIMEOUT_S

@@ -67,14 +67,15 @@ class House:
 
 @asynccontextmanager
 async def open_house(
-    data_dir: Path, *, postgres_url: str = "embedded", redis_url: str = "embedded", **config: Any
+    data_dir: Path, *, postgres_url: str = "embedded", redis_url: str = "embedded", beside: Any = None, **config: Any
 ) -> AsyncIterator[House]:
-    """A host with the gateway alone, instant simulated providers, no storage and, else, defaults."""
+    """A host with the gateway and the plugins `beside` it, instant simulated providers and no storage."""
     section = {"providers_from_environment": False, "use_postgres": False, **INSTANT, **config}
     # A stream's head that goes out early would make statuses and headers depend on the machine's speed.
     section["clocks"] = {"keepalive": 0, **config.get("clocks", {})}
     servers = {"postgres_url": postgres_url, "redis_url": redis_url}
-    async with running_host({"gateway": _flat(section)}, data_dir=data_dir, sets=_sets(section), **servers) as host:
+    plugins = {"gateway": _flat(section), **(beside or {})}
+    async with running_host(plugins, data_dir=data_dir, sets=_sets(section), **servers) as host:
         unit = host.application.supervisor.units["gateway"]
         assert unit.run is not None, unit.reason
         assert unit.run.card is not None

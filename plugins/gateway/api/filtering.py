@@ -1,0 +1,124 @@
+"""Puts a key's filters between its client and the rest of the gateway.
+
+The filtered request replaces the client's bytes, so routing, budgets, the cache and the log know only that one.
+Answers are filtered as they are sent, wherever they come from.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from host.api import Message
+from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.api.file_references import inline_files
+from plugins.gateway.api.http_input import media_type
+from plugins.gateway.api.parsed_request import parse_json, requested_model
+from plugins.gateway.api.response_routes import VISITORS
+from plugins.gateway.api.sending import EVENTS
+from plugins.gateway.api.shared_state import SharedState
+from plugins.gateway.core.compaction import is_summary, readable
+from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.provider_state import api_of
+from plugins.gateway.core.response_items import input_items
+from plugins.gateway.core.sse import EventDecoder
+from plugins.gateway.extension import ModelRequest
+from plugins.gateway.filters.answers import AnswerFilter
+from plugins.gateway.filters.chain import Guard, expect_none
+from plugins.gateway.filters.texts import Found
+from plugins.gateway.filters.unseen import READABLE, WITHOUT_TEXT, unseen_in
+from plugins.gateway.responses.guard import not_found
+from plugins.gateway.responses.state import recall
+from plugins.gateway.upstream.attempt import ANSWER_BYTES_MAX
+
+
+async def filter_request(exchange: Exchange, shared: SharedState, bytes_max: int, *, is_visitor: bool) -> None:
+    """Run `exchange.guards` on `exchange.raw`, and have them see the answer. Raises `ApiError`."""
+    endpoint, tenant = exchange.endpoint, VISITORS if is_visitor else exchange.key
+    if exchange.is_form or endpoint not in READABLE:
+        exchange.guards[0].check_unseen("endpoint")
+    body = parse_json(exchange.raw)[0]
+    body["model"] = exchange.model = requested_model(endpoint, body, exchange.headers)
+    exchange.headers.pop(b"x-quartet-route", None)
+    await inline_files(body, tenant, shared.read_file, bytes_max)
+    history = await _history_of(body, tenant, shared, exchange.guards) if api_of(endpoint) == "responses" else []
+    for guard in exchange.guards:
+        earlier, own = Found(history, "user"), Found(body, "user")
+        reads_answers = endpoint not in WITHOUT_TEXT and guard.reads_answers()
+        if earlier.has_media or own.has_media:
+            guard.check_unseen("media")
+        for kind in unseen_in(endpoint, body, reads_answers=reads_answers):
+            guard.check_unseen(kind)
+        texts = tuple(text for place in (*earlier.places, *own.places) for text in place.texts)
+        request, stream = replace(_request_of(exchange), texts=texts, body=body), body.get("stream")
+        with guard.use() as found:
+            expect_none(await found.request(request))  # type: ignore[func-returns-value]
+            if body.get("stream") != stream:
+                raise ValueError("a filter must not change `stream`")
+            own.save()
+            if earlier.save():
+                # The stored turns, here and at the provider, lack these changes.
+                body["input"], history = [*history, *input_items(body.get("input"))], []
+                body.pop("previous_response_id", None)
+            # A copy, so that the filter cannot change what the gateway has checked.
+            body, exchange.raw = parse_json(normal_form(body))
+        if reads_answers:
+            exchange.send = _FilteredSend(exchange, AnswerFilter(guard, request))
+    exchange.guards = ()
+
+
+def filter_stored(exchange: Exchange, guards: Sequence[Guard]) -> None:
+    """Have the filters see a stored response that a client fetches. Raises `ApiError`."""
+    for guard in guards:
+        if guard.reads_answers():
+            exchange.send = _FilteredSend(exchange, AnswerFilter(guard, _request_of(exchange)))
+
+
+def _request_of(exchange: Exchange) -> ModelRequest:
+    key = "" if exchange.key == VISITORS else exchange.key
+    return ModelRequest(id=exchange.request_id, endpoint=exchange.endpoint or "responses", key=key, team=exchange.team)
+
+
+async def _history_of(body: dict[str, Any], tenant: str, shared: SharedState, guards: Sequence[Guard]) -> list[Any]:
+    """The stored turns that a request continues. Its references and summaries are spelled out in `body`."""
+    state = await recall(shared.responses.store, tenant, body)
+    for guard in guards if state.is_partial else ():
+        if state.previous and not state.earlier and "provider_state" not in guard.settings.allow:
+            # Clients know this error, and answer it with their whole conversation.
+            raise not_found(state.previous, "previous_response_id")
+        guard.check_unseen("provider_state")
+    if state.named or any(map(is_summary, state.items)):
+        body["input"] = readable(state.items)
+    return replace(state, named=()).history()
+
+
+class _FilteredSend:
+    """ASGI's `send` behind one filter. It sends new messages, so the engine offers no way around it."""
+
+    def __init__(self, exchange: Exchange, answer: AnswerFilter) -> None:
+        self._exchange = exchange
+        self._send = exchange.send
+        self._answer = answer
+        self._head: Message | None = None
+        self._events: EventDecoder | None = None
+
+    async def __call__(self, message: Message) -> None:
+        if message["type"] == "http.response.start":
+            if media_type(dict(message["headers"])) == EVENTS:
+                self._events, self._exchange.has_begun = EventDecoder(ANSWER_BYTES_MAX), True
+            elif self._exchange.endpoint != "audio/speech" and not self._exchange.has_begun:
+                self._head = message
+                return
+            await self._send(message)
+            return
+        data, has_more = message["body"], message.get("more_body", False)
+        if self._head is not None:
+            data = await self._answer.whole(data)
+            headers = [pair for pair in self._head["headers"] if pair[0] != b"content-length"]
+            await self._send({**self._head, "headers": [*headers, (b"content-length", b"%d" % len(data))]})
+        elif self._events is not None:
+            is_comment = data.startswith(b":") and self._events.is_between_events
+            events = self._events.feed(data) + ([] if has_more else self._events.end())
+            if events or not (is_comment and self._events.is_between_events):
+                data = b"".join([await self._answer.event(*event) for event in events])
+            data += b"" if has_more else await self._answer.end()
+        await self._send({"type": "http.response.body", "body": data, "more_body": has_more})

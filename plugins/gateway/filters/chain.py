@@ -1,0 +1,89 @@
+"""Chooses the filters of a key, and calls them."""
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from typing import Final
+
+from plugins.gateway.config.filters import FilterSettings
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.extension import Filter
+from plugins.gateway.extension_calls import ExtensionCalls, log
+from plugins.gateway.filters.unseen import UNSEEN
+from plugins.gateway.keys.admission import Admission, Key
+
+_FOR_ALL: Final = FilterSettings()
+_RUNNING: Final[ContextVar[tuple[str, ...]]] = ContextVar("filters", default=())
+"""The filters that wait for the current request, because they have called a model."""
+
+
+@dataclass(frozen=True, slots=True)
+class Guard:
+    """One plugin's filter with its settings. Its methods raise `ApiError`."""
+
+    name: str
+    settings: FilterSettings
+    calls: ExtensionCalls[Filter]
+
+    @contextmanager
+    def use(self) -> Iterator[Filter]:
+        """Lend the filter. Any error in the block counts as its failure."""
+        if self.name in _RUNNING.get():
+            message = f"The filter {self.name!r} called a model with a key that it guards. Add the key to except_keys."
+            raise ApiError(400, "filter_loop", message)
+        before = _RUNNING.set((*_RUNNING.get(), self.name))
+        try:
+            with self.calls.use(self.name, self.settings.timeout) as found:
+                yield found
+        finally:
+            _RUNNING.reset(before)
+
+    def reads_answers(self) -> bool:
+        """Whether the filter has its own `answer`."""
+        with self.use() as found:
+            return getattr(found.answer, "__func__", None) is not Filter.answer
+
+    def check_unseen(self, kind: str) -> None:
+        """Refuse what the filter cannot read, unless the operator allows it."""
+        if kind not in self.settings.allow:
+            message = f"The filter {self.name!r} guards this key, and cannot read {UNSEEN[kind]}."
+            raise ApiError(403, "not_filterable", f"{message} Send text, or ask the administrator.")
+
+
+class Filters:
+    """The filters of one run. `required` follows the configuration."""
+
+    def __init__(self, calls: ExtensionCalls[Filter], required: Mapping[str, FilterSettings]) -> None:
+        self.calls = calls
+        self.required = required
+
+    def of(self, key: Key) -> tuple[Guard, ...]:
+        """The key's filters: the required ones in their order, then all others that are loaded."""
+        loaded = self.calls.extensions.names
+        known = {name: self.required.get(name, _FOR_ALL) for name in (*self.required, *loaded)}
+        return tuple(
+            Guard(name, each, self.calls) for name, each in known.items() if each.guards(key.tenant, key.team_name)
+        )
+
+    def check_unseen(self, kind: str, key: Key) -> None:
+        """Raises `ApiError` 403 unless all of the key's filters allow this."""
+        for guard in self.of(key):
+            guard.check_unseen(kind)
+
+    def warn_of_gaps(self, admission: Admission) -> None:
+        """Log the settings under which a request could go unfiltered by mistake."""
+        for name in self.calls.extensions.names:
+            if name not in self.required:
+                remedy = f"add [plugins.gateway.filters.{name}]"
+                log.warning("requests would go unfiltered if this filter failed to load", filter=name, remedy=remedy)
+        for name, each in self.required.items():
+            unknown = {*each.keys} - admission.by_name.keys() | {*each.teams} - admission.teams.keys()
+            if unknown and not admission.awaits_stored_keys:
+                log.warning("a filter names keys or teams that do not exist", filter=name, names=sorted(unknown))
+
+
+def expect_none(result: object) -> None:
+    """A filter that returns its changes would otherwise let the original pass."""
+    if result is not None:
+        raise TypeError("a filter returns nothing: assign to text.value, or raise Refusal")

@@ -1,0 +1,61 @@
+"""Keeps the changing credentials that another plugin supplies for a provider."""
+
+import math
+import re
+from collections import deque
+from dataclasses import astuple
+from typing import Final
+
+import trio
+
+from host.api import Secret
+from plugins.gateway.config.aws import Signer
+from plugins.gateway.core.errors import ApiError, Failure
+from plugins.gateway.extension import Credentials, CredentialSource
+from plugins.gateway.extension_calls import ExtensionCalls
+
+TIMEOUT_S: Final = 10.0
+SECRETS_KEPT: Final = 64
+
+
+class Lease:
+    """One provider's credentials. `region` is set for Bedrock. `secrets` has recent ones too, for redaction."""
+
+    def __init__(self, calls: ExtensionCalls[CredentialSource], plugin: str, provider: str, region: str) -> None:
+        self.current = Credentials(valid_s=0)
+        self.signer: Signer | None = None
+        self.secrets: deque[Secret] = deque(maxlen=SECRETS_KEPT)
+        self._calls, self._plugin, self._provider, self._region = calls, plugin, provider, region
+        self._until_s = -math.inf
+        self._asking = trio.Lock()
+
+    def expire(self) -> None:
+        """The next request asks for new credentials."""
+        self._until_s = -math.inf
+
+    async def renew(self) -> Failure | None:
+        """Get new credentials if they are due. Parallel requests share one call."""
+        if trio.current_time() < self._until_s:
+            return None
+        try:
+            with self._calls.use(self._plugin, TIMEOUT_S) as source:
+                async with self._asking:
+                    if (now_s := trio.current_time()) >= self._until_s:
+                        self._accept(await source.credentials(self._provider), now_s)
+        except ApiError as error:
+            return Failure(error, "fallback", True, "credentials")
+        return None
+
+    def _accept(self, given: Credentials, asked_s: float) -> None:
+        valid_s, *values = astuple(given)
+        signs = bool(self._region and given.aws_access_key_id and given.aws_secret_access_key)
+        if signs + bool(given.api_key) + bool(given.bearer_token) != 1:
+            raise ValueError("Credentials need exactly one of api_key, bearer_token and, with aws.region, the AWS keys")
+        if not valid_s >= 0 or not all(re.fullmatch(r"[!-~]*", value) for value in values):
+            raise ValueError("Credentials need valid_s >= 0, and ASCII values without spaces or line breaks")
+        self.secrets.extend(Secret(value) for value in values if value)
+        self.current, self.signer, self._until_s = given, None, asked_s + valid_s
+        if signs:
+            token = Secret(given.aws_session_token) if given.aws_session_token else None
+            keys = Secret(given.aws_access_key_id), Secret(given.aws_secret_access_key)
+            self.signer = Signer(self._region, *keys, token)
