@@ -28,7 +28,7 @@ SELECT paid.method, event.name, paid.buyer_email, paid.language, extract(epoch F
 """
 # Refunds lower an order's price, and its captured amount stays.
 _EXPECTED: Final = """
-SELECT id::text, greatest(price, captured), currency FROM frontrow.orders WHERE id = %s OR payment_id = %s
+SELECT id::text, coalesce(nullif(captured, 0), price), currency FROM frontrow.orders WHERE id = %s OR payment_id = %s
 """
 
 

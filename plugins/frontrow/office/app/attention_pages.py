@@ -23,7 +23,7 @@ def sentence_of(entry: Entry) -> str:
         "mail_waiting": say("E-mails that wait for the mail server: {count}. FrontRow keeps trying."),
         "mail_no_server": say("E-mails that wait until a mail server is set: {count}."),
         "mail_lost": say("E-mails to a buyer that were not sent: {count}."),
-        "dispute": say("A buyer disputes a payment. Answer in Stripe’s dashboard."),
+        "dispute": say("A buyer disputes a payment. Answer at the payment provider."),
         "refund_failed": say("Refunds that did not go through: {count}."),
         "refund_waiting": say("Refunds that wait for the payment provider: {count}. FrontRow keeps trying."),
         "refund_slow": say("Refunds still pending after two weeks: {count}. Ask the payment provider."),
