@@ -207,6 +207,8 @@ def check_plugin(settings: Settings, name: str) -> list[Step]:
         offer = offer_of(plugin, inventory.configured[name][1])
     except PluginError as raised:
         return [*steps, Step("hooks", problem=f"{raised.phase}: {raised.reason}")]
+    if any(task.singleton for task in offer.tasks) and "postgres" not in plugin.services(inventory.configured[name][1]):
+        steps.append(Step("services", problem='a singleton task needs "postgres" in PluginInfo.services'))
     if plugin.info.breaking_migrations and plugin in users_of("postgres", inventory):
         steps += _pending_stop(settings, plugin)
     return [*steps, *_offered(offer, route_problems(name, offer, enabled))]
