@@ -1,5 +1,7 @@
 """The examples as a stranger has them: installed as distributions, tested by their own tests, and run side by side."""
 
+import ast
+from importlib import import_module
 from pathlib import Path
 
 import httpx
@@ -53,6 +55,20 @@ def test_example_imports_nothing_of_the_host_but_its_api_and_its_test_kit(name: 
         for line in path.read_text().splitlines():
             if line.lstrip().startswith(("from host", "import host", "from plugins", "import plugins")):
                 assert line.split()[1] in ("host.api", "host.testing"), f"{path}: {line}"
+
+
+@pytest.mark.parametrize("path", sorted(EXAMPLES.glob("extensions/*.py")), ids=lambda path: path.stem)
+def test_extension_is_short_has_a_test_and_imports_only_public_names(path: Path) -> None:
+    source = path.read_text()
+    assert len(source.splitlines()) < 100
+    assert (path.parent / "tests" / f"test_{path.name}").exists()
+    ours = ("host", "plugins", "quartet")
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.Import):
+            assert not any(each.name.startswith(ours) for each in node.names)
+        elif isinstance(node, ast.ImportFrom) and node.module.startswith(ours) and node.module != "host.api":
+            assert node.module.endswith(".extension")
+            assert {each.name for each in node.names} <= set(import_module(node.module).__all__)
 
 
 @pytest.mark.slow

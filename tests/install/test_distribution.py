@@ -4,6 +4,7 @@ import ast
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import sysconfig
@@ -118,6 +119,15 @@ def test_wheel_runs_without_the_checkout(scratch: Scratch) -> None:
     assert scratch.quartet("version").stdout.split()[:2] == ["quartet", metadata.version("quartet-host")]
     check = scratch.quartet("check-config")
     assert check.returncode == 0, check.stdout + check.stderr
+
+
+@pytest.mark.slow
+def test_examples_of_extensions_pass_their_tests_on_the_wheel(scratch: Scratch, built: Built, tmp_path: Path) -> None:
+    examples = shutil.copytree(built.source / "examples" / "extensions", tmp_path / "extensions")
+    (examples / "pytest.ini").write_text("[pytest]\ntrio_mode = true\n")
+    tests = scratch.pytest(examples)
+    assert tests.returncode == 0, tests.stdout + tests.stderr
+    assert "skipped" not in tests.stdout
 
 
 def test_run_in_an_empty_folder_serves_pages_and_assets(scratch: Scratch, tmp_path: Path) -> None:
