@@ -16,6 +16,10 @@ LEFT_OUT = {
         "systemctl": "needs a running systemd",
         "podman": "needs a container engine",
     },
+    "operating/upgrades.md": {
+        "pipx install": "replaces an installation of pipx",
+        "uv ": "replaces an installation of uv",
+    },
     "operating/proxies.md": {"install -": "writes to /etc, and needs the service's group"},
     "operating/several-hosts.md": {
         "pg_basebackup": "needs that deployment after a failover",
