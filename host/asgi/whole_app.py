@@ -13,6 +13,7 @@ import trio
 from host.asgi.answers import empty_response
 from host.asgi.body import ClientDisconnected
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
+from host.base.crashes import first_line, with_remedy
 from host.base.errors import HostError
 from host.descriptors import Mount
 
@@ -129,7 +130,11 @@ async def run_lifespan(app: ASGIApp, *, task_status: trio.TaskStatus[None] = tri
         except Exception as error:
             if started.is_set() and not refusal:
                 raise
-            log.info("the app does not know the lifespan protocol", error=repr(error))
+            if refusal and "Traceback" in refusal[0]:
+                # Starlette's message is a traceback, and the log shows only a first line.
+                refusal[0] = f"{first_line(error)}\n{refusal[0]}"
+            elif not refusal:
+                log.info("the app does not know the lifespan protocol", error=repr(error))
         finally:
             started.set()
             ended.set()
@@ -140,7 +145,7 @@ async def run_lifespan(app: ASGIApp, *, task_status: trio.TaskStatus[None] = tri
             to_app.send_nowait({"type": "lifespan.startup"})
             await started.wait()
             if refusal:
-                raise HostError(f"the app did not start: {refusal[0]}")
+                raise HostError(f"the app did not start: {with_remedy(refusal[0])}")
             task_status.started()
             await trio.sleep_forever()
         finally:

@@ -99,15 +99,20 @@ def join_host_errors() -> Iterator[None]:
 
 
 def message_of(error: BaseException) -> str:
-    """`str(error)`, also of a plugin's exception whose `__str__` raises. A lack of asyncio gets its remedy."""
+    """`str(error)`, also of a plugin's exception whose `__str__` raises."""
     try:
         text = str(error)
     except BaseException as failure:
         if crash_in(failure)[0] is None:
             raise
         return "(its message cannot be shown)"
-    lacks_asyncio = isinstance(error, RuntimeError | TypeError) and _LACKS_ASYNCIO.search(text)
-    return f"{text} — {_ASYNCIO_HINT}" if lacks_asyncio else text
+    return with_remedy(text)
+
+
+def with_remedy(message: str) -> str:
+    """The message of an error, with what to do if it says that asyncio is not running."""
+    needs_hint = _ASYNCIO_HINT not in message and _LACKS_ASYNCIO.search(message)
+    return f"{message} — {_ASYNCIO_HINT}" if needs_hint else message
 
 
 def first_line(error: BaseException) -> str:

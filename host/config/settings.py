@@ -6,6 +6,7 @@ Each key's default and description are here. The shipped config.toml and the key
 import re
 from collections.abc import Mapping
 from ipaddress import ip_address
+from os.path import expanduser
 from pathlib import Path
 from typing import Annotated, Any, Final, Literal, Self
 
@@ -527,7 +528,7 @@ class Settings(Section):
     def plugin_files(self) -> dict[str, Path]:
         """The `file` of each section that has one. An installed plugin may mean something else by this key."""
         files = {name: section.get("file") for name, section in self.plugins.items() if isinstance(section, Mapping)}
-        return {name: Path(file).absolute() for name, file in files.items() if isinstance(file, str)}
+        return {name: Path(expanduser(file)).absolute() for name, file in files.items() if isinstance(file, str)}
 
     def is_enabled(self, name: str, *, built_in: bool) -> bool:
         """Whether the plugin is to be imported and run: as its section says, else whether it is a built-in."""

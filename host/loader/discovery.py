@@ -417,6 +417,10 @@ def _import(candidate: Candidate) -> ModuleType:
             hint = "if it was installed while the host ran, start the host again"
         elif isinstance(error, ModuleNotFoundError) and error.name == "host.api":
             hint = "another package named host comes first on the module path: import quartet.api, which is the same"
+        elif isinstance(error, ModuleNotFoundError) and candidate.file is not None:
+            hint = "install the library with quartet plugins install NAME"
+            if (candidate.file.parent / f"{error.name}.py").is_file():
+                hint = f"for several files, let `file` name an __init__.py, and write `from . import {error.name}`"
         raise _plugin_error(candidate, "import", error, hint) from error
 
 

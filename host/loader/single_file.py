@@ -12,6 +12,8 @@ class _Loader(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType:
         """Keeps no bytecode, because Python takes two saves of one size within a second for the same file."""
         path = Path(self.path)
+        if path.is_dir():
+            raise IsADirectoryError(f"{path} is a folder — name a Python file, such as its __init__.py")
         if not path.is_file():
             raise FileNotFoundError(f"there is no file {path}")
         return self.source_to_code(path.read_bytes(), self.path)
@@ -33,7 +35,8 @@ def name_files(files: dict[str, Path]) -> None:
     """Let these module names lead to these files, in place of those named before. Nothing is imported yet."""
     for module, file in _FINDER.files.items():
         if files.get(module) != file:
-            sys.modules.pop(module, None)
+            for name in [name for name in list(sys.modules) if name.partition(".")[0] == module]:
+                del sys.modules[name]
     _FINDER.files = files
     if files and _FINDER not in sys.meta_path:
         sys.meta_path.insert(0, _FINDER)

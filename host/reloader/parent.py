@@ -42,6 +42,7 @@ class Reloader:
         self._listening = ExitStack()
         self._waiting = trio.CancelScope()
         self._is_stopping = False
+        self._group: int | None = None
 
     async def run(self) -> int:
         """Run until a signal stops it, and return the exit code."""
@@ -95,6 +96,7 @@ class Reloader:
                     # Ctrl-C reaches only this process, and `breakpoint()` can still read the terminal.
                     start_new_session=True,
                 )
+            self._group = host.pid
             try:
                 async with trio.open_nursery() as answering:
                     answering.start_soon(self._answer, Frames(trio.SocketStream(channel)), services)
@@ -111,16 +113,24 @@ class Reloader:
             finally:
                 if host.poll() is None:
                     self._announce("The host has not stopped, and is killed.")
-                    os.killpg(host.pid, signal.SIGKILL)
-                    with trio.CancelScope(shield=True):
-                        await host.wait()
+                self._kill_group()
+                with trio.CancelScope(shield=True):
+                    await host.wait()
         for file in changed | self._files.take_changes():
             # Python takes two saves of one size within a second for the same file.
             with suppress(OSError):
                 os.unlink(cache_from_source(file))
 
+    def _kill_group(self) -> None:
+        """Kill what is left of the host and its subprocesses. Only once, because the system reuses the number."""
+        group, self._group = self._group, None
+        if group is not None:
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(group, signal.SIGKILL)
+
     async def _report_end(self, host: trio.Process) -> None:
         code = await host.wait()
+        self._kill_group()
         self._listening.close()
         self._announce(f"The host ended with code {code}. Save a file to start it again, or press Ctrl-C.")
 

@@ -1,6 +1,7 @@
 """Logs each crash as one line. The traceback goes to a file and, at debug level, also to the log."""
 
 import logging
+import re
 import sys
 import traceback
 from collections.abc import MutableMapping
@@ -59,7 +60,7 @@ def shorten(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> Muta
         leaf = leaves(error)[0]
         event.setdefault("error", first_line(leaf))
         if frames := traceback.extract_tb(leaf.__traceback__):
-            own = [frame for frame in frames if "site-packages" not in frame.filename] or frames
+            own = [frame for frame in frames if not re.search("site-packages|/asyncio/", frame.filename)] or frames
             event.setdefault("at", f"{own[-1].filename}:{own[-1].lineno}")
     return event
 

@@ -69,6 +69,9 @@ async def test_the_owner_follows_an_extension_that_stops_leaves_and_returns(tmp_
         ("notes.py", ", hookspecs=Hooks", "", "declares no hooks"),
         ("notes.py", "quartet_notes_editor", "editor", "declares editor wrongly"),
         ("config.toml", "shout.py", "shuot.py", "there is no file"),
+        ("config.toml", "shout.py", ".", "is a folder"),
+        ("shout.py", "class Shout", "import notes\nclass Shout", "from . import notes"),
+        ("shout.py", "class Shout", "import absent\nclass Shout", "quartet plugins install"),
     ],
 )
 def test_the_check_names_a_mistake(file, old, new, told):
@@ -90,6 +93,16 @@ def test_an_extension_must_run_in_each_worker_of_its_owner(everywhere, problems)
         edit(name, "requires_api", 'workers="every", requires_api')
     assert take_inventory(settings()).problems == []
     assert len(take_inventory(settings("server.workers=2")).problems) == problems
+
+
+def test_a_file_may_be_a_package_in_the_home_folder(tmp_path, monkeypatch):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    for name in ("first", "second"):
+        Path(name).mkdir()
+        Path(name, "__init__.py").write_text(Path("shout.py").read_text() + "from .part import NAME\n")
+        Path(name, "part.py").write_text(f"NAME = {name!r}")
+        assert take_inventory(settings(f"plugins.shout.file=~/{name}/__init__.py")).errors == {}
+        assert name == sys.modules["quartet_shout"].NAME
 
 
 def test_safe_mode_imports_no_file():

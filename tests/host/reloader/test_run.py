@@ -81,11 +81,12 @@ def test_each_save_counts_and_the_server_stays_until_ctrl_c(tmp_path, monkeypatc
             os.kill(int(server), 0)
 
 
-def test_a_host_that_hangs_ends_with_its_killed_parent():
-    save("hello.py", "import os\nos.system('echo hanging >&2; sleep 600')\n")
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL])
+def test_a_host_that_hangs_ends_with_its_parent(number):
+    save("hello.py", "import subprocess\nsubprocess.run('echo hanging >&2; sleep 600', shell=True)\n")
     save("config.toml", OTHERS + SECTION)
     with reloading() as process:
         logged("hanging")
-        process.kill()
+        process.send_signal(number)
         # The pipe closes once the host and its subprocess have ended.
         process.communicate(timeout=PATIENCE_S)

@@ -10,8 +10,10 @@ from unittest.mock import Mock
 import aiohttp
 import pytest
 import trio
+from starlette.applications import Starlette
 
-from host.api import AsyncioThread, OutcomeUnknown, ServiceUnavailable
+from host.api import AsyncioThread, HostError, OutcomeUnknown, ServiceUnavailable
+from host.asgi.whole_app import run_lifespan
 from host.base.crashes import first_line
 from host.services import asyncio_thread
 from host.testing import running_host
@@ -136,4 +138,10 @@ async def test_a_failed_task_of_the_resource_ends_the_run():
 async def test_the_error_on_trio_names_the_remedy(use):
     with pytest.raises((RuntimeError, TypeError)) as raised:
         await use()
+    assert "host.api.AsyncioThread" in first_line(raised.value)
+
+
+async def test_the_error_of_a_lifespan_names_the_remedy():
+    with pytest.RaisesGroup(HostError) as raised:
+        await run_lifespan(Starlette(lifespan=lambda app: aiohttp.ClientSession()))
     assert "host.api.AsyncioThread" in first_line(raised.value)
