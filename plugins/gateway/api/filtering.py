@@ -16,7 +16,6 @@ from plugins.gateway.api.parsed_request import parse_json, requested_model
 from plugins.gateway.api.response_routes import VISITORS
 from plugins.gateway.api.sending import EVENTS
 from plugins.gateway.api.shared_state import SharedState
-from plugins.gateway.core.compaction import is_summary, readable
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import api_of
 from plugins.gateway.core.response_items import input_items
@@ -79,15 +78,15 @@ def _request_of(exchange: Exchange) -> ModelRequest:
 
 
 async def _history_of(body: dict[str, Any], tenant: str, shared: SharedState, guards: Sequence[Guard]) -> list[Any]:
-    """The stored turns that a request continues. Its references and summaries are spelled out in `body`."""
+    """The stored turns that a request continues. Its references are spelled out in `body`."""
     state = await recall(shared.responses.store, tenant, body)
     for guard in guards if state.is_partial else ():
         if state.previous and not state.earlier and "provider_state" not in guard.settings.allow:
             # Clients know this error, and answer it with their whole conversation.
             raise not_found(state.previous, "previous_response_id")
         guard.check_unseen("provider_state")
-    if state.named or any(map(is_summary, state.items)):
-        body["input"] = readable(state.items)
+    if state.named:
+        body["input"] = state.items
     return replace(state, named=()).history()
 
 

@@ -56,7 +56,7 @@ def is_summary(item: Mapping[str, Any]) -> bool:
 
 def readable(items: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     """The items with the gateway's summaries as messages. Raises `ApiError` 400 for a damaged summary."""
-    return [_message(_LEAD + _summary_in(item)) if is_summary(item) else item for item in items]
+    return [_message(_LEAD + summary_in(item)) if is_summary(item) else item for item in items]
 
 
 class CompactCodec(WholeCodec):
@@ -179,12 +179,18 @@ def _compacted(answer: dict[str, Any], seed: Seed, usage: Usage | None) -> dict[
         error = UpstreamError("The model did not write a complete summary.", code="summary_incomplete", status=400)
         error.usage = usage
         raise error
-    content = _MARK + b64encode(text.encode()).decode()
+    content = encoded_summary(text)
     item = {"id": f"cmp_{seed.id[-24:]}", "type": "compaction", "encrypted_content": content}
     return empty_response(seed, "completed") | {"output": [item], "usage": (usage or Usage()).as_responses()}
 
 
-def _summary_in(item: Mapping[str, Any]) -> str:
+def encoded_summary(text: str) -> str:
+    """The `encrypted_content` of the item that holds this summary."""
+    return _MARK + b64encode(text.encode()).decode()
+
+
+def summary_in(item: Mapping[str, Any]) -> str:
+    """The text of a summary that the gateway made. Raises `ApiError` 400 if it is damaged."""
     try:
         return b64decode(item["encrypted_content"].removeprefix(_MARK), validate=True).decode()
     except ValueError:

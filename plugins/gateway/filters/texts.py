@@ -8,6 +8,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from plugins.gateway.core.compaction import encoded_summary, is_summary, summary_in
 from plugins.gateway.extension import Role, Text
 
 Trail = tuple[tuple[Any, Any], ...]
@@ -92,6 +93,9 @@ class Place:
         holder, name = trail[-1]
         self._value = value = holder[name]
         self.source = value if isinstance(value, str) else json.dumps(value)
+        self._is_summary = name == "encrypted_content" and is_summary(holder)
+        if self._is_summary:
+            self.source = summary_in(holder)
         self._tokens: list[re.Match[str]] | None = None
         self.texts = [Text(self.source, role)]
         if not isinstance(value, str) or (role.startswith("tool") and is_json(value)):
@@ -104,7 +108,7 @@ class Place:
     def put(self, value: Any) -> None:
         """Replace the value in the document."""
         holder, name = self.trail[-1]
-        holder[name] = value
+        holder[name] = encoded_summary(value) if self._is_summary else value
 
     def save(self) -> bool:
         """Write changed texts into the document, and return whether there were any."""
@@ -178,6 +182,8 @@ class Found:
             is_attached = (name, member) in (("source", "url"), ("audio", "data"), ("audio", "id"))
             if is_attached or member in _MEDIA or (kind, member) in _MEDIA_BY_TYPE:
                 self.has_media = True
+            elif member == "encrypted_content" and is_summary(holder):
+                self.places.append(Place((*trail, (holder, member)), "assistant"))
             else:
                 is_setting = not trail and member in ("reasoning", "thinking")
                 inner = "other" if is_setting else _ROLES.get(member, role)

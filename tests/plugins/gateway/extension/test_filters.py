@@ -248,6 +248,7 @@ async def test_turns_that_were_stored_before_the_filter_pass_it(tmp_path: Path) 
         await post(model="a/m", input="more", previous_response_id=old["id"])
         await post(model="a/m", input=[{"type": "item_reference", "id": old["output"][0]["id"]}])
         await post(model="a/m", input=summary["output"][-1:])
+        assert len((await post("/compact", input=summary["output"]))["output"]) == len(summary["output"])
         stored = [(await house.http.get(f"/v1/responses/{old['id']}{end}")).text for end in ("", "/input_items")]
         for text in (*stored, *(str(asked.body) for asked in scripted.asked)):
             assert ("[email]" in text, MAIL in text) == (True, False)
