@@ -30,6 +30,7 @@ from host.api import API_VERSION
 from host.base.crashes import crash_in, message_of
 from host.base.errors import PluginError
 from host.descriptors import Command, PluginInfo, Service
+from host.loader.extension_checks import mistake_in
 from host.loader.single_file import name_files
 
 BUILT_IN_FOLDER = Path(__file__).parents[2] / "plugins"
@@ -101,8 +102,7 @@ class LoadedPlugin:
         found = {hook: self.call(hook, **arguments) for hook in self.extension_hooks}
         for hook, extension in found.items():
             kind = getattr(self.manager.hook, hook).spec.function.__annotations__.get("return")
-            if extension is None or not _is_instance(extension, kind):
-                reason = f"expected {getattr(kind, '__name__', 'an object')}, found {type(extension).__name__}"
+            if reason := mistake_in(extension, kind):
                 raise PluginError(self.name, hook, reason, origin=self.candidate.origin)
         return found
 
@@ -233,14 +233,6 @@ def _check_specs(candidate: Candidate, specs: object) -> None:
             raise PluginError(
                 candidate.name, "hooks", f"it declares {name} wrongly", origin=candidate.origin, hint=hint
             )
-
-
-def _is_instance(extension: object, kind: Any) -> bool:
-    try:
-        return isinstance(extension, kind)
-    except TypeError:
-        # Only a type checker can judge by this annotation.
-        return True
 
 
 def _register(candidate: Candidate) -> LoadedPlugin:

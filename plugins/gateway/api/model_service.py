@@ -24,7 +24,8 @@ class ModelService(Models):
         try:
             tenant = self._admission.identify({b"x-api-key": key.encode()}).tenant
         except ApiError as error:
-            raise ModelError(error.message, error.status, error.code) from None
+            text = "This gateway needs a key. Pass key= to chat." if error.status == 401 and not key else error.message
+            raise ModelError(text, error.status, error.code) from None
         client = InnerClient(dict(body), f"plugin-{token_hex(8)}", tenant, uses_cache=True)
         await client.ask(self._app)
         document = client.last_document()

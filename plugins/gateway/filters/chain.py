@@ -6,6 +6,9 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Final
 
+import trio
+
+from host.api import ServiceUnavailable
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.extension import Filter
@@ -13,6 +16,8 @@ from plugins.gateway.extension_calls import ExtensionCalls, log
 from plugins.gateway.filters.unseen import UNSEEN
 from plugins.gateway.keys.admission import Admission, Key
 
+_START_S: Final = 0.5
+"""The gateway may start just before its filters, so its health check looks twice."""
 _FOR_ALL: Final = FilterSettings()
 _RUNNING: Final[ContextVar[tuple[str, ...]]] = ContextVar("filters", default=())
 """The filters that wait for the current request, because they have called a model."""
@@ -70,6 +75,22 @@ class Filters:
         """Raises `ApiError` 403 unless all of the key's filters allow this."""
         for guard in self.of(key):
             guard.check_unseen(kind)
+
+    async def check(self) -> None:
+        """Raises `ServiceUnavailable` while a filter does not run."""
+        if self._trouble():
+            await trio.sleep(_START_S)
+        if trouble := self._trouble():
+            raise ServiceUnavailable(f"the keys that a filter guards get 503: {trouble}")
+
+    def _trouble(self) -> str:
+        for name in (*self.required, *self.calls.extensions.names):
+            try:
+                with self.calls.extensions.use(name):
+                    pass
+            except ServiceUnavailable as error:
+                return str(error)
+        return ""
 
     def warn_of_gaps(self, admission: Admission) -> None:
         """Log the settings under which a request could go unfiltered by mistake."""

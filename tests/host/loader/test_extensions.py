@@ -65,12 +65,24 @@ async def test_the_owner_follows_an_extension_that_stops_leaves_and_returns(tmp_
         ("shout.py", '("notes",)', '("notes")', "needs a comma"),
         ("shout.py", "return Shout()", "return Shout", "expected Editor, found type"),
         ("shout.py", "return Shout()", "Shout()", "expected Editor, found NoneType"),
+        ("shout.py", "def edit", "def edits", "call it 'edit'"),
+        ("shout.py", "def edit", "def change", "overrides no method of Editor"),
+        ("shout.py", "async def edit", "def edit", "Shout.edit must be written with `async def`"),
+        ("notes.py", "async def edit", "def edit", "Shout.edit must be written with `def`"),
         ("shout.py", "class Shout", "clas Shout", "shout.py, line 5"),
         ("notes.py", ", hookspecs=Hooks", "", "declares no hooks"),
         ("notes.py", "quartet_notes_editor", "editor", "declares editor wrongly"),
         ("config.toml", "shout.py", "shuot.py", "there is no file"),
         ("config.toml", "shout.py", ".", "is a folder"),
+        ("shout.py", "def edit", "def edits", "call it 'edit'"),
+        ("shout.py", "def edit", "def change", "overrides no method of Editor"),
+        ("shout.py", "async def edit", "def edit", "Shout.edit must be written with `async def`"),
+        ("notes.py", "async def edit", "def edit", "Shout.edit must be written with `def`"),
         ("shout.py", "class Shout", "import notes\nclass Shout", "from . import notes"),
+        ("shout.py", "def edit", "def edits", "call it 'edit'"),
+        ("shout.py", "def edit", "def change", "overrides no method of Editor"),
+        ("shout.py", "async def edit", "def edit", "Shout.edit must be written with `async def`"),
+        ("notes.py", "async def edit", "def edit", "Shout.edit must be written with `def`"),
         ("shout.py", "class Shout", "import absent\nclass Shout", "quartet plugins install"),
     ],
 )
@@ -81,6 +93,7 @@ def test_the_check_names_a_mistake(file, old, new, told):
 
 @pytest.mark.parametrize("saved", [{}, {"encoding": "utf-8-sig", "newline": "\r\n"}])
 def test_the_check_passes_a_correct_extension_whose_owner_is_off(saved):
+    edit("shout.py", "    async def edit", "    def edits(self): ...\n    async def edit")
     Path("shout.py").write_text(Path("shout.py").read_text(), **saved)
     steps = check_plugin(settings("plugins.notes.enabled=false"), "shout")
     assert [step.problem for step in steps if step.problem] == []

@@ -12,7 +12,7 @@ import openai
 import pytest
 import trio
 
-from host.api import Mount
+from host.api import Mount, ServiceUnavailable
 from plugins import gateway
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 from plugins.gateway.extension import ModelRequest, Refusal, Text
@@ -311,3 +311,11 @@ async def test_a_refused_answer_is_an_error_and_is_billed(tmp_path: Path) -> Non
         await trio.to_thread.run_sync(ask, house.url)
         await eventually(lambda: len(probe.calls) == 5 and len(probe.charges) == len(scripted.asked))
         assert {(call.status, call.error) for call in probe.calls} == {(400, "filter_refused")}
+
+
+async def test_the_health_check_names_a_filter_that_does_not_run(tmp_path):
+    async with open_extended(tmp_path) as (house, _, _):
+        await house.gateway.filters.check()
+        reload(house, filters={"absent": {}})
+        with pytest.raises(ServiceUnavailable, match="get 503: plugin 'absent' is not enabled"):
+            await house.gateway.filters.check()
