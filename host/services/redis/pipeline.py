@@ -1,6 +1,7 @@
 """Commands written as one batch, never interleaved with others; also atomic within MULTI and EXEC."""
 
 from collections.abc import Awaitable, Callable, Generator, Sequence
+from contextlib import suppress
 from types import TracebackType
 from typing import Any, ClassVar, Final, NoReturn, Self
 
@@ -8,7 +9,7 @@ from redis.exceptions import DataError, ExecAbortError, ResponseError, WatchErro
 
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis.commands import Commands
-from host.services.redis.verbs import Packed, Verb, pack, refuse_on_shared, shape, verb_of
+from host.services.redis.verbs import Packed, Verb, pack, pack_words, refuse_on_shared, shape, verb_of
 
 # All of it is held in memory here and, with MULTI, at the server, which runs it in one go while everybody else waits.
 COMMANDS_MAX: Final = 10_000
@@ -139,6 +140,10 @@ def pack_many(commands: Sequence[tuple[Any, ...]]) -> tuple[Verb, list[bytes]]:
     if verb.is_risky:
         for args in commands:
             refuse_on_shared(verb, args)
+    if not verb.words:
+        # `pack` explains or converts the arguments that this refuses.
+        with suppress(TypeError):
+            return verb, list(map(pack_words, commands))
     return verb, [pack(verb, args) for args in commands]
 
 

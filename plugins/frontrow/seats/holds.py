@@ -200,6 +200,9 @@ class SeatHolds:
             replies = await self._redis.execute_many(commands)
         except _AWAY as error:
             replies = [error] * count
+        if not any(replies) and not self._breakers.failing:
+            self.tally.holds_refused += count
+            return [TAKEN] * count
         # Only the first is the probe: each failed probe doubles the breaker's pause.
         return [self._verdict(event_id, reply, was_probe and not at) for at, reply in enumerate(replies)]
 
