@@ -28,7 +28,9 @@ def _mistake_in_methods(own: type, kind: type) -> str:
             return f"{own.__name__}.{name} must be written with `{'def' if _is_async(method) else 'async def'}`"
         if name not in declared and (near := difflib.get_close_matches(name, inherited, 1, _SIMILARITY_MIN)):
             return f"{kind.__name__} has no method {name!r}: call it {near[0]!r}, or begin its name with an underscore"
-    if len(written) > len(inherited) == len(declared) > 0:
+    # One class may serve several hooks, so the methods of its other bases are no sign of a mistake.
+    strays = [name for name in written if not any(hasattr(base, name) for base in own.__bases__)]
+    if strays and len(inherited) == len(declared) > 0:
         return f"{own.__name__} overrides no method of {kind.__name__}: {', '.join(declared)}"
     return ""
 

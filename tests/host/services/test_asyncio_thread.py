@@ -134,14 +134,23 @@ async def test_a_failed_task_of_the_resource_ends_the_run():
         await AsyncioThread(with_task).run()
 
 
+async def without_asyncio(use):
+    """Run it on Trio in another thread. After a browser test, this thread has Playwright's asyncio loop."""
+
+    async def run():
+        await use()
+
+    await trio.to_thread.run_sync(trio.run, run)
+
+
 @pytest.mark.parametrize("use", [aiohttp.ClientSession, lambda: asyncio.sleep(0), lambda: asyncio.sleep(1)])
 async def test_the_error_on_trio_names_the_remedy(use):
     with pytest.raises((RuntimeError, TypeError)) as raised:
-        await use()
+        await without_asyncio(use)
     assert "host.api.AsyncioThread" in first_line(raised.value)
 
 
 async def test_the_error_of_a_lifespan_names_the_remedy():
     with pytest.RaisesGroup(HostError) as raised:
-        await run_lifespan(Starlette(lifespan=lambda app: aiohttp.ClientSession()))
+        await without_asyncio(lambda: run_lifespan(Starlette(lifespan=lambda app: aiohttp.ClientSession())))
     assert "host.api.AsyncioThread" in first_line(raised.value)
