@@ -2,7 +2,7 @@
 
     python -m benchmarks.stampede [--runs N] [--starts N] [--pause SECONDS] [--buyers N] [--seats N]
 
-A press sends the requests of the page. Presses and the floor take turns, each after the pause, because an idle machine
+A press sends the request of the page. Presses and the floor take turns, each after the pause, because an idle machine
 is slower than one in a loop. Prints one line per turn, then one JSON object. Each figure is a median:
 
 - `median_ms`: an administrator's press, as after `make run`. `release.median_ms` is the same on the last release.
@@ -82,12 +82,10 @@ def whole_host(*, is_release: bool = False) -> Iterator[tuple[httpx.Client, str]
 
 
 def press(client: httpx.Client, arguments: argparse.Namespace, *, is_visitor: bool = False) -> dict[str, Any]:
-    """Start a stampede and follow its events, as the page does. Returns its result."""
-    headers = {"prefer": "respond-async"} | ({} if is_visitor else {"authorization": f"Bearer {_TOKEN}"})
+    """Run a stampede, and return its result."""
+    headers = {} if is_visitor else {"authorization": f"Bearer {_TOKEN}"}
     wish = {"buyers": arguments.buyers, "seats": arguments.seats}
-    started = client.post("/api/frontrow/stampede", json=wish, headers=headers).raise_for_status().json()
-    client.get(started["events_url"]).raise_for_status()
-    result: dict[str, Any] = client.get(started["api_url"]).raise_for_status().json()
+    result: dict[str, Any] = client.post("/api/frontrow/stampede", json=wish, headers=headers).raise_for_status().json()
     return result
 
 

@@ -7,6 +7,8 @@ import { Stream } from "/assets/stream.js";
 const POLL_MS = 1000;
 /** A run that has not begun after this time says that it waits. */
 const PATIENCE_MS = 1000;
+/** Such a run takes milliseconds. Opening its stream would only slow it down. */
+const BRIEF_BUYERS_MAX = 1000;
 
 /**
  * @param {{buyers: number, seats: number, seed: number | null, fault?: string}} wish
@@ -15,11 +17,12 @@ const PATIENCE_MS = 1000;
  * @throws {Problem} when it was refused, or cannot be found again
  */
 export async function runStampede(wish, listeners) {
+  const isBrief = wish.buyers <= BRIEF_BUYERS_MAX && !wish.fault;
   const waiting = setTimeout(listeners.onState, PATIENCE_MS, "Waiting for the run to begin. Visitors take turns …");
   const { status, data } = await requestJson("/api/frontrow/stampede", {
     method: "POST",
     body: wish,
-    headers: { prefer: "respond-async" },
+    headers: isBrief ? {} : { prefer: "respond-async" },
     timeout_ms: 130_000,
   }).finally(() => clearTimeout(waiting));
   return status === 202 ? followRun(data, listeners) : data;
