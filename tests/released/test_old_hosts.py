@@ -148,6 +148,8 @@ def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgr
         board = post(old, "/api/liveboard/rooms", {"access": "link"})
         headers = {"x-liveboard-key": board["edit_key"], "content-type": "image/gif"}
         old.post(f"/api/liveboard/rooms/{board['room']}/images", content=PIXEL, headers=headers).raise_for_status()
+        # 0.1.1 loses a line of its ledger if it stops while it writes that line.
+        wait_until(lambda: rows(postgres_url, "SELECT 1 FROM gateway.ledger"))
 
     with serving(host, "0.1.2") as last:
         send_form(last, "/first-account", "/first-account", name="Ottilie", password="a long curtain call")
