@@ -123,3 +123,12 @@ def test_a_file_cannot_take_the_name_of_another_plugin():
 def test_the_command_line_knows_the_plugin_of_a_file(capsys):
     assert carry_out(["shout", "--config", "config.toml"]) == 2
     assert "plugin 'shout' has no commands" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("services", "problems"), [("()", 1), ("{'postgres'}", 0)])
+def test_the_check_asks_a_singleton_task_for_postgres(services, problems):
+    edit("shout.py", "PluginInfo, hookimpl", "PluginInfo, Task, hookimpl\nimport trio")
+    edit("shout.py", "requires_api", f"services=frozenset({services}), requires_api")
+    tasks = "@hookimpl\ndef quartet_tasks():\n    return [Task('wait', trio.sleep_forever, singleton=True)]\n"
+    edit("shout.py", "class Shout", f"{tasks}class Shout")
+    assert [step.name for step in check_plugin(settings(), "shout") if step.problem] == ["services"] * problems

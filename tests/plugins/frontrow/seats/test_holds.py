@@ -1,6 +1,7 @@
 import pytest
 import trio
 
+from host.api import ServiceUnavailable
 from host.services.redis import Redis
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.seats.holds import GRANTED, KEPT, RETAKEN, TAKEN, UNPROTECTED, SeatHolds
@@ -192,3 +193,21 @@ async def test_holds_sent_together_without_redis_are_unprotected_and_count_as_on
         assert pauses_ms == [1000, 1000, 2000]
         assert desk.tally.holds_missing == 15
         nursery.cancel_scope.cancel()
+
+
+async def test_a_wave_of_refusals_closes_the_breaker(redis, monkeypatch):
+    async def unreachable(*_):
+        raise ServiceUnavailable("Redis is away")
+
+    now_ms = 0
+    monkeypatch.setattr("plugins.frontrow.seats.breakers._now_ms", lambda: now_ms)
+    desk = SeatHolds(redis, "test", Settings(breaker_failures=3, breaker_pause=1))
+    assert await ask(desk, hold_of(1)) == GRANTED
+    wave = [desk.request(hold_of(1)) for _ in range(5)]
+    with monkeypatch.context() as outage:
+        outage.setattr(Redis, "execute_many", unreachable)
+        await desk.hold_each(EVENT, wave)
+    assert desk.breaker.state == "open"
+    now_ms = 1000
+    assert await desk.hold_each(EVENT, wave) == [TAKEN] * 5
+    assert desk.breaker.state == "closed"

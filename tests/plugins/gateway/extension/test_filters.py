@@ -315,7 +315,8 @@ async def test_a_refused_answer_is_an_error_and_is_billed(tmp_path: Path) -> Non
 
 async def test_the_health_check_names_a_filter_that_does_not_run(tmp_path):
     async with open_extended(tmp_path) as (house, _, _):
-        await house.gateway.filters.check()
+        checks = {each.name: each.check for each in gateway.quartet_health(None, house.gateway)}
+        await checks["filters"]()
         reload(house, filters={"absent": {}})
         with pytest.raises(ServiceUnavailable, match="get 503: plugin 'absent' is not enabled"):
-            await house.gateway.filters.check()
+            await checks["filters"]()
