@@ -4,6 +4,9 @@ Waiting by Trio's own means costs a system call for each wait. Here each socket 
 (`EPOLLET`), and one task wakes who waits for it: many sockets that have news are one piece of news. The kernel tells of
 peers that closed their side (`EPOLLRDHUP`) even while unread bytes are in front. Where no `SocketWatch` runs, sockets
 wait by Trio's means.
+
+Waking the loop costs more than relaying a small message. So while many sockets are busy with `on_news`, their bytes are
+reported to a second epoll, which is read on a tick. A task that reads for itself never waits for that tick.
 """
 
 import math
@@ -11,6 +14,7 @@ import select
 import socket
 import sys
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import Any, Final, NoReturn
 
 import outcome
@@ -22,6 +26,13 @@ TICK_S: Final = 0.05
 """How late the deadline of a watched socket may be noticed."""
 # Sockets looked at before others have their turn.
 _LOOKS_PER_TURN: Final = 256
+PACE_SOCKETS_MIN: Final = 40
+BUSY_S: Final = 0.2
+"""The tick runs while `on_news` of at least `PACE_SOCKETS_MIN` sockets is called within this time."""
+PACE_S_MIN: Final = 0.016
+PACE_S_MAX: Final = 0.05
+"""Between these bounds a tick lasts twice as long as its reading, which leaves half of the time to new requests."""
+_PACED_PER_TURN: Final = 24
 if sys.platform == "linux":
     _WATCHED_EVENTS = select.EPOLLIN | select.EPOLLRDHUP | select.EPOLLET
     _END_EVENTS = select.EPOLLRDHUP | select.EPOLLHUP | select.EPOLLERR
@@ -43,6 +54,8 @@ class WatchedSocket:
         self.deadline = math.inf
         # While it is set, the watch calls this with the time, and wakes the reader only if it returns False.
         self.on_news: Callable[[float], bool] | None = None
+        # The watch that reads this socket on its tick.
+        self.paced_by: SocketWatch | None = None
 
     def receive_now(self) -> bytes | None:
         """Bytes that are there already; None when there are none; b"" at the end. Raises OSError."""
@@ -71,6 +84,8 @@ class WatchedSocket:
         """Wake the task waiting on the watch; `result` may be an error."""
         reader = self._reader
         self._reader = self.on_news = None
+        if self.paced_by is not None:
+            self.paced_by.unpace(self)
         if reader is not None:
             if result is None:
                 reschedule(reader)
@@ -103,6 +118,8 @@ class WatchedSocket:
 
     def _forget_reader(self, _: object) -> trio.lowlevel.Abort:
         self._reader = self.on_news = None
+        if self.paced_by is not None:
+            self.paced_by.unpace(self)
         return trio.lowlevel.Abort.SUCCEEDED
 
 
@@ -111,7 +128,11 @@ class SocketWatch:
 
     def __init__(self) -> None:
         self._epoll: Any = None
+        self._paced: Any = None
         self.sockets: dict[int, WatchedSocket] = {}
+        self.is_pacing = False
+        self._busy: set[int] = set()
+        self._counted_s = -math.inf
         self._unused_clock = trio.lowlevel.ParkingLot()
 
     def add(self, sock: WatchedSocket) -> None:
@@ -131,6 +152,14 @@ class SocketWatch:
         """The socket is being closed, with which it leaves the epoll."""
         if sock.is_watched:
             del self.sockets[sock.number]
+            sock.paced_by = None
+
+    def unpace(self, sock: WatchedSocket) -> None:
+        """Report the socket's bytes at once again, also those that wait for the tick."""
+        sock.paced_by = None
+        if self._epoll is not None and sock.sock.fileno() >= 0:
+            self._paced.unregister(sock.number)
+            self._epoll.modify(sock.number, _WATCHED_EVENTS)
 
     @property
     def is_running(self) -> bool:
@@ -143,10 +172,12 @@ class SocketWatch:
         if not hasattr(select, "epoll"):
             task_status.started()
             await trio.sleep_forever()
-        with select.epoll() as self._epoll:
+        with select.epoll() as self._epoll, select.epoll() as self._paced:
             try:
                 task_status.started()
-                await self._tell()
+                async with trio.open_nursery() as nursery:
+                    nursery.start_soon(self._tell_on_ticks)
+                    await self._tell()
             finally:
                 self._epoll = None
                 sockets, self.sockets = list(self.sockets.values()), {}
@@ -169,18 +200,50 @@ class SocketWatch:
         epoll = self._epoll
         while True:
             await trio.lowlevel.wait_readable(epoll.fileno())
-            now_s = trio.current_time()
-            for number, event in epoll.poll(0):
-                # Of one that was closed a moment ago, news may still be on its way.
-                if (sock := self.sockets.get(number)) is not None:
-                    sock.may_have_bytes = True
-                    if event & _END_EVENTS:
-                        sock.note_end()
-                    elif sock.on_news is not None:
-                        try:
-                            if sock.on_news(now_s):
-                                continue
-                        except Exception as error:
-                            # The error belongs to the reader, and must end no other socket's wait.
-                            sock.wake(outcome.Error(error))
-                    sock.wake()
+            self._hand_out(epoll.poll(0))
+
+    async def _tell_on_ticks(self) -> NoReturn:
+        while True:
+            await trio.lowlevel.wait_readable(self._paced.fileno())
+            began_s = trio.current_time()
+            events = self._paced.poll(0, len(self.sockets) + 1)
+            for at in range(0, len(events), _PACED_PER_TURN):
+                if at:
+                    await trio.lowlevel.checkpoint()
+                # A number may belong to a new socket by now. That one can bear a needless look, but no false end.
+                self._hand_out([(number, 0) for number, _ in events[at : at + _PACED_PER_TURN]])
+            if self.is_pacing:
+                took_s = trio.current_time() - began_s
+                await trio.sleep_until(began_s + min(max(2 * took_s, PACE_S_MIN), PACE_S_MAX))
+
+    def _hand_out(self, events: list[tuple[int, int]]) -> None:
+        now_s, busy = trio.current_time(), self._busy
+        if (passed_s := now_s - self._counted_s) >= BUSY_S:
+            self.is_pacing, self._counted_s = len(busy) >= PACE_SOCKETS_MIN and passed_s < 2 * BUSY_S, now_s
+            busy.clear()
+        for number, event in events:
+            # Of one that was closed a moment ago, news may still be on its way.
+            if (sock := self.sockets.get(number)) is not None:
+                sock.may_have_bytes = True
+                if event & _END_EVENTS:
+                    sock.note_end()
+                elif sock.on_news is not None:
+                    try:
+                        if sock.on_news(now_s):
+                            busy.add(number)
+                            if sock.paced_by is None and self.is_pacing:
+                                self._pace(sock)
+                            continue
+                    except Exception as error:
+                        # The error belongs to the reader, and must end no other socket's wait.
+                        sock.wake(outcome.Error(error))
+                sock.wake()
+
+    def _pace(self, sock: WatchedSocket) -> None:
+        """Leave the socket's bytes to the tick. Its end is still reported at once."""
+        if sock.on_news is not None:
+            # The kernel limits how many a user may have watched.
+            with suppress(OSError):
+                self._paced.register(sock.number, _WATCHED_EVENTS)
+                sock.paced_by = self
+                self._epoll.modify(sock.number, _WATCHED_EVENTS & ~select.POLLIN)

@@ -1,0 +1,87 @@
+"""The tick on which busy sockets are read. The clock stands still unless a test moves it."""
+
+import select
+import socket
+from contextlib import ExitStack
+
+import pytest
+from trio.testing import wait_all_tasks_blocked
+
+from host.http.watched_socket import BUSY_S, PACE_S_MAX, PACE_SOCKETS_MIN, SocketWatch, WatchedSocket
+
+pytestmark = pytest.mark.skipif(not hasattr(select, "epoll"), reason="only Linux watches sockets")
+
+
+class Relay:
+    """A socket that is read by `on_news` until a message says `stop`, and then by its own task."""
+
+    def __init__(self, watch, stack):
+        ours, self.peer = map(stack.enter_context, socket.socketpair())
+        ours.setblocking(False)
+        self.sock, self.got = WatchedSocket(ours), []
+        watch.add(self.sock)
+
+    async def run(self):
+        news = self.sock.wait_for_news()
+        self.sock.on_news = lambda _: self.read() != b"stop"
+        await news
+        while self.read() != b"":
+            await self.sock.wait_for_news()
+
+    def read(self):
+        if (data := self.sock.receive_now()) is not None:
+            self.got.append(data)
+        return data
+
+    async def gets_at_once(self, data):
+        self.peer.send(data)
+        await wait_all_tasks_blocked()
+        return self.got[-1:] == [data]
+
+
+@pytest.fixture
+async def relays(nursery, mock_clock):
+    watch = SocketWatch()
+    await nursery.start(watch.run)
+    with ExitStack() as stack:
+        made = [Relay(watch, stack) for _ in range(PACE_SOCKETS_MIN + 1)]
+        for relay in made:
+            nursery.start_soon(relay.run)
+        await wait_all_tasks_blocked()
+        yield made
+
+
+async def keep_busy(relays, clock):
+    for _ in range(round(3 * BUSY_S / PACE_S_MAX)):
+        clock.jump(PACE_S_MAX)
+        for relay in relays:
+            relay.peer.send(b"x")
+        await wait_all_tasks_blocked()
+
+
+async def test_only_many_busy_sockets_wait_for_a_tick(relays, mock_clock):
+    first = relays[0]
+    await keep_busy(relays[: PACE_SOCKETS_MIN - 1], mock_clock)
+    assert await first.gets_at_once(b"a")
+    await keep_busy(relays, mock_clock)
+    assert not await first.gets_at_once(b"b")
+    assert not await first.gets_at_once(b"c")
+    mock_clock.jump(PACE_S_MAX)
+    await wait_all_tasks_blocked()
+    assert first.got[-1] == b"bc"
+    mock_clock.jump(2 * BUSY_S)
+    assert await first.gets_at_once(b"d")
+    assert await first.gets_at_once(b"e")
+
+
+async def test_a_first_message_an_end_and_a_reading_task_wait_for_no_tick(relays, mock_clock):
+    new, ending, stopping = relays[:3]
+    await keep_busy(relays[1:], mock_clock)
+    assert await new.gets_at_once(b"first")
+    assert not await ending.gets_at_once(b"last")
+    ending.peer.close()
+    assert not await stopping.gets_at_once(b"stop")
+    assert b"last" in ending.got
+    mock_clock.jump(PACE_S_MAX)
+    await wait_all_tasks_blocked()
+    assert await stopping.gets_at_once(b"next answer")
