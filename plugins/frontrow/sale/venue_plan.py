@@ -63,7 +63,10 @@ class TierPlan(_Strict):
 
 
 class SeatPlan(_Strict):
-    """One seat. `aisle_after` parts it from the next seat of its row; `blocked` keeps it off sale at first."""
+    """One seat. `aisle_after` parts it from the next seat of its row; `blocked` keeps it off sale at first.
+
+    `tier` differs from the row's when it is given.
+    """
 
     number: Label
     x: Metres
@@ -71,6 +74,7 @@ class SeatPlan(_Strict):
     kind: Kind = "standard"
     aisle_after: StrictBool = False
     blocked: StrictBool = False
+    tier: Code | None = None
 
 
 class LinePlan(_Strict):
@@ -161,6 +165,7 @@ class VenuePlan(_Strict):
         for section in self.sections:
             faults += _repeated(f"row of section {section.name!r}", [row.label for row in section.rows])
             named = {section.tier, *(row.tier for row in section.rows if row.tier)}
+            named |= {seat.tier for row in section.rows for seat in row.seats if seat.tier}
             faults += [
                 f"section {section.name!r} names the tier {tier!r}, which is not there" for tier in named - tiers
             ]
@@ -193,8 +198,8 @@ class VenuePlan(_Strict):
         """Each seat with whether it is blocked at first, in the order of the plan, which is that of positions."""
         for section in self.sections:
             for row in section.rows:
-                tier = row.tier or section.tier
                 for seat in row.all_seats():
+                    tier = seat.tier or row.tier or section.tier
                     place = Place(
                         section.name, row.label, seat.number, seat.x, seat.y, tier, seat.kind, seat.aisle_after
                     )
