@@ -97,7 +97,7 @@ class Desk:
             await self._postgres.execute(_LOG, [actor, sale.event_id, Jsonb(detail)])
             kept_back = (await self._hold_service.status(selection)).blocked
             if kept_back:
-                await self._operators.set_blocked(sale.event_id, kept_back, is_blocked=False, actor=actor)
+                await self._operators.lend(kept_back)
         except (HttpProblem, ServiceError):
             with suppress(ServiceError):
                 await self._hold_service.release(hold)

@@ -36,11 +36,15 @@ _IS_EVENT: Final = "SELECT id FROM frontrow.events WHERE id = %s AND is_public"
 _BLOCK: Final = """
 WITH locked AS MATERIALIZED (
     SELECT id FROM frontrow.seats WHERE id = ANY(%(seats)s::bigint[]) AND event_id = %(event)s
-       AND booking_id IS NULL AND is_blocked <> %(block)s
+       AND booking_id IS NULL AND (is_blocked <> %(block)s OR is_lent)
      ORDER BY id FOR UPDATE
 )
-UPDATE frontrow.seats AS seat SET is_blocked = %(block)s FROM locked
+UPDATE frontrow.seats AS seat SET is_blocked = %(block)s, is_lent = false FROM locked
  WHERE seat.id = locked.id AND seat.booking_id IS NULL RETURNING seat.id
+"""
+_LEND: Final = """
+UPDATE frontrow.seats SET is_blocked = false, is_lent = true
+ WHERE id IN (SELECT id FROM frontrow.seats WHERE id = ANY(%s::bigint[]) AND is_blocked ORDER BY id FOR UPDATE)
 """
 _TRAIL: Final = """
 SELECT id, extract(epoch FROM at)::float8, actor, action, event_id, detail FROM frontrow.operations
@@ -127,6 +131,10 @@ class Operators:
             await connection.execute(_LOG, [actor, action, event_id, Jsonb({"seats": changed})])
         self._live.update(event_id, changed, BLOCKED if is_blocked else FREE)
         return changed
+
+    async def lend(self, seats: list[int]) -> None:
+        """Let the desk claim kept-back seats. They stay off the online sale, also after a refund."""
+        await self._postgres.execute(_LEND, [seats])
 
     async def refund(self, order_id: str, reason: str, actor: str) -> tuple[Order, bool]:
         """Give an order's money back and its seats on sale; the order, and whether this call did it.

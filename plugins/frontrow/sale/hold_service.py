@@ -15,7 +15,7 @@ import trio
 from host.api import HttpProblem, Postgres, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.core.idempotency import fingerprint
-from plugins.frontrow.core.seating import FREE, HELD, SOLD
+from plugins.frontrow.core.seating import BLOCKED, FREE, HELD, SOLD
 from plugins.frontrow.core.tokens import MARK_BYTES, NONCE_BYTES, Hold, buyer_mark, nonce_for
 from plugins.frontrow.sale.live_seats import LiveSeatsCache
 from plugins.frontrow.sale.venues import SeatMap, Venues
@@ -43,9 +43,10 @@ SELECT wanted.place,
   JOIN frontrow.events AS event ON event.id = wanted.event AND event.is_public
   JOIN frontrow.sales AS sale ON sale.event_id = event.id,
        LATERAL (SELECT array_agg(id ORDER BY id) FILTER (WHERE booking_id IS NOT NULL) AS sold,
-                       array_agg(id ORDER BY id) FILTER (WHERE is_blocked) AS blocked
+                       array_agg(id ORDER BY id) FILTER (WHERE (is_blocked OR is_lent) AND booking_id IS NULL) AS blocked
                   FROM frontrow.seats WHERE id = ANY(wanted.seats::bigint[])) AS seat
 """
+_BLOCKED: Final = "SELECT id FROM frontrow.seats WHERE id = ANY(%s::bigint[]) AND is_blocked"
 _WAS_OPEN: Final = """
 SELECT EXISTS (SELECT FROM frontrow.operations WHERE event_id = %s AND action = 'sale' AND detail ->> 'from' = 'open'
                   AND at > clock_timestamp() - make_interval(secs => %s))
@@ -219,13 +220,17 @@ class HoldService:
         await self.drop_counts(hold)
 
     async def put_back_on_sale(self, hold: Hold) -> None:
-        """Seats that were sold are free again: let Redis and the map know.
+        """Seats that were sold are free or kept back again: let Redis and the map know.
 
         A hold that Redis was too slow to grant may have been granted after its seats were sold.
         """
         await self.holds.release(hold)
         await self.holds.unmark_sold(hold.event_id, hold.seats)
         self._update_map(hold, FREE)
+        # Without the database, the map learns it at its next reload.
+        with suppress(ServiceError):
+            if rows := await self._postgres.fetch_all(_BLOCKED, [list(hold.seats)]):
+                self._live.update(hold.event_id, [seat for (seat,) in rows], BLOCKED)
 
     def record_sale(self, hold: Hold) -> None:
         """A hold was sold: what Redis counted of it is counted by the tables from now on."""

@@ -24,7 +24,8 @@ LIVE_MAX: Final = 8
 """The number of events with a copy. The least recently used copy is dropped."""
 
 _STATES: Final = """
-SELECT string_agg(CASE WHEN booking_id IS NOT NULL THEN 's' WHEN is_blocked THEN 'b' ELSE 'f' END, '' ORDER BY position)
+SELECT string_agg(CASE WHEN booking_id IS NOT NULL THEN 's' WHEN is_blocked OR is_lent THEN 'b' ELSE 'f' END,
+                  '' ORDER BY position)
   FROM frontrow.seats WHERE event_id = %s
 """
 _AREAS: Final = "SELECT id, sold FROM frontrow.areas WHERE event_id = %s"
