@@ -318,6 +318,7 @@ MOVED_NAMES: Final = {
     "plugins.frontrow.stampede.run_routes:RunRoutes.add_to": "quartet.former",
     "plugins.frontrow.stampede.strategies.routes:ComparisonRoutes.add_to": "quartet.former",
     "plugins.frontrow.stampede.strategies.routes:OPERATIONS": "quartet.former.frontrow:COMPARISON_OPERATIONS",
+    "plugins.frontrow.sale.plan_table:TWO_CATEGORIES": "quartet.former.frontrow",
     "plugins.frontrow.texts:short_time": "quartet.former.frontrow",
     "plugins.frontrow.tickets.routes:OPERATIONS": "quartet.former.frontrow:TICKET_OPERATIONS",
     "plugins.frontrow.tickets.routes:TicketRoutes.add_to": "quartet.former",

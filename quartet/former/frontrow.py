@@ -242,3 +242,9 @@ DEMO_FAULTS: Final = {fault.name: _demo_fault(fault) for fault in ALL_FAULTS if 
 def seats_text(plan: VenuePlan) -> str:
     """All seats of a plan in one JSON array."""
     return f"[{','.join(batch[1:-1] for batch in seat_batches(plan))}]"
+
+
+TWO_CATEGORIES: Final = (
+    "Row {row} of the file: the category “{value}” differs from that in row {other} of the file. "
+    "A row of seats has one category."
+)

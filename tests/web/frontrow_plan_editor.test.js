@@ -118,3 +118,10 @@ test("a table keeps seats and categories, whatever parts its cells", () => {
   assert.ok(german.seats[2].y > german.seats[0].y && german.seats[1].x > german.seats[0].x);
   assert.throws(() => draftOfCsv("a;b\n1;2", emptyDraft()), SyntaxError);
 });
+
+test("a seat keeps another category than its row in a plan and in a table", () => {
+  const draft = draftOfCsv("row,number,category\nA,1,Pillar\nA,2,Gold\nA,3,Gold", emptyDraft());
+  for (const again of [draftOf(planOf(draft)), draftOfCsv(csvOf(draft), draft)]) {
+    assert.deepEqual(again.seats.map((seat) => seat.tier), ["pillar", "gold", "gold"]);
+  }
+});

@@ -216,3 +216,11 @@ test("seats keep their size when odd numbers are left of the aisle and even ones
   assert.deepEqual(row.along, [4, 2, 0, 1, 3, 5]);
   assert.equal(row.pitch_m, 0.5);
 });
+
+test("a row of two categories is one row, and each seat has its own price", () => {
+  const map = house({ rows: 1, seats: 2 });
+  const plan = new Plan({ ...map, sections: [{ name: "All", rows: map.sections.flatMap(({ rows }) => rows) }] });
+  assert.deepEqual(plan.rows.map(({ label, along }) => [label, along]), [["A", [0, 1, 2, 3]]]);
+  assert.deepEqual([0, 1, 2, 3].map((seat) => plan.priceOf(seat)), [5000, 5000, 2000, 2000]);
+  assert.equal(plan.rowAt(3), plan.rowAt(0));
+});

@@ -33,10 +33,6 @@ CONVERTED: Final = (
 NO_METRES: Final = "Row {row} of the file: “{value}” in column “{column}” is not a distance in metres, such as 2.5."
 NO_CHOICE: Final = "Row {row} of the file: “{value}” in column “{column}” is unknown. Use one of these: {choices}."
 SEAT_TWICE: Final = "Row {row} of the file: seat {value} is already in row {other} of the file."
-TWO_CATEGORIES: Final = (
-    "Row {row} of the file: the category “{value}” differs from that in row {other} of the file. "
-    "A row of seats has one category."
-)
 IGNORED: Final = "Column “{column}” is unknown and was not imported. Its first value is in row {row} of the file."
 FILLED_IN: Final = "Row {row} of the file is the first with an empty column “{column}”. Such seats have “{value}”."
 DAY_NUMBER: Final = "Row {row} of the file: “{value}” in column “{column}” may be a date that was saved as a number."
@@ -151,7 +147,7 @@ class _Reader:
             column for column, place in self._places.items() if any(any(cells[place : place + 1]) for _, cells in body)
         }
         self._spellings: dict[tuple[str, str], str] = {}
-        self._categories: dict[tuple[str, str], tuple[str, int]] = {}
+        self._categories: dict[tuple[str, str], str] = {}
         self._seats: dict[tuple[str, str, str], int] = {}
 
     def seat(self, number: int, cells: list[str]) -> TableSeat:
@@ -199,11 +195,11 @@ class _Reader:
         return self._spellings.setdefault((column, name.casefold()), name)
 
     def _category(self, section: str, row: str) -> str:
-        if (section, row) not in self._categories:
-            self._categories[section, row] = self._name("category"), self._number
-        category, other = self._categories[section, row]
-        if row and self._cell("category").casefold() not in ("", category.casefold()):
-            self._refuse(TWO_CATEGORIES, "category", other=other)
+        """An empty cell means the category of the row's first seat."""
+        if not self._cell("category") and (section, row) in self._categories:
+            return self._categories[section, row]
+        category = self._name("category")
+        self._categories.setdefault((section, row), category)
         return category
 
     def _label(self, column: str) -> str:

@@ -87,14 +87,14 @@ async function start() {
   /** @param {{seat: number, section: number, area: number}} at */
   function about({ seat, section, area }) {
     if (seat >= 0) {
-      const tier = plan.tiers[plan.rowAt(seat).tier];
+      const tier = plan.tiers[plan.tierAt(seat)];
       const stands = seats.own.has(seat) || seats.chosen.has(seat) ? say("yours") : STATE_WORDS[seats.states[seat] ?? 0];
       const kind = plan.kinds.get(seat);
       return [plan.labelOf(seat), kind === undefined ? "" : say(kind), tier?.name, tier?.price === null ? "" : money(tier?.price ?? 0, plan.currency), stands].filter(Boolean).join(" · ");
     }
     const found = plan.sections[section];
     if (found !== undefined && plan.sections.length > 1) {
-      const tier = plan.tiers[found.rows[0]?.tier ?? 0]?.name ?? "";
+      const tier = found.tiers.map((each) => plan.tiers[each]?.name).join(", ");
       return `${say("Section")} ${found.name} · ${tier} · ${say("{n} of {all} free", { n: count(seats.freeIn[section]), all: count(found.count) })}`;
     }
     return plan.areas.find(({ id }) => id === area)?.name ?? "";

@@ -72,7 +72,7 @@ export class HeldPlaces {
       const positions = sale.seats.flatMap((id) => plan.positionOf.get(id) ?? []);
       return positions.map((position) => ({
         label: plan.labelOf(position),
-        tier: plan.rowAt(position).tier,
+        tier: plan.tierAt(position),
         count: 1,
       }));
     }

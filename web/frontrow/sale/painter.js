@@ -98,7 +98,7 @@ export class HousePainter {
     // Where there is but one section, its seats say all that a floor would.
     if (this.#plan.sections.length === 1) return;
     const place = this.#plan.sections.indexOf(section);
-    const tier = section.rows[0]?.tier ?? 0;
+    const tier = section.tiers[0] ?? 0;
     const context = this.#context;
     context.beginPath();
     for (let corner = 0; corner < section.outline.length; corner += 2) {
@@ -106,7 +106,7 @@ export class HousePainter {
     }
     context.closePath();
     const share = section.count > 0 ? (this.#seats.freeIn[place] ?? 0) / section.count : 0;
-    const isQuiet = marked.tier >= 0 && !section.rows.some((row) => row.tier === marked.tier);
+    const isQuiet = marked.tier >= 0 && !section.tiers.includes(marked.tier);
     context.fillStyle = tierColour(this.#ink, tier);
     // From near the floor fades: there the seats themselves say it.
     context.globalAlpha = (isQuiet ? 0.03 : 0.05 + 0.17 * share) * Math.min(1, (SEATS_PX * 1.6) / pitch);

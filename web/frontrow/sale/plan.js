@@ -12,7 +12,6 @@ import { say } from "./words.js";
 /**
  * @typedef {object} Row
  * @property {string} label
- * @property {number} tier place in `tiers`
  * @property {number} first position of its first seat; the others follow
  * @property {number} count
  * @property {number[]} along its positions from one end to the other
@@ -25,6 +24,7 @@ import { say } from "./words.js";
  * @property {number} first
  * @property {number} count
  * @property {Row[]} rows
+ * @property {number[]} tiers of its seats, as places in the plan's `tiers`
  * @property {number[]} outline x and y in turn
  * @property {{x: number, y: number}} middle
  * @property {Box} box
@@ -51,6 +51,8 @@ export class Plan {
   kinds = new Map();
   /** @type {string[]} */
   numbers = [];
+  /** @type {number[]} */
+  #tierOf = [];
   #grid;
 
   /** @param {any} map the document of `/api/frontrow/events/{id}/map` */
@@ -121,6 +123,11 @@ export class Plan {
     this.#grid.forEachIn(box, visit);
   }
 
+  /** A seat's place in `tiers`. @param {number} position */
+  tierAt(position) {
+    return this.#tierOf[position] ?? 0;
+  }
+
   /** @param {number} position */
   rowAt(position) {
     return /** @type {Row} */ (this.rows[this.rowOf[position] ?? 0]);
@@ -131,7 +138,7 @@ export class Plan {
    * @returns {number} in the currency's smallest unit
    */
   priceOf(position) {
-    return this.tiers[this.rowAt(position).tier]?.price ?? 0;
+    return this.tiers[this.tierAt(position)]?.price ?? 0;
   }
 
   /**
@@ -152,16 +159,18 @@ export class Plan {
       const first = position;
       const own = /** @type {Row[]} */ ([]);
       for (const row of rows) {
-        const begin = position;
-        this.#seats(begin, this.rows.length + own.length, row);
+        // A row of several categories comes in parts.
+        const begin = own.at(-1)?.label === row.label ? (own.pop()?.first ?? 0) : position;
+        this.#seats(position, this.rows.length + own.length, row);
         position += row.ids.length;
         const tier = Math.max(0, this.tiers.findIndex(({ code }) => code === row.tier));
+        this.#tierOf.push(...row.ids.map(() => tier));
         const along = this.#along(begin, position);
-        own.push({ label: row.label, tier, first: begin, count: position - begin, along, section: this.sections.length, pitch_m: this.#pitch(along) });
+        own.push({ label: row.label, first: begin, count: position - begin, along, section: this.sections.length, pitch_m: this.#pitch(along) });
       }
       this.rows.push(...own);
       this.#turn(own);
-      this.sections.push({ name, first, count: position - first, rows: own, ...this.#shape(first, position, own[0]?.pitch_m ?? PITCH_M) });
+      this.sections.push({ name, first, count: position - first, rows: own, tiers: [...new Set(this.#tierOf.slice(first))], ...this.#shape(first, position, own[0]?.pitch_m ?? PITCH_M) });
     }
   }
 

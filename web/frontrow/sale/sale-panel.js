@@ -203,9 +203,8 @@ export class SalePanel {
    * @param {HTMLElement} button
    */
   #item(position, button) {
-    const row = this.#plan.rowAt(position);
-    const tier = this.#plan.tiers[row.tier];
-    const swatch = html("i", { class: "swatch", "data-tier": row.tier % 6 });
+    const tier = this.#plan.tiers[this.#plan.tierAt(position)];
+    const swatch = html("i", { class: "swatch", "data-tier": this.#plan.tierAt(position) % 6 });
     const kind = html("small", { class: "soft" }, tier?.price === null ? "" : ` ${tier?.name ?? ""}`);
     const name = html("span", { class: "basket-name" }, swatch, html("span", {}, this.#plan.labelOf(position), kind));
     const price = html("span", { class: "figure" }, tier?.price === null ? "" : money(tier?.price ?? 0, this.#plan.currency));

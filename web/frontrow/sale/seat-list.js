@@ -69,9 +69,9 @@ export class SeatList {
   }
 
   #nameSections() {
-    const options = this.#plan.sections.map(({ name, rows }, place) => {
-      const tier = this.#plan.tiers[rows[0]?.tier ?? 0];
-      return html("option", { value: place }, `${name || say("All")} · ${tier?.name ?? ""} · ${say("{n} free", { n: count(this.#seats.freeIn[place]) })}`);
+    const options = this.#plan.sections.map(({ name, tiers }, place) => {
+      const names = tiers.map((tier) => this.#plan.tiers[tier]?.name).join(", ");
+      return html("option", { value: place }, `${name || say("All")} · ${names} · ${say("{n} free", { n: count(this.#seats.freeIn[place]) })}`);
     });
     const chosen = Math.max(this.#section, 0);
     this.#select.replaceChildren(...options);
@@ -104,7 +104,7 @@ export class SeatList {
     cell.setAttribute("aria-selected", String(isChosen || isOwn));
     cell.setAttribute("aria-disabled", String(!isChosen && (state !== FREE || isOwn)));
     const kind = this.#plan.kinds.get(position);
-    const tier = this.#plan.tiers[this.#plan.rowAt(position).tier];
+    const tier = this.#plan.tiers[this.#plan.tierAt(position)];
     const cost = tier?.price === null ? "" : `, ${money(tier?.price ?? 0, this.#plan.currency)}`;
     const stands = isOwn ? say("yours") : isChosen ? say("chosen") : STATE_WORDS[state];
     cell.setAttribute("aria-label", `${this.#plan.labelOf(position)}${kind === undefined ? "" : `, ${say(kind)}`}, ${tier?.name ?? ""}${cost}, ${stands}`);

@@ -49,13 +49,13 @@ export class SeatPainter {
    * @param {number} tier shown alone; -1 all
    */
   #sort(part, tier) {
-    const { rows, rowOf, tiers } = this.#plan;
+    const { tiers } = this.#plan;
     const { states, chosen, own } = this.#seats;
     for (const pile of this.#piles) pile.length = 0;
     const others = tiers.length;
     this.#plan.forEachIn({ left: part.left - 1, top: part.top - 1, right: part.right + 1, bottom: part.bottom + 1 }, (position) => {
       const state = states[position];
-      const ofTier = rows[rowOf[position] ?? 0]?.tier ?? 0;
+      const ofTier = this.#plan.tierAt(position);
       let pile = ofTier;
       if (own.has(position)) pile = others + OF_OWN;
       else if (chosen.has(position)) pile = others + OF_CHOSEN;

@@ -120,6 +120,7 @@ export class Seats {
     if (this.states[position] !== FREE) return;
     const row = this.#plan.rowAt(position);
     this.freeIn[row.section] = (this.freeIn[row.section] ?? 0) + by;
-    this.freeOf[row.tier] = (this.freeOf[row.tier] ?? 0) + by;
+    const tier = this.#plan.tierAt(position);
+    this.freeOf[tier] = (this.freeOf[tier] ?? 0) + by;
   }
 }

@@ -1,5 +1,6 @@
 """Seat plans: their list, and the editor, which sends plans as JSON in the format of imports."""
 
+import json
 from collections.abc import Iterable
 from typing import Any, Final
 
@@ -12,7 +13,7 @@ from plugins.frontrow.core.money import UNUSUAL_DECIMALS
 from plugins.frontrow.office.app.forms import id_of
 from plugins.frontrow.office.app.guard import Guard
 from plugins.frontrow.office.app.texts import say
-from plugins.frontrow.office.plan_files import is_json
+from plugins.frontrow.office.plan_files import from_pretix, is_json
 from plugins.frontrow.sale.plan_table import read_seats, table_text
 from plugins.frontrow.sale.plan_warnings import plan_warnings
 from plugins.frontrow.sale.table_file import Remark, UnreadableTable, decode
@@ -115,6 +116,8 @@ async def _read_plan() -> VenuePlan | tuple[Response, int]:
 
 def _read_file(data: bytes) -> tuple[dict[str, str], list[Remark]]:
     text, guesses = decode(data)
+    if converted := from_pretix(text, "pretix"):
+        return {"json": json.dumps(converted[0])}, guesses + converted[1]
     if is_json(text):
         return {"json": text}, guesses
     seats, warnings = read_seats(text)

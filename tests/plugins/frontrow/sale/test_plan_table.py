@@ -82,7 +82,6 @@ def test_table_is_the_same_however_it_was_saved(text):
         (TABLE.replace(";A;2", ";;2"), "Row 3 of the file: column “row” is empty."),
         (TABLE.replace(";A;2", ';"A;2'), "Row 3 of the file: a quotation mark is not closed"),
         ("row,number,x,y\nA,1,0,5,4\n", "Row 2 of the file has more cells than the header."),
-        ("row,number,category\nA,1,Gold\nA,2,Tin\n", "Row 3 of the file: the category “Tin” differs"),
         ("row,number,seat\nA,1,1\n", "Row 1 of the file: two columns mean “number”."),
         ("a;b\n1;2\n", "no header with the columns"),
         ("row;number\n", "no seats"),
@@ -126,3 +125,12 @@ async def test_command_reads_a_table_and_sets_out_seats_without_coordinates(tmp_
     path.write_text("row;number\nA;\n")
     with pytest.raises(HostError, match=r"Small hall\.csv: Row 2 of the file: column “number” is empty"):
         await read_plan_file(path)
+
+
+async def test_seat_has_another_category_than_its_row(tmp_path):
+    path = tmp_path / "Hall.csv"
+    path.write_text("row,number,category\nA,1,Gold\nA,2,Tin\nA,3,\nA,4,TIN\n")
+    plan, _ = await read_plan_file(path)
+    assert [place.tier for place, _ in plan.places()] == ["gold", "tin", "gold", "tin"]
+    with pytest.raises(ValueError, match="names the tier 'tin', which is not there"):
+        plan.model_validate(plan.model_dump() | {"tiers": plan.tiers[:1]})

@@ -36,7 +36,7 @@ export function draftOf(plan) {
     for (const row of section.rows) {
       for (const seat of row.line ? lineOf(row.line) : row.seats) {
         const { number, x, y, kind = "standard", aisle_after = false, blocked = false } = seat;
-        seats.push({ section: section.name, row: row.label, tier: row.tier ?? section.tier, number, x, y, kind, aisle_after, blocked });
+        seats.push({ section: section.name, row: row.label, tier: seat.tier ?? row.tier ?? section.tier, number, x, y, kind, aisle_after, blocked });
       }
     }
   }
@@ -53,8 +53,8 @@ export function planOf(draft) {
   const sections = [...groups(draft.seats, (seat) => seat.section)].map(([name, seats]) => {
     const tier = commonest(seats.map((seat) => seat.tier));
     const rows = [...groups(seats, (seat) => seat.row)].map(([label, ofRow]) => {
-      const own = ofRow[0]?.tier;
-      return { label, ...(own === tier ? {} : { tier: own }), seats: ofRow.map(plainSeat) };
+      const own = commonest(ofRow.map((seat) => seat.tier));
+      return { label, ...(own === tier ? {} : { tier: own }), seats: ofRow.map((seat) => ({ ...plainSeat(seat), ...(seat.tier === own ? {} : { tier: seat.tier }) })) };
     });
     return { name, tier, rows };
   });

@@ -105,12 +105,6 @@ export class EditorState extends EventTarget {
     this.change(() => this.selected.forEach((seat) => Object.assign(seat, values)));
   }
 
-  /** A category is a row's: all of its seats take it on. @param {string} tier */
-  setTier(tier) {
-    const rows = this.rows;
-    this.change(() => rows.flat().forEach((seat) => (seat.tier = tier)));
-  }
-
   /** @param {number} x @param {number} y in metres */
   move(x, y) {
     for (const place of this.area ? [this.area] : this.selected) Object.assign(place, { x: place.x + x, y: place.y + y });

@@ -42,7 +42,7 @@ export class Panel {
     onChange("plan-name", () => this.takeName());
     onChange("plan-currency", (value) => desk.change(() => (desk.draft.currency = value.toUpperCase())));
     onChange("seat-section", (value) => value && desk.set({ section: value }));
-    onChange("seat-tier", (value) => desk.setTier(value));
+    onChange("seat-tier", (value) => desk.set({ tier: value }));
     onChange("seat-kind", (value) => desk.set({ kind: /** @type {"standard"} */ (value) }));
     onChange("seat-blocked", (value) => desk.set({ blocked: value === "yes" }));
     const ofArea = (/** @type {object} */ values) => desk.area && desk.change(() => Object.assign(desk.area ?? {}, values));
@@ -70,7 +70,8 @@ export class Panel {
     for (const field of part("panel-seats").querySelectorAll("input, select, button")) /** @type {HTMLInputElement} */ (field).disabled = !first && field.getAttribute("data-do") !== "remove";
     if (first) {
       part("seat-section").value = first.section;
-      part("seat-tier").value = first.tier;
+      // Empty for seats of several categories, so that each of them can be chosen for all.
+      part("seat-tier").value = [...selected].every((seat) => seat.tier === first.tier) ? first.tier : "";
       part("seat-kind").value = first.kind;
       part("seat-blocked").value = first.blocked ? "yes" : "";
       if (document.activeElement !== part("shape-bend")) part("shape-bend").value = bendOf(rows[0] ?? [], draft.stage).toFixed(1);
