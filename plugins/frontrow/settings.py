@@ -1,7 +1,7 @@
 """FrontRow's section of the configuration, `[plugins.frontrow]`."""
 
 from pathlib import Path
-from typing import Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
@@ -52,6 +52,9 @@ class Settings(BaseModel):
         "",
         pattern=r"^(https?://[^\s/?#]+(/[^\s?#]*)?)?$",
         description="The site's public URL, such as https://tickets.example.org. Used in links.",
+    )
+    return_urls: tuple[Annotated[str, Field(pattern=r"^https?://[^\s/?#]+([/?][^\s#]*)?$")], ...] = Field(
+        (), description="The pages of your own shop that an order may name as the way back from the payment."
     )
     mail_server: str = Field(
         "",

@@ -36,6 +36,12 @@ SEARCHED: Final = ", ".join(
 """The texts in which staff search, of the table as `known`."""
 
 
+async def read_buyer(postgres: Postgres, order_id: str) -> dict[str, object]:
+    """The fields of `BuyerDetails`, or none if there is no such order."""
+    row = await postgres.fetch_one(f"SELECT {NAMES} FROM frontrow.orders WHERE id = %s", [order_id])
+    return dict(zip(COLUMNS, row, strict=True)) if row else {}
+
+
 async def correct_buyer(
     postgres: Postgres, order_id: str, details: Mapping[str, object], *, only_unpaid: bool = False
 ) -> bool:

@@ -19,7 +19,7 @@ from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.buyers import correct_buyer
+from plugins.frontrow.orders.buyers import correct_buyer, read_buyer
 from plugins.frontrow.orders.document import unless_declined
 from plugins.frontrow.orders.models import OrderRequest
 from plugins.frontrow.orders.payment_reports import Report
@@ -27,6 +27,7 @@ from plugins.frontrow.orders.payment_steps import PaymentSteps
 from plugins.frontrow.orders.payments import KeyRefused, NotStarted, PaymentProvider, Refused
 from plugins.frontrow.orders.pricing import Pricing
 from plugins.frontrow.orders.refunds import Refunds
+from plugins.frontrow.orders.return_urls import check_return_url, keep_return_url
 from plugins.frontrow.orders.sale_ends import SaleEnds
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.orders.tally import CheckoutTally
@@ -106,15 +107,17 @@ class Checkout:
         """Create the one order of a hold, and extend the hold by the time to pay.
 
         Raises:
-            HttpProblem: 409 "hold-lost" or "not-on-sale"; 422 as `Pricing.make_order` says.
+            HttpProblem: 409 "hold-lost" or "not-on-sale"; 422 as `Pricing.make_order` and `check_return_url` say.
             ServiceUnavailable, OutcomeUnknown: the database is unavailable; a retry is safe.
         """
         buyer, pay_s = wanted.buyer, self._settings.payment_ttl
+        check_return_url(wanted.return_url, self._settings.return_urls)
         await self._hold_service.check_not_over(hold.event_id)
         order = await self.pricing.make_order(hold, order_id, wanted, pay_s)
+        if order.id != order_id and order.buyer != buyer:
+            raise HttpProblem(409, "this hold is another buyer's order", type="hold-lost", title="Hold lost")
+        await keep_return_url(self._postgres, order.id, wanted.return_url)
         if order.id != order_id:
-            if order.buyer != buyer:
-                raise HttpProblem(409, "this hold is another buyer's order", type="hold-lost", title="Hold lost")
             return order
         self.tally.orders += 1
         margin_s = self._settings.checkout_margin
@@ -124,6 +127,10 @@ class Checkout:
             raise HttpProblem(409, text, type="hold-lost", title="Hold lost")
         self._made[order.id] = trio.current_time() + order.left_ms / 1000, order
         return order
+
+    async def details(self, order_id: str) -> dict[str, object]:
+        """The buyer's details, which only staff may see."""
+        return await read_buyer(self._postgres, order_id)
 
     async def correct(self, order_id: str, details: Mapping[str, object]) -> None:
         """Correct the buyer's details of an unpaid order. A payment page that shows the old address closes."""

@@ -43,12 +43,13 @@ class OrderRequest(BuyerDetails):
     """The hold to be paid. `instant` takes the money at once, `card` only when the seats are the buyer's.
 
     `reductions` has the name of a reduced price for each place, in the order of the hold. An empty or missing name is
-    the full price.
+    the full price. `return_url` is one of the configured `return_urls`, to which the payment page leads back.
     """
 
     token: str = Field(min_length=1, max_length=200)
     buyer: Buyer = "guest"
     method: Literal["card", "instant"] = "card"
+    return_url: str = Field(default="", max_length=2000)
     voucher: VoucherCode = ""
     reductions: list[ReductionName] = Field(default_factory=list, max_length=HOLDERS_MAX)
 
@@ -119,3 +120,4 @@ class OrderAnswer(BaseModel):
     refunds: list[RefundAnswer] = Field(default_factory=list)
     booking_url: str | None = None
     pay_url: str | None = None
+    details: BuyerDetails | None = Field(default=None, description="Only when an administrator reads the order.")

@@ -20,10 +20,12 @@ from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.orders.disputes import Dispute, save_dispute
 from plugins.frontrow.orders.payment_status import PaymentStatus
 from plugins.frontrow.orders.payments import NotStarted, ProviderError, Refused
+from plugins.frontrow.orders.return_urls import ways_back
 from plugins.frontrow.orders.store import NoOrder
 
 _ABOUT: Final = """
-SELECT paid.method, event.name, paid.buyer_email, paid.language, extract(epoch FROM paid.pay_by)::float8, event.id
+SELECT paid.method, event.name, paid.buyer_email, paid.language, extract(epoch FROM paid.pay_by)::float8, event.id,
+       paid.return_url
   FROM frontrow.orders AS paid JOIN frontrow.events AS event ON event.id = paid.event_id WHERE paid.id = %s
 """
 # Refunds lower an order's price, and its captured amount stays.
@@ -65,9 +67,8 @@ class PluginProvider:
     async def authorise(self, order_id: str, amount: int, currency: str, method: str, card: str) -> Payment:
         if (row := await self._ctx.postgres.fetch_one(_ABOUT, [order_id])) is None:
             raise NoOrder("there is no such order")
-        how, name, email, language, pay_by, event_id = row
-        shop = f"{self._ctx.config.public_url.rstrip('/')}/frontrow"
-        urls = f"{shop}/orders/{order_id}?paid=1&lang={language}", f"{shop}/events/{event_id}?lang={language}"
+        how, name, email, language, pay_by, event_id, return_url = row
+        urls = ways_back(self._ctx.config.public_url, return_url, order_id, event_id, language)
         order = extension.Order(order_id, amount, currency, how, name, email, language, pay_by, *urls)
         try:
             with self._call() as provider:

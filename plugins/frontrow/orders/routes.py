@@ -13,6 +13,7 @@ from host.api import (
     Operation,
     Request,
     Response,
+    Scope,
     ServiceError,
     json_response,
     problem_response,
@@ -81,7 +82,9 @@ class OrderRoutes:
         payment_secret: bytes,
         clock: WallClock,
         shares: SampleShares | None = None,
+        is_admin: Callable[[Scope], bool] = lambda scope: False,
     ) -> None:
+        self._is_admin = is_admin
         self._shares = shares
         self._checkout = checkout
         self._free_bookings = free_bookings
@@ -118,7 +121,7 @@ class OrderRoutes:
             201: OrderAnswer,
             404: "Not a token of this box office",
             409: "Type “hold-lost”, “not-on-sale”, or “in-flight” while the first request with this key is under way",
-            422: "Not an order, nothing or too little to pay, a refused voucher or reduction, or another request’s key",
+            422: "Not an order, too little to pay, a refused voucher, reduction or return_url, or another’s key",
             503: _AWAY,
         },
     )
@@ -130,7 +133,7 @@ class OrderRoutes:
         async def work(order_id: str) -> Response:
             return _made(await self._checkout.open(hold, order_id, wanted))
 
-        choices = wanted.model_dump(include={"voucher", "reductions"}, exclude_defaults=True)
+        choices = wanted.model_dump(include={"voucher", "reductions", "return_url"}, exclude_defaults=True)
         asked = {"token": wanted.token, "method": wanted.method} | choices
         new_id = await self._shares.begin_sale(request.scope, hold) if self._shares else str(uuid.uuid4())
         if wanted.voucher and is_demo(new_id):
@@ -138,12 +141,21 @@ class OrderRoutes:
         return await self._once(Key(wanted.buyer, ORDERS, key), asked, new_id, work)
 
     @Operation(
-        "GET", f"{ORDERS}/{{order_id}}", "An order", responses={200: OrderAnswer, 404: "No such order", 503: _AWAY}
+        "GET",
+        f"{ORDERS}/{{order_id}}",
+        "An order; with `paid`, FrontRow asks the payment provider about it at once",
+        parameters=({"name": "paid", "in": "query", "schema": {"type": "string"}},),
+        responses={200: OrderAnswer, 404: "No such order", 503: _AWAY},
     )
     async def order(self, request: Request) -> Response:
         order = await self._known(self._checkout.store.find(_id_of(request)))
         refunds = await self._checkout.refunds.of_order(order.id) if order.captured else []
-        return json_response(order_document(order, refunds), 200, {"cache-control": "no-store"})
+        document = order_document(order, refunds)
+        if "paid" in request.query:
+            await self._checkout.check_payment_soon(order.id)
+        if self._is_admin(request.scope):
+            document["details"] = await self._checkout.details(order.id)
+        return json_response(document, 200, {"cache-control": "no-store"})
 
     @Operation(
         "DELETE",

@@ -91,7 +91,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     nursery.start_soon(run_polling, reset.delete_due, demo_reset.INTERVAL_S, outage, demo_reset.AT_ONCE_MAX)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)
     routes = OrderRoutes(
-        checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock, sale.shares
+        checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock, sale.shares, ctx.is_admin
     )
     router.include(routes)
     stripe_secret = settings.stripe_webhook_secret.reveal().encode() if settings.stripe_webhook_secret else None

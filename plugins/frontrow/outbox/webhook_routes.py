@@ -1,6 +1,6 @@
 """HTTP routes for administrators to manage webhook subscriptions."""
 
-from typing import Annotated, Final
+from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints
 
@@ -18,6 +18,23 @@ from plugins.frontrow.outbox.webhooks import Webhooks
 SUBSCRIPTIONS: Final = "/api/frontrow/subscriptions"
 _AWAY: Final = "The database is away"
 
+Kind = Literal[
+    "booking.confirmed",
+    "booking.cancelled",
+    "booking.changed",
+    "order.expired",
+    "order.cancelled",
+    "order.declined",
+    "order.voided",
+    "order.refunding",
+    "order.refunded",
+    "refund.waiting",
+    "refund.done",
+    "refund.failed",
+    "performance.moved",
+    "performance.cancelled",
+]
+
 
 class SubscriptionRequest(BaseModel):
     """Where to send which kinds of events; none is all of them."""
@@ -25,9 +42,7 @@ class SubscriptionRequest(BaseModel):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     url: Annotated[str, StringConstraints(pattern=r"^https?://[\x21-\x7e]+$", max_length=500)]
-    kinds: list[Annotated[str, StringConstraints(pattern=r"^[a-z]+\.[a-z]+$", max_length=60)]] = Field(
-        default_factory=list, max_length=20
-    )
+    kinds: list[Kind] = Field(default_factory=list, max_length=20)
 
 
 class WebhookRoutes:
@@ -49,7 +64,7 @@ class WebhookRoutes:
         request=SubscriptionRequest,
         responses={
             201: "The subscription, with its secret, shown this once",
-            422: "Not a subscription",
+            422: "Not a subscription, or an unknown kind of event",
             503: _AWAY,
         },
         admin=True,

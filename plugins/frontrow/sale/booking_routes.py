@@ -29,6 +29,7 @@ from plugins.frontrow.sale.models import (
     HoldRequest,
     ListQuery,
 )
+from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.seats import box_office
@@ -70,7 +71,9 @@ class BookingRoutes:
         hold_service: HoldService,
         drafts: Drafts,
         shares: SampleShares | None = None,
+        performances: Performances | None = None,
     ) -> None:
+        self._performances = performances
         self._shares = shares
         self._drafts = drafts
         self._office = office
@@ -94,6 +97,9 @@ class BookingRoutes:
         events, has_more = await self._inventory.events(
             with_drafts=with_drafts, after=wanted.after, limit=wanted.limit, without=without
         )
+        if self._performances:
+            found = await self._performances.find_many([each["id"] for each in events])
+            events = [each | found[each["id"]].document() if each["id"] in found else each for each in events]
         following = wanted.next_url(EVENTS, events[-1]["id"]) if has_more else None
         return json_response({"events": events, "next": following})
 

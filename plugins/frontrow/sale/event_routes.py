@@ -188,6 +188,7 @@ class EventRoutes:
     async def event(self, request: Request) -> Response:
         live = await self._find(request)
         event, states = live.event, live.availability.states
+        performance = await self._performances.find(event.event_id)
         return json_response(
             {
                 "id": event.event_id,
@@ -199,6 +200,7 @@ class EventRoutes:
                 "free": states.count(0),
                 "tiers": event.tier_documents(),
                 "areas": areas_of(live),
+                **(performance.document() if performance else {}),
             }
         )
 

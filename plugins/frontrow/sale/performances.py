@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -28,6 +28,9 @@ SELECT picture.id, content_type, content
 """
 _ORGANISER: Final = "SELECT name, address, email, tax_number FROM frontrow.organiser"
 _SET_ORGANISER: Final = "UPDATE frontrow.organiser SET name = %s, address = %s, email = %s, tax_number = %s"
+
+_PUBLIC_TIMES: Final = ("starts_at", "doors_at", "ends_at", "sale_starts_at", "online_sale_ends_at")
+_PUBLIC_DETAILS: Final = ("time_zone", "place", "address", "text", "series_id", "series")
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,6 +90,16 @@ class Performance:
         if self.state == "open" and self.sale_starts_at and now < self.sale_starts_at:
             return "scheduled"
         return self.state
+
+    def document(self) -> dict[str, Any]:
+        """What the API adds to an event."""
+        return {
+            **{name: getattr(self, name) for name in (*_PUBLIC_TIMES, *_PUBLIC_DETAILS)},
+            "sale_state": self.sale_state(datetime.now(UTC)),
+            "is_cancelled": self.cancelled_at is not None,
+            "is_archived": self.archived_at is not None,
+            "picture_url": self.picture_id and f"/api/frontrow/events/{self.event_id}/picture",
+        }
 
 
 class Performances:

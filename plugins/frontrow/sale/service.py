@@ -70,11 +70,11 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
         nursery.start_soon(_put_samples_on_sale, ctx, venues)
     shares = SampleShares(Visitors(ctx, secret), postgres, venues, hold_service)
     router.include(WaitingRoomRoutes(ctx, rooms, venues, drafts, shares))
+    performances = Performances(postgres)
     bookings = BookingRoutes(
-        box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts, shares
+        box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts, shares, performances
     )
     router.include(bookings)
-    performances = Performances(postgres)
     router.include(EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances, shares))
     router.include(ShopRoutes(postgres))
     page_data = PageData(postgres, seats.inventory, rooms, drafts.hidden_samples)

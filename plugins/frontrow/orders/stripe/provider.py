@@ -15,6 +15,7 @@ from plugins.frontrow.last_answer import LastAnswer
 from plugins.frontrow.orders.disputes import save_dispute
 from plugins.frontrow.orders.payments import KeyRefused, NotStarted, ProviderError, Refused
 from plugins.frontrow.orders.refund_states import is_about_dispute
+from plugins.frontrow.orders.return_urls import ways_back
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.currencies import from_stripe, minimum_of, to_stripe, unit_of
@@ -45,7 +46,8 @@ INSERT INTO frontrow.stripe_sessions AS known (order_id, session_id, attempt) VA
 """
 _ABOUT: Final = """
 SELECT event.name, paid.event_id, paid.buyer_email, paid.language, extract(epoch FROM paid.pay_by)::bigint,
-       extract(epoch FROM paid.pay_by - paid.created_at)::bigint, known.starts_at, coalesce(known.time_zone, 'UTC')
+       extract(epoch FROM paid.pay_by - paid.created_at)::bigint, known.starts_at, coalesce(known.time_zone, 'UTC'),
+       paid.return_url
   FROM frontrow.orders AS paid JOIN frontrow.events AS event ON event.id = paid.event_id
   LEFT JOIN frontrow.performances AS known ON known.event_id = event.id WHERE paid.id = %s
 """
@@ -187,13 +189,14 @@ class StripeProvider:
         if row is None:
             # The worker remembers an order that the database has lost, in a failover to an asynchronous standby.
             raise NoOrder("there is no such order")
-        name, event_id, email, language, pay_by, pay_s, starts_at, zone = row
+        name, event_id, email, language, pay_by, pay_s, starts_at, zone, return_url = row
+        paid_url, cancel_url = ways_back(self._public_url, return_url, order_id, event_id, language)
         if starts_at:
             name += f" · {date_and_time(starts_at.astimezone(zone_of(zone)), language)}"
         form = _item(name, to_stripe(amount, currency), currency, method) | {
             "client_reference_id": order_id,
-            "success_url": f"{self._public_url}/frontrow/orders/{order_id}?paid=1&lang={language}",
-            "cancel_url": f"{self._public_url}/frontrow/events/{event_id}?lang={language}",
+            "success_url": paid_url,
+            "cancel_url": cancel_url,
             "locale": language,
             "payment_intent_data[metadata][order_id]": order_id,
         }
