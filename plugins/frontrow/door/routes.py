@@ -125,8 +125,16 @@ class DoorRoutes:
     """The handlers, and the context of the door's pages."""
 
     def __init__(
-        self, postgres: Postgres, accounts: Accounts, tickets: Tickets, admissions: Admissions, secret: bytes
+        self,
+        postgres: Postgres,
+        accounts: Accounts,
+        tickets: Tickets,
+        admissions: Admissions,
+        secret: bytes,
+        *,
+        with_samples: bool = True,
     ) -> None:
+        self._with_samples = with_samples
         self._postgres = postgres
         self._accounts = accounts
         self._tickets = tickets
@@ -144,7 +152,7 @@ class DoorRoutes:
         found = await self._admitting(event_id, language_of(request))
         rows = [[ticket.code, ticket.label, ticket.holder, ticket.tier] for ticket in found]
         details = {ticket.code: _details(ticket) for ticket in found}
-        slots = await read_slots(self._postgres, language_of(request), event_id)
+        slots = await read_slots(self._postgres, language_of(request), event_id, with_samples=self._with_samples)
         document = {
             "event_id": event_id,
             "tickets": rows,
@@ -265,7 +273,7 @@ class DoorRoutes:
         language = language_of(request)
         if not await self._may_enter(request):
             return await self._frame(language) | {"is_signed_in": False, "events": []}
-        slots = await read_slots(self._postgres, language)
+        slots = await read_slots(self._postgres, language, with_samples=self._with_samples)
         events = {"events": [asdict(each) for each in slots], "offered": offered_first(slots)}
         return await self._frame(language) | {"is_signed_in": True} | events
 

@@ -6,6 +6,7 @@ from typing import Final
 
 from host.api import Postgres
 from plugins.frontrow.sale.performances import Performance, Performances
+from plugins.frontrow.sale.samples import IS_LISTED_FOR_STAFF
 from plugins.frontrow.texts import Language, date_and_time, texts_in
 
 LISTED_MAX: Final = 100
@@ -15,13 +16,14 @@ NEAR_S: Final = 12 * 3600
 USUAL_S: Final = 3 * 3600
 """The length of a usual show, and the longest time that its doors are open before it."""
 
-_LISTED: Final = """
+_LISTED: Final = f"""
 SELECT id, venue_id, is_sample, extract(epoch FROM clock_timestamp())::float8 FROM (
-    SELECT event.id, event.venue_id, event.is_sample, known.starts_at,
+    SELECT event.id, event.venue_id, event.is_sample AND %(with_samples)s AS is_sample, known.starts_at,
            row_number() OVER (PARTITION BY known.starts_at IS NULL ORDER BY known.starts_at, event.id DESC) AS nth
       FROM frontrow.events AS event LEFT JOIN frontrow.performances AS known ON known.event_id = event.id
      WHERE event.is_public AND (event.id = %(also)s
            OR event.state <> 'draft' AND known.archived_at IS NULL AND known.cancelled_at IS NULL
+              AND {IS_LISTED_FOR_STAFF}
               AND coalesce(known.ends_at, known.starts_at, 'infinity') > clock_timestamp() - interval '1 day')
 ) AS listed WHERE nth <= %(most)s OR id = %(also)s ORDER BY is_sample, starts_at NULLS LAST, id DESC
 """
@@ -43,9 +45,9 @@ class Slot:
     over_at: float | None = None
 
 
-async def read_slots(postgres: Postgres, language: Language, also: int = 0) -> list[Slot]:
+async def read_slots(postgres: Postgres, language: Language, also: int = 0, *, with_samples: bool = True) -> list[Slot]:
     """The performances since yesterday by date, and the event `also` in any case."""
-    rows = await postgres.fetch_all(_LISTED, {"also": also, "most": LISTED_MAX})
+    rows = await postgres.fetch_all(_LISTED, {"also": also, "most": LISTED_MAX, "with_samples": with_samples})
     found = await Performances(postgres).find_many([row[0] for row in rows])
     dated = [(each, row[1]) for row in rows if (each := found.get(row[0])) and each.starts_at]
     openings = [(_times(each)[0], hall) for each, hall in dated]

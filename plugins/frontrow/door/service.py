@@ -11,6 +11,8 @@ from plugins.frontrow.tickets.service import TicketOffice
 def open_door(ctx: PluginContext, router: Router, seats: Seats, tickets: TicketOffice) -> DoorRoutes:
     """Add the routes; they also have the contexts of the door's pages."""
     admissions, secret = Admissions(ctx.postgres), seats.installation.secret
-    routes = DoorRoutes(ctx.postgres, Accounts(ctx.postgres), tickets.tickets, admissions, secret)
+    routes = DoorRoutes(
+        ctx.postgres, Accounts(ctx.postgres), tickets.tickets, admissions, secret, with_samples=ctx.config.demo
+    )
     router.include(routes)
     return routes

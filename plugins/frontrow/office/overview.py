@@ -7,6 +7,7 @@ from typing import Any, Final
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.sale.samples import IS_LISTED_FOR_STAFF
 
 PAGE: Final = 50
 
@@ -16,9 +17,9 @@ SELECT event.id, concat_ws(' ', event.name, series.name, known.place) FROM front
   LEFT JOIN frontrow.series AS series ON series.id = known.series_id WHERE event.is_public
 """
 # A day after its end a performance is in the archive by itself.
-_PAGE: Final = """
+_PAGE: Final = f"""
 WITH listed AS (
-    SELECT event.id, event.name, event.currency, event.is_sample, known.starts_at,
+    SELECT event.id, event.name, event.currency, event.is_sample AND %(with_samples)s AS is_sample, known.starts_at,
            coalesce(known.time_zone, 'UTC') AS zone,
            CASE WHEN sale.state = 'open' AND event.sale_starts_at > clock_timestamp() THEN 'scheduled'
                 ELSE sale.state END AS state,
@@ -32,7 +33,7 @@ WITH listed AS (
       JOIN frontrow.sales AS sale ON sale.event_id = event.id
       LEFT JOIN frontrow.performances AS known ON known.event_id = event.id
       LEFT JOIN frontrow.series AS series ON series.id = known.series_id
-     WHERE event.is_public
+     WHERE event.is_public AND {IS_LISTED_FOR_STAFF}
 ), chosen AS MATERIALIZED (
     SELECT * FROM listed
      WHERE is_archived = (%(direction)s < 0)
@@ -72,7 +73,7 @@ class Listed:
 
 
 async def list_performances(
-    postgres: Postgres, *, words: str = "", page: int = 0, is_archived: bool = False
+    postgres: Postgres, *, words: str = "", page: int = 0, is_archived: bool = False, with_samples: bool = True
 ) -> tuple[list[Listed], bool]:
     """The performances whose name, series or place has these words, and whether there are more.
 
@@ -84,7 +85,7 @@ async def list_performances(
         ids = [event_id for event_id, text in names if words in text or search.finds(text)]
     values = {"direction": -1 if is_archived else 1, "ids": ids, "limit": PAGE + 1, "offset": page * PAGE}
     found = []
-    for row in await postgres.fetch_all(_PAGE, values):
+    for row in await postgres.fetch_all(_PAGE, values | {"with_samples": with_samples}):
         zone = zone_of(row[5])
         columns: list[Any] = [each.astimezone(zone) if isinstance(each, datetime) else each for each in row]
         found.append(Listed(*columns))

@@ -62,7 +62,7 @@ async def read_setup(postgres: Postgres, settings: Settings, office: Office) -> 
     missing = tuple(name for name in DOCUMENTS if name not in shop.documents)
     programme = await postgres.fetch_one(_PROGRAMME, [list(VENUE_NAMES) if settings.samples else []])
     assert programme is not None
-    samples = await listed_samples(postgres)
+    samples = await listed_samples(postgres) if settings.demo else {}
     faults: dict[str, list[Entry]] = {
         area: [each for each in await read_attention(postgres, settings, office, area) if each.kind not in _OF_ONE]
         for area in ("payments", "mail")
@@ -77,7 +77,7 @@ async def read_setup(postgres: Postgres, settings: Settings, office: Office) -> 
         "texts": not missing,
         "hall": programme[0],
         "performance": programme[1],
-        "samples": not samples,
+        **({"samples": not samples} if settings.demo else {}),
     }
     return Setup(steps, payment_problem, mail_problem, organiser, missing, samples, faults, lacks_webhook)
 

@@ -13,6 +13,9 @@ FIRST_EVENT_NAME: Final = "Opening night"
 """The event without a venue that the migrations put into every database."""
 VENUE_NAMES: Final = ("Little Theatre", "Harbour Arena")
 PLACES_PER_BUYER_MAX: Final = {"theatre": 8, "arena": 6}
+IS_LISTED_FOR_STAFF: Final = """(%(with_samples)s OR NOT event.is_sample OR EXISTS (
+    SELECT FROM frontrow.bookings WHERE event_id = event.id AND NOT frontrow.is_demo(id)))"""
+"""Without the demo, staff see a sample `event` only if it has real sales."""
 
 
 def hidden_samples(settings: Settings) -> list[str]:

@@ -49,7 +49,9 @@ class PerformancePages:
     async def home(self) -> ResponseReturnValue:
         words, is_archived = request.args.get("words", "").strip()[:100].replace("\x00", ""), "archive" in request.args
         page = min(max(request.args.get("page", 0, type=int), 0), _PAGES_MAX)
-        found, has_more = await list_performances(self._ctx.postgres, words=words, page=page, is_archived=is_archived)
+        found, has_more = await list_performances(
+            self._ctx.postgres, words=words, page=page, is_archived=is_archived, with_samples=self._ctx.config.demo
+        )
         return await render_template(
             "performances.html",
             setup=await read_setup(self._ctx.postgres, self._ctx.config, self._office()) if account().may() else None,
@@ -196,7 +198,9 @@ class PerformancePages:
 
     async def _new(self, form: Form) -> str:
         venues = await self._office().programme.plans_to_choose(VENUES_MAX)
-        return await render_template("new_performance.html", form=form, venues=venues, zones=_zones())
+        return await render_template(
+            "new_performance.html", form=form, venues=venues, has_demo=self._ctx.config.demo, zones=_zones()
+        )
 
     async def _page(
         self, event_id: int, form: Form, *, saved: str = "", refused: str = "", repeated: Form | None = None
