@@ -158,18 +158,18 @@ def _nginx(folder: Path, port: int, upstream_port: int) -> list[str]:
 
 
 def _install_litellm() -> None:
-    _install_in_venv(FOLDER / "litellm", "litellm[proxy]")
+    install_in_venv(FOLDER / "litellm", "litellm[proxy]")
 
 
 def _install_smg() -> None:
     if not any((FOLDER / "smg").glob(f"lib/*/site-packages/smg-{SMG_VERSION}.dist-info")):
-        _install_in_venv(FOLDER / "smg", f"smg=={SMG_VERSION}")
+        install_in_venv(FOLDER / "smg", f"smg=={SMG_VERSION}")
 
 
-def _install_in_venv(folder: Path, requirement: str) -> None:
+def install_in_venv(folder: Path, *requirements: str) -> None:
     venv.create(folder, with_pip=True, clear=True)
     pip = [str(folder / "bin" / "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
-    subprocess.run([*pip, requirement], check=True)
+    subprocess.run([*pip, *requirements], check=True)
 
 
 def _install_portkey() -> None:
