@@ -1,9 +1,9 @@
 """Sends the outbox to a Kafka topic instead of the Redis stream.
 
 An event's key is its booking, so all events of a booking are in one partition, in order. The producer is idempotent and
-waits for all in-sync replicas; an event counts as sent when the brokers have said so. When they have not, none of its
-batch does: the outbox keeps them, the producer and what it still had in its queue are dropped, and they are sent again
-under the same ids, at least once. librdkafka blocks, so it is called from a thread.
+waits for all in-sync replicas; an event counts as sent when the brokers have said so. Until then, none of its batch
+does. A producer that only waits keeps its events, because a new one would write them twice. After an error, it
+is dropped, and the events are sent again under the same ids. librdkafka blocks, so it is called from a thread.
 
 Needs the extra `kafka` (confluent-kafka).
 """
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from plugins.frontrow.outbox.relay import OutboxEvent
 
 DELIVERY_TIMEOUT_S: Final = 5.0
-"""How long the brokers may take to say that they have an event."""
+"""How long the brokers may take before the office hears that events wait."""
 _GRACE_S: Final = 1.0
 
 
@@ -50,6 +50,25 @@ def security_options(settings: Settings) -> dict[str, str]:
     return options
 
 
+class _Reports:
+    """What a producer was given, and what it has reported. It must not refer to the producer, which refers to it."""
+
+    def __init__(self) -> None:
+        self.given: set[str] = set()
+        self.error = self.connection_error = ""
+        self.is_cut_off = False
+
+    def on_delivery(self, error: Any, message: Any) -> None:
+        if error is not None:
+            self.error = self.error or error.str()
+
+    def on_error(self, error: Any) -> None:
+        if error.name() == "_ALL_BROKERS_DOWN":
+            self.is_cut_off = True
+        else:
+            self.connection_error = error.str()
+
+
 class KafkaTopic:
     """A topic, as a sink of the relay. One `append` at a time; a cancelled one is awaited for `DELIVERY_TIMEOUT_S`."""
 
@@ -66,20 +85,22 @@ class KafkaTopic:
         Raises `HostError` when the package is missing.
         """
         self._module = kafka_module()
-        # An event only reports that it timed out. The connection's error names the wrong address or password.
-        self._cause = ""
         self._options: dict[str, Any] = {
             "bootstrap.servers": brokers,
             "client.id": "quartet-frontrow",
             "enable.idempotence": True,
             "acks": "all",
-            "message.timeout.ms": round(timeout_s * 1000),
+            # No limit: a slow cluster would get an event again after each time-out, and never confirm it.
+            "message.timeout.ms": 0,
+            # With the default of 30 s, a missing topic would look like a slow broker at first.
+            "topic.metadata.propagation.max.ms": round(timeout_s * 500),
             "log_level": 0,
             **(security or {}),
         }
         self._topic = topic
         self._timeout_s = timeout_s
         self._producer: Any = None
+        self._reports = _Reports()
         self._thread = trio.CapacityLimiter(1)
 
     async def append(self, events: Sequence["OutboxEvent"]) -> None:
@@ -91,32 +112,27 @@ class KafkaTopic:
         await trio.to_thread.run_sync(self._append, events, limiter=self._thread)
 
     def _append(self, events: Sequence["OutboxEvent"]) -> None:
-        errors: list[str] = []
-        self._cause = ""
-
-        def delivered(error: Any, message: Any) -> None:
-            if error is not None:
-                errors.append(error.str())
-
+        reports, waiting = self._reports, 0
         try:
             if self._producer is None:
-                self._producer = self._module.Producer(self._options | {"error_cb": self._note_cause})
+                self._producer = self._module.Producer(self._options | {"error_cb": reports.on_error})
             for told in events:
-                headers = {"id": told.id, "kind": told.kind}
-                value, key = to_json(told.document()), told.booking_id
-                self._producer.produce(self._topic, value, key, headers=headers, on_delivery=delivered)
+                if told.id not in reports.given:
+                    headers = {"id": told.id, "kind": told.kind}
+                    value, key = to_json(told.document()), told.booking_id
+                    self._producer.produce(self._topic, value, key, headers=headers, on_delivery=reports.on_delivery)
+                    reports.given.add(told.id)
             waiting = self._producer.flush(self._timeout_s + _GRACE_S)
         except (self._module.KafkaException, BufferError) as error:
-            errors.append(str(error))
-            waiting = 0
-        if errors or waiting:
+            reports.error = str(error)
+        if not reports.error and not waiting:
+            reports.given, reports.connection_error, reports.is_cut_off = set(), "", False
+            return
+        # librdkafka recovers from errors of a connection by itself, so they explain only a wait.
+        reason = reports.error or reports.connection_error or "the brokers have not confirmed them yet"
+        if reports.error or reports.is_cut_off:
             # What it still holds would come after what is sent anew, and out of order.
-            producer, self._producer = self._producer, None
+            producer, self._producer, self._reports = self._producer, None, _Reports()
             if producer is not None:
                 producer.purge()
-            reason = errors[0] if errors else f"{waiting} events were not taken in time"
-            raise ServiceUnavailable(f"Kafka does not take events: {self._cause or reason}")
-
-    def _note_cause(self, error: Any) -> None:
-        if error.name() != "_ALL_BROKERS_DOWN":
-            self._cause = error.str()
+        raise ServiceUnavailable(f"Kafka does not take events: {reason}")

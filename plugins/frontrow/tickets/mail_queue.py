@@ -1,12 +1,12 @@
 """Sends queued e-mails and retries them until the mail server accepts them.
 
 Any number of hosts may send. One that dies between the server's answer and the note of it sends that e-mail twice.
+Both copies have the same Message-ID.
 """
 
-import smtplib
-import ssl
+import hashlib
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import closing, suppress
+from contextlib import suppress
 from email.message import EmailMessage
 from typing import Any, Final
 
@@ -20,6 +20,7 @@ from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language, texts_in
 from plugins.frontrow.tickets.mail_refusals import Refusal, refusal_of
+from plugins.frontrow.tickets.mail_server import deliver
 from plugins.frontrow.tickets.messages import Kind, plain_message
 
 AT_ONCE_MAX: Final = 4
@@ -45,6 +46,11 @@ UPDATE frontrow.mails SET tries = tries + 1, try_at = clock_timestamp() + make_i
                ORDER BY try_at LIMIT %(limit)s FOR UPDATE SKIP LOCKED)
 RETURNING id, booking_id::text, kind, tries,
           coalesce(details, (SELECT payload FROM frontrow.outbox WHERE position = mails.position), '{}')
+"""
+_RENEW: Final = """
+UPDATE frontrow.mails SET try_at = until, leased_until = until
+  FROM (SELECT now() + make_interval(secs => %s)) AS lease (until)
+ WHERE id = %s AND tries = %s AND leased_until > '-infinity'
 """
 _DONE: Final = f"""
 UPDATE frontrow.mails
@@ -73,9 +79,13 @@ SELECT id, %(kind)s FROM frontrow.orders AS paid
                               AND state = 'confirmed')
 """
 # Under a daily limit, news of refunds must not take the place of tickets and cancellations.
+# A change that a later one has overtaken no longer says which places are new. It lists the current tickets.
 _RETRY: Final = f"""
 UPDATE frontrow.mails AS mail SET state = 'due', tries = 0,
        try_at = CASE WHEN kind IN ('refunded', 'part_refunded') THEN now() ELSE now() - interval '1 hour' END,
+       details = CASE WHEN kind = 'changed' AND EXISTS (
+           SELECT FROM frontrow.mails WHERE booking_id = mail.booking_id AND id > mail.id AND state = 'sent'
+              AND kind <> 'message') THEN '{{}}' ELSE details END,
        last_answer = CASE WHEN state = 'due' THEN last_answer ELSE '' END
  WHERE (%(order)s::uuid IS NULL OR booking_id = %(order)s)
    AND (state = 'due' AND last_answer <> '' AND leased_until < clock_timestamp() OR %(with_lost)s AND {IS_LOST})
@@ -133,6 +143,7 @@ class MailQueue:
         self._outage = OutageLog(log, "e-mails wait")
         account = settings.mail_server, settings.mail_security, settings.mail_username, settings.mail_from
         self.last_answer = LastAnswer(postgres, "mail", *account)
+        self._lease_s = 3 * settings.mail_timeout
         self._threads = trio.CapacityLimiter(AT_ONCE_MAX)
 
     async def add(self, kind: Kind, *, booking_id: str | None = None, event_id: int | None = None) -> int:
@@ -180,7 +191,8 @@ class MailQueue:
         texts, sender = texts_in(language), ("", self._settings.mail_from)
         try:
             written = plain_message(sender, ("", address), texts["mail_test_subject"], texts["mail_test"], language)
-            await trio.to_thread.run_sync(deliver, written, self._settings, limiter=self._threads)
+            # A person waits for this answer.
+            await trio.to_thread.run_sync(deliver, written, self._settings, 1, self._lease_s, abandon_on_cancel=True)
         except (OSError, ValueError) as error:
             if not (refusal := refusal_of(error)).is_final:
                 await self.last_answer.note(refusal.answer)
@@ -198,13 +210,15 @@ class MailQueue:
 
     async def send_some(self) -> int:
         """Send due e-mails, several at a time. Returns the number attempted."""
-        lease_s = 3 * self._settings.mail_timeout
-        rows = await self._postgres.fetch_all(_LEASE, {"lease_s": lease_s, "limit": AT_ONCE_MAX})
+        rows = await self._postgres.fetch_all(_LEASE, {"lease_s": self._lease_s, "limit": AT_ONCE_MAX})
         stops: list[str] = []
 
-        async def send(*row: Any) -> None:
-            if (refusal := await self._send(*row)) and refusal.stops_all:
-                stops.append(refusal.answer)
+        async def send(mail_id: int, booking_id: str, kind: Kind, tries: int, details: Mapping[str, Any]) -> None:
+            async with trio.open_nursery() as lease:
+                lease.start_soon(self._keep_lease, mail_id, tries)
+                if (refusal := await self._send(mail_id, booking_id, kind, tries, details)) and refusal.stops_all:
+                    stops.append(refusal.answer)
+                lease.cancel_scope.cancel("the try is over")
 
         async with trio.open_nursery() as nursery:
             for row in rows:
@@ -212,6 +226,12 @@ class MailQueue:
         if len(stops) == AT_ONCE_MAX:
             await self._postgres.execute(_POSTPONE, [stops[0]])
         return len(rows)
+
+    async def _keep_lease(self, mail_id: int, tries: int) -> None:
+        while True:
+            await trio.sleep(self._lease_s / 3)
+            with suppress(ServiceError):
+                await self._postgres.execute(_RENEW, [self._lease_s, mail_id, tries])
 
     async def _send(
         self, mail_id: int, booking_id: str, kind: Kind, tries: int, details: Mapping[str, Any]
@@ -222,7 +242,11 @@ class MailQueue:
             if written is None:
                 refusal = Refusal(_NEEDLESS, is_final=True)
             elif await self._postgres.fetch_value(_IS_STILL_OURS, [tries, mail_id]):
-                await trio.to_thread.run_sync(deliver, written, self._settings, limiter=self._threads)
+                name = hashlib.sha256(f"{booking_id} {mail_id} {written['To']}".encode()).hexdigest()[:24]
+                written.replace_header("Message-ID", f"<{name}@{written['Message-ID'].rpartition('@')[2]}")
+                await trio.to_thread.run_sync(
+                    deliver, written, self._settings, tries, limiter=self._threads, abandon_on_cancel=True
+                )
             else:
                 return None
         except ServiceError:
@@ -246,24 +270,3 @@ class MailQueue:
         except ServiceError as error:
             self._log.warning("an e-mail is not noted as sent", order=booking_id, error=str(error))
         return refusal
-
-
-def deliver(written: EmailMessage, settings: Settings) -> None:
-    """Hand an e-mail to the mail server. Raises `OSError` or `SMTPException`."""
-    host, _, port = settings.mail_server.rpartition(":")
-    timeout_s = settings.mail_timeout
-    if settings.mail_security == "tls":
-        server: smtplib.SMTP = smtplib.SMTP_SSL(
-            host, int(port), timeout=timeout_s, context=ssl.create_default_context()
-        )
-    else:
-        server = smtplib.SMTP(host, int(port), timeout=timeout_s)
-    with closing(server):
-        if settings.mail_security == "starttls":
-            server.starttls(context=ssl.create_default_context())
-        if settings.mail_username and settings.mail_password is not None:
-            server.login(settings.mail_username, settings.mail_password.reveal())
-        server.send_message(written)
-        # The server has the e-mail, however it says goodbye.
-        with suppress(OSError):
-            server.quit()

@@ -8,6 +8,7 @@ from typing import Final
 from plugins.frontrow.texts import Language, date_and_time, texts_in
 from plugins.frontrow.tickets.mail_headers import address_header, text_header
 from plugins.frontrow.tickets.mail_news import Kind, News
+from plugins.frontrow.tickets.mail_refusals import BadSender
 from plugins.frontrow.tickets.tickets import Ticket, TicketSet
 
 __all__ = ["WITH_CALENDAR", "WITH_TICKETS", "Kind", "message", "plain_message"]
@@ -72,7 +73,10 @@ def plain_message(
     """An e-mail of text alone. Both parties are a name and an address. Raises `ValueError` for a bad address."""
     written = EmailMessage()
     written["Subject"] = text_header("Subject", subject)
-    written["From"] = address_header("From", *sender)
+    try:
+        written["From"] = address_header("From", *sender)
+    except ValueError as error:
+        raise BadSender("mail_from is not an e-mail address") from error
     written["To"] = address_header("To", *recipient)
     written["Date"] = formatdate(localtime=True)
     written["Message-ID"] = make_msgid(domain=written["From"].rpartition("@")[2])

@@ -4,6 +4,7 @@ from quart import g, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
+from plugins.frontrow.office.app.advice import advice_for
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say
@@ -16,6 +17,7 @@ class SetupPages:
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
         self._office = guard.office
         self._ctx = ctx
+        guard.app.jinja_env.globals["advice_for"] = advice_for
         guard.add("/setup", self.setup)
         guard.add_action("/setup/payments", self.try_payments)
         guard.add_action("/setup/mail", self.try_mail)
@@ -37,7 +39,7 @@ class SetupPages:
         if not address:
             form.refuse("address", say("Fill this in."))
         if not form.errors and (problem := await self._office().mails.send_test(address, g.language)):
-            form.refuse("mail", say("The test failed: {reason}", reason=problem))
+            form.refuse("mail", say("The test failed: {reason}", reason=f"{advice_for('mail', problem)} {problem}"))
         if form.errors:
             return await self._page(form), 422
         return redirect(url_for("setup", passed="mail"), 303)
