@@ -45,9 +45,9 @@ def blocked(seats: Sequence[int]) -> HttpProblem:
     return HttpProblem(409, "one of these seats is not for sale", type="blocked", title="Blocked", seats=list(seats))
 
 
-def not_on_sale(state: str) -> HttpProblem:
+def not_on_sale(state: str, **extra: Any) -> HttpProblem:
     """The sale gives no new holds now."""
-    return HttpProblem(409, f"the sale is {state}", type="not-on-sale", title="Not on sale", state=state)
+    return HttpProblem(409, f"the sale is {state}", type="not-on-sale", title="Not on sale", state=state, **extra)
 
 
 def limit(most: int, owned: int) -> HttpProblem:

@@ -38,13 +38,37 @@ test("a hold without layer 1, or apart, says so", () => {
   assert.match(held(holding, { ...HOLD, how: "apart" }, NOW).sentence, /not all side by side/);
 });
 
-for (const [type, words] of [["sold", /sold/], ["held", /holds/], ["none-together", /adjacent seats/], ["waiting-room", /turn/], ["limit", /At most 6/]]) {
+for (const [type, words] of [["sold", /sold/], ["held", /holds/], ["none-together", /adjacent seats/], ["waiting-room", /turn/]]) {
   test(`a hold that is refused (${type}) goes back to the map, with a sentence`, () => {
-    const sale = refused(holding, problem(type, "at most 6"));
+    const sale = refused(holding, problem(type));
     assert.equal(sale.step, "choosing");
     assert.match(sale.sentence, words);
   });
 }
+
+for (const [type, status, body, words] of [
+  ["limit", 409, { most: 6, owned: 5 }, /at most 6\. You have bought 5/],
+  ["sold", 409, { area: 1, left: 3 }, /left in this area: 3/],
+  ["not-on-sale", 409, { state: "closed", is_cancelled: true }, /is cancelled/],
+  ["not-on-sale", 409, { state: "paused" }, /paused/],
+  ["none-together", 409, { lacks: "wheelchair-place" }, /No wheelchair/],
+  ["reduction-unknown", 422, { reduction: "Child", most: 2 }, /Child: at most 2/],
+  ["sample-share", 429, {}, /your share/],
+  ["", 429, {}, /Too many requests/],
+  ["", 404, {}, /no longer offered/],
+  ["a-future-type", 409, {}, /refused this/],
+]) {
+  test(`a refusal gives its reason in words that can be translated: ${words}`, () => {
+    assert.match(notOrdered(mine, { ...problem(type), status, body }).sentence, words);
+  });
+}
+
+test("an order that has ended says why", () => {
+  const ended = (status, type, order) => paid(paying, status, { ...problem(type), body: { order } }, null);
+  assert.match(ended(409, "seats-gone", { reason: "limit" }).sentence, /one buyer/);
+  assert.match(ended(409, "cancelled", { reason: "the performance was cancelled" }).sentence, /performance is cancelled/);
+  assert.equal(ended(402, "payment-declined", { state: "declined" }).step, "over");
+});
 
 test("the type of a problem may be an address", () => {
   assert.match(refused(holding, problem("https://example.test/problems/sold")).sentence, /sold/);

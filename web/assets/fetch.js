@@ -22,6 +22,7 @@ export class Problem extends Error {
    * @param {FieldError[]} [about.errors]
    * @param {number | null} [about.retryAfter_ms]
    * @param {boolean} [about.wantsAdmin]
+   * @param {Record<string, any>} [about.body] all members of the answer
    */
   constructor(about) {
     super(about.title || about.detail || about.kind);
@@ -35,6 +36,7 @@ export class Problem extends Error {
     this.errors = about.errors ?? [];
     this.retryAfter_ms = about.retryAfter_ms ?? null;
     this.wantsAdmin = about.wantsAdmin ?? false;
+    this.body = about.body ?? {};
   }
 }
 
@@ -143,6 +145,7 @@ export function problemFrom(response, text) {
     errors: fieldErrors(body.errors),
     retryAfter_ms: retryAfter_ms(response.headers.get("retry-after"), Date.now()),
     wantsAdmin: wantsAdmin(response),
+    body,
   });
 }
 

@@ -28,20 +28,30 @@ def best_available(
 ) -> Found | None:
     """The best `count` seats of a tier, or None when there are none such.
 
-    With `is_accessible` one of them is a wheelchair's place, and the others are companions' beside it. Two looks at
-    each row of the tier at most, each a handful of operations on one integer.
+    With `is_accessible` exactly one of them is a wheelchair's place. The others are companions' seats if there are
+    enough, or else any chairs. Two looks at each row of the tier, each a handful of operations on one integer.
     """
     assert 0 < count <= COUNT_MAX, f"1 to {COUNT_MAX} seats"
     looks: tuple[tuple[How, bool], ...] = (("together", False), ("together-leaving-one", True))
     for how, may_leave_one in looks:
         found = _nearest_block(availability, tier, count, is_accessible, may_leave_one)
         if found is not None:
-            return Found(found, how)
-    if may_be_apart and not is_accessible:
-        scattered = _nearest_anywhere(availability, tier, count)
-        if scattered is not None:
-            return Found(scattered, "apart")
-    return None
+            return Found(found, "together" if is_accessible else how)
+    if not may_be_apart:
+        return None
+    # As many as possible stay beside the wheelchair.
+    smaller = (_nearest_block(availability, tier, size, True, True) for size in range(count - 1, 0, -1))
+    block = next(filter(None, smaller), None) if is_accessible else ()
+    rest = None if block is None else _nearest_anywhere(availability, tier, count - len(block), block)
+    return None if rest is None else Found(tuple(sorted((*(block or ()), *rest))), "apart")
+
+
+def why_none(availability: Availability, tier: str, count: int, is_accessible: bool) -> str:
+    """What a search that found nothing lacks: "wheelchair-place", "seats" or "neighbours"."""
+    if is_accessible and best_available(availability, tier, 1, is_accessible=True) is None:
+        return "wheelchair-place"
+    apart = best_available(availability, tier, count, is_accessible=is_accessible, may_be_apart=True)
+    return "neighbours" if apart else "seats"
 
 
 def blocks(free: int, count: int) -> int:
@@ -66,11 +76,12 @@ def _starts(row: Row, free: int, count: int, is_accessible: bool, may_leave_one:
         return starts if may_leave_one or not starts else starts & ~leaving_one(free, count)
     if not free & row.accessible:
         return 0
-    starts = blocks(free & (row.accessible | row.companion), count)
-    within = 0
+    starts = blocks(free if may_leave_one else free & ~row.standard, count)
+    with_one = with_two = 0
     for place in range(count):
-        within |= (free & row.accessible) >> place
-    return starts & within
+        with_two |= with_one & (row.accessible >> place)
+        with_one |= row.accessible >> place
+    return starts & with_one & ~with_two
 
 
 def _nearest_block(
@@ -96,7 +107,9 @@ def _nearest_block(
     return best
 
 
-def _nearest_anywhere(availability: Availability, tier: str, count: int) -> tuple[int, ...] | None:
+def _nearest_anywhere(
+    availability: Availability, tier: str, count: int, but: tuple[int, ...]
+) -> tuple[int, ...] | None:
     seating, free = availability.seating, availability.free
     near: list[tuple[float, int]] = []
     for number in seating.by_tier.get(tier, ()):
@@ -109,5 +122,5 @@ def _nearest_anywhere(availability: Availability, tier: str, count: int) -> tupl
             bit = lowest.bit_length() - 1
             near.append((row.reach[bit + 1] - row.reach[bit], row.positions[bit]))
             seats ^= lowest
-        near = sorted(near)[:count]
+        near = sorted(each for each in near if each[1] not in but)[:count]
     return tuple(sorted(position for _, position in near)) if len(near) == count else None

@@ -19,7 +19,7 @@ SELECT coalesce(nullif(ticket.holder, ''), CASE WHEN booking.buyer NOT LIKE '%% 
        coalesce(place.section, ''), coalesce(place.row_label, ''), coalesce(place.number, seat.label, ''),
        coalesce(area.name, ''), coalesce(tier.name, ''), coalesce(known.buyer_email, ''), booking.id::text,
        coalesce(seat.position, 2147483647), ticket.place_id, ticket.nth, ticket.reduction,
-       coalesce(known.buyer_name, ''), known.id IS NOT NULL
+       coalesce(known.buyer_name, ''), known.id IS NOT NULL, coalesce(place.kind, 'standard')
   FROM frontrow.valid_tickets AS ticket JOIN frontrow.bookings AS booking ON booking.id = ticket.booking_id
   LEFT JOIN frontrow.orders AS known ON known.id = booking.id
   LEFT JOIN frontrow.seats AS seat ON seat.id = ticket.place_id AND ticket.nth = 0
@@ -50,6 +50,7 @@ class Guest:
     reduction: str = ""
     buyer_name: str = ""
     has_order: bool = False
+    kind: str = "standard"
 
     @property
     def place(self) -> str:

@@ -46,4 +46,4 @@ def _labelled() -> list[re.Pattern[str]]:
     ]
     parts = (text.replace(",", "").split() for text in texts)
     patterns = (("(.+?)" if _PLACEHOLDER.fullmatch(word) else re.escape(word) for word in each) for each in parts)
-    return [re.compile("[,:]? ".join(each), re.IGNORECASE) for each in patterns]
+    return [re.compile("[,:]? ".join(each) + r"(?: \(.+\))?", re.IGNORECASE) for each in patterns]

@@ -17,7 +17,7 @@ from host.api import (
     json_response,
 )
 from plugins.frontrow import problems
-from plugins.frontrow.core.best_available import Found, best_available
+from plugins.frontrow.core.best_available import Found, best_available, why_none
 from plugins.frontrow.core.seating import HELD
 from plugins.frontrow.sale.booking_routes import EVENTS as EVENTS
 from plugins.frontrow.sale.booking_routes import held_response, key_of
@@ -320,8 +320,9 @@ class EventRoutes:
                 may_be_apart=wanted.apart,
             )
             if found is None:
-                text = f"no {wanted.count} such seats are free" + ("" if wanted.apart else " side by side")
-                raise HttpProblem(409, text, type="none-together", title="Not available")
+                lacks = why_none(live.availability, wanted.tier, wanted.count, wanted.accessible)
+                text = f"no {wanted.count} such seats are free" + (" side by side" if lacks == "neighbours" else "")
+                raise HttpProblem(409, text, type="none-together", title="Not available", lacks=lacks)
             if key:
                 await self._searches.save(asked, found)
             response = await self._try(request, live, found, wanted, key)

@@ -43,7 +43,7 @@ SELECT wanted.place,
   JOIN frontrow.events AS event ON event.id = wanted.event AND event.is_public
   JOIN frontrow.sales AS sale ON sale.event_id = event.id,
        LATERAL (SELECT array_agg(id ORDER BY id) FILTER (WHERE booking_id IS NOT NULL) AS sold,
-                       array_agg(id ORDER BY id) FILTER (WHERE (is_blocked OR is_lent) AND booking_id IS NULL) AS blocked
+                       array_agg(id ORDER BY id) FILTER (WHERE is_blocked OR is_lent AND booking_id IS NULL) AS blocked
                   FROM frontrow.seats WHERE id = ANY(wanted.seats::bigint[])) AS seat
 """
 _BLOCKED: Final = "SELECT id FROM frontrow.seats WHERE id = ANY(%s::bigint[]) AND is_blocked"
@@ -194,7 +194,7 @@ class HoldService:
         """
         status = await self.status(SeatSelection(event_id, ""))
         if status.is_over:
-            raise problems.not_on_sale("over")
+            raise problems.not_on_sale("over", is_cancelled=status.is_cancelled)
         is_stopped = status.state in ("draft", "paused", "closed")
         if is_stopped and not await self._postgres.fetch_value(_WAS_OPEN, [event_id, self.office.settings.hold_ttl]):
             raise problems.not_on_sale(status.state)
@@ -380,7 +380,7 @@ class HoldService:
 
     def _check(self, selection: SeatSelection, status: SaleStatus) -> None:
         if status.state != "open":
-            raise problems.not_on_sale(status.state)
+            raise problems.not_on_sale(status.state, is_cancelled=status.is_cancelled)
         self._check_free(selection, status)
         if status.blocked:
             raise problems.blocked(status.blocked)

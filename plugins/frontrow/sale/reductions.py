@@ -60,7 +60,7 @@ def check_online_limits(event: SeatMap, reductions: Sequence[str]) -> None:
     for name, most in event.reduction_limits.items():
         if reductions.count(name) > most:
             limit = f"is for at most {most} of an order's places" if most else "is sold at the box office only"
-            raise _refusal(f"the reduction {name!r} {limit}")
+            raise _refusal(f"the reduction {name!r} {limit}", reduction=name, most=most)
 
 
 async def keep_places(connection: Any, order_id: str, event_id: int, places: Sequence[PricedPlace]) -> None:
@@ -69,5 +69,5 @@ async def keep_places(connection: Any, order_id: str, event_id: int, places: Seq
     await connection.execute(_KEEP, [order_id, *map(list, columns), event_id])
 
 
-def _refusal(text: str) -> HttpProblem:
-    return HttpProblem(422, text, type=REFUSAL, title="Reduction refused")
+def _refusal(text: str, **extra: Any) -> HttpProblem:
+    return HttpProblem(422, text, type=REFUSAL, title="Reduction refused", **extra)

@@ -149,4 +149,5 @@ def place_names(event: SeatMap, place_id: int, language: Language, *, is_area: b
         return "", ""
     place = event.places[event.position_of[place_id]]
     name = "seat_in_section" if event.has_sections else "seat_in_row"
-    return texts[name].format(section=place.section, row=place.row, number=place.number), place.tier
+    kind = "" if place.kind == "standard" else f" ({texts[f'seat_{place.kind}']})"
+    return texts[name].format(section=place.section, row=place.row, number=place.number) + kind, place.tier

@@ -1,7 +1,7 @@
 // The page of an event: the map at once; the sale, the list and the waiting room when they are wanted.
 
 import { one } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
+import { Problem, requestJson } from "/assets/fetch.js";
 import { isStorageBlocked, local } from "/assets/storage.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
@@ -89,8 +89,7 @@ async function start() {
     if (seat >= 0) {
       const tier = plan.tiers[plan.tierAt(seat)];
       const stands = seats.own.has(seat) || seats.chosen.has(seat) ? say("yours") : STATE_WORDS[seats.states[seat] ?? 0];
-      const kind = plan.kinds.get(seat);
-      return [plan.labelOf(seat), kind === undefined ? "" : say(kind), tier?.name, tier?.price === null ? "" : money(tier?.price ?? 0, plan.currency), stands].filter(Boolean).join(" · ");
+      return [plan.labelOf(seat), tier?.name, tier?.price === null ? "" : money(tier?.price ?? 0, plan.currency), stands].filter(Boolean).join(" · ");
     }
     const found = plan.sections[section];
     if (found !== undefined && plan.sections.length > 1) {
@@ -153,9 +152,12 @@ async function start() {
 }
 
 /** @param {unknown} error */
-async function fail(error) {
-  const { ProblemNote } = await retryImport(() => import("/assets/components/problem-note.js"));
-  one("problem-note", ProblemNote).show(error);
+function fail(error) {
+  if (!(error instanceof Problem)) console.error(error);
+  const isGone = error instanceof Problem && error.status === 404;
+  const note = one("problem-note", HTMLElement);
+  note.hidden = false;
+  note.textContent = isGone ? say("This is no longer offered. Reload the page.") : say("The seats could not be loaded. Check your connection, and reload the page.");
 }
 
 /**

@@ -149,7 +149,9 @@ export class Plan {
     const row = this.rowAt(position);
     const section = this.sections[row.section]?.name ?? "";
     const values = { section, row: row.label, number: this.numbers[position] ?? "" };
-    return this.sections.length > 1 && section !== "" ? say("Section {section}, row {row}, seat {number}", values) : say("Row {row}, seat {number}", values);
+    const name = this.sections.length > 1 && section !== "" ? say("Section {section}, row {row}, seat {number}", values) : say("Row {row}, seat {number}", values);
+    const kind = this.kinds.get(position);
+    return kind === undefined ? name : `${name} (${kind === "accessible" ? say("wheelchair place") : say("companion’s seat")})`;
   }
 
   /** @param {any[]} sections */

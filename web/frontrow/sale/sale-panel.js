@@ -56,12 +56,12 @@ export class SalePanel {
     const best = this.#root.querySelector("#best");
     if (best instanceof HTMLFormElement) {
       this.#onSubmit(best, (values) => {
-        const wish = { tier: String(values.get("tier")), count: this.#number(values, "count"), accessible: values.has("accessible"), apart: values.has("apart") };
+        const wish = { tier: String(values.get("tier")), count: Number(values.get("count")), accessible: values.has("accessible"), apart: values.has("apart") };
         return this.#office.best(wish);
       });
     }
     for (const form of /** @type {NodeListOf<HTMLFormElement>} */ (this.#root.querySelectorAll(".area-form"))) {
-      this.#onSubmit(form, (values) => this.#office.hold({ area: Number(form.dataset.area), quantity: this.#number(values, "quantity") }));
+      this.#onSubmit(form, (values) => this.#office.hold({ area: Number(form.dataset.area), quantity: Number(values.get("quantity")) }));
     }
     this.#root.querySelector(".cards")?.addEventListener("change", () => this.#sayCard());
     this.#sayCard();
@@ -113,6 +113,7 @@ export class SalePanel {
     if (sale.step === "held" && before.step !== "held") this.#seats.chosen.clear();
     if (sale.step === "held" && before.step === "holding" && own.length > 0) this.#listener.onShow(own);
     if (sale.sentence !== before.sentence || sale.step !== before.step) this.#say(sale.sentence);
+    if (sale.step === "held" && before.step === "holding") this.#sayNewPrice(sale, own);
     this.#root.setAttribute("aria-busy", String(sale.step === "holding" || sale.step === "paying"));
     for (const list of this.#lists) list.show(sale);
     const buttons = /** @type {NodeListOf<HTMLButtonElement>} */ (this.#root.querySelectorAll("#pay button, #best button, .area-form button"));
@@ -145,7 +146,7 @@ export class SalePanel {
     if (sale.step === "held" && before.step === "holding" && this.#root.getBoundingClientRect().top > innerHeight / 2) this.#root.scrollIntoView();
     // The reason why the order or the payment failed stands above the form, which is longer than a phone.
     const hasFailed = ["held", "paying"].includes(before.step) && ["held", "over"].includes(sale.step) && sale.sentence !== "" && sale.sentence !== before.sentence;
-    if (hasFailed) this.#part("#say").scrollIntoView({ block: "nearest" });
+    if (hasFailed || (before.step === "holding" && sale.step === "choosing")) this.#part("#say").scrollIntoView({ block: "nearest" });
     if (sale.step === before.step || !(document.activeElement === document.body || document.activeElement?.closest("[hidden]"))) return;
     if (sale.step === "held") one("#pay-now", HTMLButtonElement, this.#root).focus({ preventScroll: true });
     if (sale.step === "done") one("#receipt", HTMLAnchorElement, this.#root).focus({ preventScroll: true });
@@ -223,16 +224,19 @@ export class SalePanel {
   #onSubmit(form, act) {
     form.addEventListener("submit", (event) => {
       event.preventDefault();
-      void act(new FormData(form));
+      const count = one('input[type="number"]', HTMLInputElement, form);
+      if (count.value !== "" && count.validity.valid) return void act(new FormData(form));
+      this.#say(say("Enter a number from 1 to {most}. For a larger group, ask the box office.", { most: this.#seats.most }));
+      this.#part("#say").scrollIntoView({ block: "nearest" });
     });
   }
 
-  /**
-   * @param {FormData} values
-   * @param {string} name
-   */
-  #number(values, name) {
-    return Math.min(this.#seats.most, Math.max(1, Math.round(Number(values.get(name))) || 1));
+  /** The organiser may have changed a price since the page was loaded. @param {Sale} sale @param {number[]} own */
+  #sayNewPrice(sale, own) {
+    const area = this.#plan.areas.find(({ id }) => id === sale.area);
+    const standing = (this.#plan.tiers[area?.tier ?? -1]?.price ?? 0) * sale.quantity;
+    const shown = own.reduce((sum, position) => sum + this.#plan.priceOf(position), standing);
+    if (shown !== sale.price) this.#say(`${sale.sentence} ${say("The price has changed to {price}. Check it before you pay.", { price: money(sale.price, sale.currency) })}`);
   }
 
   /** @param {string} selector */

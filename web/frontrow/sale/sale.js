@@ -57,8 +57,7 @@ const REFUSALS = /** @type {Record<string, string>} */ ({
   sold: say("Somebody else was faster: it is sold. Choose others."),
   held: say("Somebody else holds one of these. It becomes free again if they do not pay."),
   blocked: say("One of these is not for sale. Choose others."),
-  "not-on-sale": say("This sale is not open now."),
-  "none-together": say("There are not that many adjacent seats at this price. Try fewer seats, split seats, or another price."),
+  "sample-share": say("You have your share of this sample’s places. Release some, or try again later."),
   busy: say("Many people are buying right now. Try again."),
   "waiting-room": say("It is not your turn yet."),
   "voucher-unknown": say("This voucher code is not valid for this performance."),
@@ -75,15 +74,40 @@ function short(type) {
   return type.slice(type.lastIndexOf("/") + 1).replace(/^.*:/, "");
 }
 
+const CANCELLED = say("This performance is cancelled.");
+const SALE_STATES = /** @type {Record<string, string>} */ ({
+  draft: say("This sale is not open now."),
+  paused: say("The sale is paused. Try again later."),
+  "not open yet": say("The sale has not started yet."),
+});
+const LACKS = /** @type {Record<string, string>} */ ({
+  seats: say("Not that many seats are left at this price. Try fewer seats, or another price."),
+  "wheelchair-place": say("No wheelchair place is free at this price. Try another price, or ask the box office."),
+});
+/** Why an order has ended, by its `reason`. */
+const ENDINGS = /** @type {Record<string, string>} */ ({
+  "the performance was cancelled": CANCELLED,
+  "the sale has ended": say("Your payment came after the end of the sale."),
+  limit: say("You would have more places than one buyer may."),
+  sold: say("One of these places is no longer available."),
+  gone: say("One of these places is no longer available."),
+});
+
 /**
- * What a refusal is in a sentence.
- * @param {{type: string, detail: string, title: string}} problem
+ * What a refusal is in a sentence. The API's own words are English, so they never appear.
+ * @param {{type: string, status?: number, body?: Record<string, any>}} problem
  * @returns {string}
  */
-export function refusal({ type, detail, title }) {
-  const said = detail || title;
-  if (short(type) === "not-on-sale" && /\b(over|closed|cancelled)$/.test(detail)) return say("The online sale has ended. You were not charged. Ask the box office for tickets.");
-  return REFUSALS[short(type)] ?? (said === "" ? say("The box office refused this.") : `${said.charAt(0).toUpperCase()}${said.slice(1)}.`);
+export function refusal({ type, status, body = {} }) {
+  const kind = short(type);
+  if (body.is_cancelled) return CANCELLED;
+  if (kind === "not-on-sale") return SALE_STATES[body.state] ?? say("The online sale has ended. You were not charged. Ask the box office for tickets.");
+  if (kind === "none-together") return LACKS[body.lacks] ?? say("There are not that many adjacent seats at this price. Try fewer seats, split seats, or another price.");
+  if (kind === "limit") return say("Places per buyer: at most {most}. You have bought {owned}, and places that you hold count too.", body);
+  if (kind === "sold" && body.area) return body.left ? say("Places left in this area: {left}.", body) : say("This area is sold out.");
+  if (body.reduction) return body.most ? `${body.reduction}: ${say("at most {n} per order", { n: body.most })}.` : say("{reduction} is sold at the box office only.", body);
+  if (status === 404) return say("This is no longer offered. Reload the page.");
+  return REFUSALS[kind] ?? (status === 429 ? say("Too many requests came from your address. Wait a moment, then try again.") : say("The box office refused this."));
 }
 
 /**
@@ -156,7 +180,7 @@ export function ordered(sale, order, now) {
 export function notOrdered(sale, problem) {
   const [type, open] = [short(problem.type), { ...sale, isOrderSent: false }];
   if (type.startsWith("voucher-")) return { ...discounted(open, "", 0), sentence: refusal(problem) };
-  if (problem.status === 429) return { ...open, sentence: say("Many people are buying right now. Try again.") };
+  if (problem.status === 429) return { ...open, sentence: refusal(problem) };
   if (problem.status !== 422) return refused(sale, problem);
   return mistaken(open, problem);
 }
@@ -190,7 +214,7 @@ export function refused(sale, problem) {
  * The answer to a payment.
  * @param {Sale} sale
  * @param {number} status of the answer, 0 when there was none
- * @param {{type: string, detail: string, title: string} | null} problem
+ * @param {{type: string, detail: string, title: string, body?: Record<string, any>} | null} problem
  * @param {any} order the order's document, where the answer was one
  * @returns {Sale}
  */
@@ -199,14 +223,17 @@ export function paid(sale, status, problem, order) {
     return { ...sale, step: "done", asked: null, sentence: sale.price > 0 ? say("Paid and confirmed. The seats are yours.") : say("Confirmed."), order: order?.id ?? sale.order };
   }
   if (status === 202) return { ...sale, sentence: say("Not decided yet: waiting for the payment provider …") };
+  const ended = problem?.body?.order ?? {};
+  const why = ENDINGS[ended.reason] ?? say("The order was cancelled.");
+  if (ended.state === "declined") return over(sale, say("The payment was refused, and the seats are on sale again. You were not charged."));
   if (status === 402) return { ...sale, step: "held", asked: null, sentence: say("The card was refused; you were not charged. The seats are still held for you: try another card.") };
   const type = short(problem?.type ?? "");
   if (type === "payment-unavailable" && problem !== null) return { ...sale, step: "held", asked: null, sentence: refusal(problem) };
   if (status === 422 && problem !== null) return mistaken(sale, problem);
   if (status === 409 && type === "in-flight") return { ...sale, sentence: say("The first request is still under way. Asking again …") };
-  if (status === 409 && type === "seats-gone") return over(sale, say("Somebody else has one of these seats now, or the sale has ended. Your payment is being refunded."));
+  if (status === 409 && type === "seats-gone") return over(sale, `${why} ${say("Your payment is being refunded.")}`);
   if (status === 409 && type === "expired") return over(sale, say("The time to pay was over. You were not charged, and the seats are on sale again."));
-  if (status === 409 && type === "cancelled") return over(sale, say("The order was cancelled. You were not charged."));
+  if (status === 409 && type === "cancelled") return over(sale, `${why} ${say("You were not charged.")}`);
   if (status === 0 || status === 429 || status >= 500) {
     return { ...sale, sentence: say("No answer yet, so nobody knows whether it was paid. Asking again with the same key: it is never paid twice.") };
   }

@@ -103,11 +103,10 @@ export class SeatList {
     cell.dataset.state = letter;
     cell.setAttribute("aria-selected", String(isChosen || isOwn));
     cell.setAttribute("aria-disabled", String(!isChosen && (state !== FREE || isOwn)));
-    const kind = this.#plan.kinds.get(position);
     const tier = this.#plan.tiers[this.#plan.tierAt(position)];
     const cost = tier?.price === null ? "" : `, ${money(tier?.price ?? 0, this.#plan.currency)}`;
     const stands = isOwn ? say("yours") : isChosen ? say("chosen") : STATE_WORDS[state];
-    cell.setAttribute("aria-label", `${this.#plan.labelOf(position)}${kind === undefined ? "" : `, ${say(kind)}`}, ${tier?.name ?? ""}${cost}, ${stands}`);
+    cell.setAttribute("aria-label", `${this.#plan.labelOf(position)}, ${tier?.name ?? ""}${cost}, ${stands}`);
   }
 
   /** @param {number} position the one seat that the Tab key stops at */

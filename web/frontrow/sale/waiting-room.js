@@ -7,6 +7,7 @@ import { moment, toDate } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { checkLottery } from "./lottery.js";
 import { roughly } from "./money.js";
+import { refusal } from "./sale.js";
 import { count, say } from "./words.js";
 
 const SILENCE_MS = 20_000;
@@ -76,6 +77,7 @@ export class WaitingRoom {
       this.#follow();
     } catch (error) {
       if (!(error instanceof Problem)) reportError(error);
+      else if (error.status >= 400 && error.status < 500) return write(this.#words, refusal(error));
       write(this.#words, error instanceof Problem ? say("The waiting room does not answer. Try again.") : say("This page has failed. Reload it to go on."));
     } finally {
       setDisabled(this.#button, false);

@@ -7,7 +7,7 @@ from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
 from plugins.frontrow.office.app.guard import Guard
-from plugins.frontrow.office.app.texts import say
+from plugins.frontrow.office.app.texts import kind_of, say
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests, guests, guests_named
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, table
 from plugins.frontrow.sale.performances import zone_of
@@ -20,6 +20,7 @@ class GuestPages:
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
         self._office = guard.office
         self._ctx = ctx
+        guard.app.jinja_env.globals["kind_of"] = kind_of
         guard.add("/performances/<int:event_id>/guests", self.guest_list, "box-office", "door")
         guard.add("/performances/<int:event_id>/guests.xlsx", self.guest_file, "box-office")
 
@@ -59,6 +60,6 @@ class GuestPages:
     async def guest_file(self, event_id: int) -> ResponseReturnValue:
         headings = [say(word) for word in ("Name", "Place", "Category", "E-mail", "Order")]
         found = await guests(self._ctx.postgres, event_id)
-        lines = [(guest.name, guest.place, guest.category, guest.email, guest.booking_id) for guest in found]
+        lines = [(one.name, one.place + kind_of(one.kind), one.category, one.email, one.booking_id) for one in found]
         headers = {"content-disposition": f'attachment; filename="frontrow-guests-{event_id}.xlsx"'}
         return Response(await table(headings, lines), content_type=MEDIA_TYPE, headers=headers)

@@ -61,6 +61,12 @@ def method_of(method: str) -> str:
     return words.get(method, method)
 
 
+def kind_of(kind: str) -> str:
+    """What to add to the name of a seat that is no ordinary chair."""
+    words = {"accessible": say("Wheelchair place"), "companion": say("Companion’s seat")}
+    return f" ({words[kind]})" if kind in words else ""
+
+
 def reason_of(reason: str) -> str:
     """Why an order ended or was refunded. FrontRow's own reasons are translated, and a clerk's words are kept."""
     words = {

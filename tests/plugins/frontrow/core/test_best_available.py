@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from plugins.frontrow.core.best_available import best_available
+from plugins.frontrow.core.best_available import best_available, why_none
 from plugins.frontrow.core.samples import arena, theatre
 from plugins.frontrow.core.seating import FREE, SOLD, Availability, Place, Seating
 from plugins.frontrow.sale.venue_plan import VenuePlan
@@ -68,7 +68,16 @@ def test_seats_for_wheelchairs_are_found_only_by_who_asks_for_them():
     seating = availability_of(row_of("ffff", kinds=kinds))
     assert best_available(seating, "t", 2).positions == (2, 3)
     assert best_available(seating, "t", 2, is_accessible=True).positions == (0, 1)
+    assert best_available(seating, "t", 3, is_accessible=True).positions == (0, 1, 2)
+
+
+def test_party_gets_one_wheelchair_place_and_hears_what_is_lacking():
+    seating = availability_of(row_of("fffsf", kinds=["accessible", "accessible", *["standard"] * 3]))
+    assert best_available(seating, "t", 2, is_accessible=True).positions == (1, 2)
     assert best_available(seating, "t", 3, is_accessible=True) is None
+    assert best_available(seating, "t", 3, is_accessible=True, may_be_apart=True).positions == (1, 2, 4)
+    assert [why_none(seating, "t", count, True) for count in (3, 4)] == ["neighbours", "seats"]
+    assert why_none(availability_of(row_of("ff")), "t", 1, True) == "wheelchair-place"
 
 
 def test_other_tiers_seats_part_a_row():
