@@ -12,6 +12,7 @@ from psycopg.types.json import Jsonb
 
 from host.api import Postgres, ServiceError
 from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS, judge_sale
+from plugins.frontrow.office.repeats import doubtful_repeats
 from plugins.frontrow.seats.wall_clock import WallClock
 
 AUDITS_KEPT: Final = 1000
@@ -79,6 +80,10 @@ class Auditor:
             broken = [finding["name"] for finding in findings if not finding["holds"]]
             self._log.error("a promise is broken", invariants=broken)
         return dict(zip(_FIELDS, (kept[0], kept[1], cause, verdict, elapsed_ms, findings), strict=True))
+
+    async def doubtful_repeats(self) -> list[dict[str, Any]]:
+        """The performances that an earlier release may have priced wrongly. A person must judge them."""
+        return await doubtful_repeats(self._postgres)
 
     async def latest(self, limit: int) -> list[dict[str, Any]]:
         """The newest audits first."""

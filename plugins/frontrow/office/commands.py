@@ -186,7 +186,13 @@ async def _orders(office: Office, given: Namespace) -> int:
 
 async def _audit(office: Office, given: Namespace) -> int:
     audit = await office.auditor.check("command")
-    _print(audit)
+    doubtful = await office.auditor.doubtful_repeats()
+    _print(audit | {"doubtful_repeats": doubtful})
+    for each in doubtful:
+        _complain(
+            f"check the prices and kept-back seats of event {each['event']} ({each['name']}): "
+            f"it was repeated after its seat plan had changed, and may be wrong at {', '.join(each['places'])}"
+        )
     return 0 if audit["verdict"] == "holds" else 1
 
 

@@ -14,6 +14,7 @@ from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres
 from plugins.frontrow.core.money import decimals_of
+from plugins.frontrow.office.repeats import COPY
 from plugins.frontrow.sale.order_lines import KEEP_LINES_OF_EVENT
 from plugins.frontrow.sale.venues import REDUCTION_LIMITS, Venues
 
@@ -63,25 +64,6 @@ UPDATE frontrow.places SET tier = %(tier)s FROM frontrow.seats
    AND (%(rows)s::text[] = '{}' OR row_label = ANY(%(rows)s::text[])) AND tier <> %(tier)s
 """
 _MOVE_AREA: Final = "UPDATE frontrow.areas SET tier = %s WHERE event_id = %s AND name = %s AND tier <> %s"
-_COPY: Final = (
-    "DELETE FROM frontrow.tiers WHERE event_id = %(to)s",
-    """INSERT INTO frontrow.tiers (event_id, code, name, price, tax_rate)
-       SELECT %(to)s, code, name, price, tax_rate FROM frontrow.tiers WHERE event_id = %(from)s""",
-    """INSERT INTO frontrow.reductions (event_id, tier, name, price, per_order_max)
-       SELECT %(to)s, tier, name, price, per_order_max FROM frontrow.reductions WHERE event_id = %(from)s""",
-    """UPDATE frontrow.events SET revision = revision + 1,
-              currency = (SELECT currency FROM frontrow.events WHERE id = %(from)s) WHERE id = %(to)s""",
-    """UPDATE frontrow.areas SET tier = old.tier FROM frontrow.areas AS old
-        WHERE areas.event_id = %(to)s AND old.event_id = %(from)s AND old.name = areas.name""",
-    """UPDATE frontrow.places SET tier = old_place.tier
-         FROM frontrow.seats AS seat, frontrow.seats AS old
-         JOIN frontrow.places AS old_place ON old_place.seat_id = old.id
-        WHERE seat.id = places.seat_id AND seat.event_id = %(to)s AND old.event_id = %(from)s
-          AND old.position = seat.position AND places.tier <> old_place.tier""",
-    """UPDATE frontrow.seats SET is_blocked = old.is_blocked FROM frontrow.seats AS old
-        WHERE seats.event_id = %(to)s AND old.event_id = %(from)s AND old.position = seats.position
-          AND seats.is_blocked <> old.is_blocked""",
-)
 
 
 class InvalidPrices(HostError):
@@ -233,7 +215,7 @@ class Prices:
     async def copy(self, from_event: int, to_event: int) -> None:
         """Give a performance in the same venue the categories, prices and kept-back seats of another one."""
         async with self._postgres.transaction() as connection:
-            for sql in _COPY:
+            for sql in COPY:
                 await connection.execute(sql, {"from": from_event, "to": to_event})
         self._venues.forget(to_event)
 

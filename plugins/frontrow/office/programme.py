@@ -1,12 +1,12 @@
 """Creates, corrects, repeats, moves, cancels and archives performances.
 
-Every change leaves a line in the audit trail, in its own transaction. When a performance with ticket holders is moved
-or called off, the same transaction leaves an event for each booking in the outbox.
+Every change leaves a line in the audit trail, in its own transaction. When a performance with ticket holders is moved,
+renamed or called off, the same transaction leaves an event for each booking in the outbox.
 """
 
 from collections.abc import Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import trio
@@ -56,6 +56,10 @@ ON CONFLICT (event_id) DO UPDATE
 _MOVE_VOUCHERS: Final = """
 UPDATE frontrow.vouchers SET last_day = CASE WHEN last_day = %(old)s THEN %(new)s ELSE greatest(last_day, %(new)s) END
  WHERE event_id = %(event_id)s AND last_day >= %(old)s
+"""
+_LAST_START: Final = """
+SELECT detail->>'starts_at' FROM frontrow.operations
+ WHERE event_id = %s AND detail->>'starts_at' IS NOT NULL ORDER BY id DESC LIMIT 1
 """
 _TELL_HOLDERS: Final = """
 INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
@@ -159,29 +163,34 @@ class Programme:
             most = performance.places_per_buyer_max
             event_id = await self._venues.create_event(venue_id, plan, performance.name, places_per_buyer_max=most)
             details = replace(_repeated(performance, performance.starts_at, start), event_id=event_id)
-            await self.correct(details, actor, action="repeat")
+            # The date comes last, so that a draft that a crash leaves behind does not look complete.
             await self._prices.copy(performance.event_id, event_id)
+            await self.correct(details, actor, action="repeat")
             await self._postgres.execute(_COPY_PICTURE, [performance.event_id, event_id])
             made.append(event_id)
         return made
 
     async def correct(self, details: Performance, actor: str, *, action: str = "correct") -> int:
-        """Update a performance. Returns the number of bookings notified that it has moved."""
-        before = await self._performances.find(details.event_id)
-        if before is None:
-            raise InvalidProgramme("there is no such performance")
+        """Update a performance. Returns the number of bookings notified of the change."""
         has_bookings = bool(await self._postgres.fetch_value(HAS_BOOKINGS, [details.event_id]))
         values = {name: getattr(details, name) for name in Performance.__slots__} | {"has_bookings": has_bookings}
         told = 0
         async with self._postgres.transaction() as connection:
+            before = await self._performances.lock(connection, details.event_id)
+            if before is None:
+                raise InvalidProgramme("there is no such performance")
             row = await (await connection.execute(_SERIES, {"name": details.series})).fetchone()
             await connection.execute(_CORRECT, values)
             await connection.execute(_DETAILS, values | {"series_id": row[0] if row else None})
-            if before.starts_at and details.starts_at:
-                days = {"old": before.starts_at.date(), "new": details.starts_at.date()}
+            last = await (await connection.execute(_LAST_START, [details.event_id])).fetchone()
+            old_start = before.starts_at or (last and datetime.fromisoformat(last[0]))
+            if old_start and details.starts_at:
+                days = {"old": old_start.date(), "new": details.starts_at.date()}
                 await connection.execute(_MOVE_VOUCHERS, days | {"event_id": details.event_id})
-            if moved := _moved(before, details):
-                parameters = {"kind": "performance.moved", "told": Jsonb(moved), "event_id": details.event_id}
+            kind = None if action in ("create", "repeat") else _kind_of_change(before, details)
+            moved = {"before": before.as_told(), "after": details.as_told()} if kind else {}
+            if kind:
+                parameters = {"kind": kind, "told": Jsonb(moved), "event_id": details.event_id}
                 told = (await connection.execute(_TELL_HOLDERS, parameters)).rowcount
             detail = Jsonb({"name": details.name, "starts_at": _text(details.starts_at)} | moved)
             await connection.execute(_LOG, [actor, action, details.event_id, detail])
@@ -239,17 +248,17 @@ def _repeated(performance: Performance, old_start: datetime, start: datetime) ->
     return replace(performance, starts_at=start, sale_starts_at=opens, **moved)
 
 
-def _moved(before: Performance, now: Performance) -> dict[str, Any]:
-    """The changes of time or place to send to ticket holders. Empty if neither changed."""
+def _kind_of_change(before: Performance, now: Performance) -> str | None:
+    """The event for ticket holders, or None if all that they were told is still true."""
+    if before.cancelled_at:
+        return None
     old, new = ([each.starts_at and each.starts_at.timestamp(), each.place, each.address] for each in (before, now))
-    if old == new or before.starts_at is None or before.cancelled_at:
-        return {}
-    return {"before": _when_and_where(before), "after": _when_and_where(now)}
-
-
-def _when_and_where(each: Performance) -> dict[str, Any]:
-    where = {"place": each.place, "address": each.address}
-    return {"starts_at": _text(each.starts_at), "time_zone": each.time_zone} | where
+    if old != new:
+        return "performance.moved"
+    told = now.as_told()
+    is_outdated = any(value and value != told[name] for name, value in before.as_told().items() if name != "time_zone")
+    has_begun = now.starts_at and now.starts_at < datetime.now(UTC)
+    return "performance.changed" if is_outdated and not has_begun else None
 
 
 def _text(time: datetime | None) -> str | None:

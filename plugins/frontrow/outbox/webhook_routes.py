@@ -31,6 +31,7 @@ Kind = Literal[
     "refund.waiting",
     "refund.done",
     "refund.failed",
+    "performance.changed",
     "performance.moved",
     "performance.cancelled",
 ]

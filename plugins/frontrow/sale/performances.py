@@ -78,6 +78,12 @@ class Performance:
         """The end that the organiser set, or else the start of the performance."""
         return self.sale_ends_at or self.starts_at
 
+    def as_told(self) -> dict[str, Any]:
+        """What tickets, e-mails and calendar files say about it. Times are in ISO 8601."""
+        times = {"starts_at": self.starts_at, "doors_at": self.doors_at, "ends_at": self.ends_at}
+        told = {name: time and time.isoformat() for name, time in times.items()}
+        return told | {"time_zone": self.time_zone, "place": self.place, "address": self.address, "name": self.name}
+
     def is_sale_over(self, now: datetime) -> bool:
         """Whether the online sale's time is over, whatever `state` is. The view `frontrow.sales` says the same."""
         end = self.online_sale_ends_at
@@ -111,6 +117,12 @@ class Performances:
     async def find(self, event_id: int) -> Performance | None:
         """The performance of an event on public sale, draft or not; None when there is no such event."""
         return (await self.find_many([event_id])).get(event_id)
+
+    async def lock(self, connection: Any, event_id: int) -> Performance | None:
+        """Like `find`, in a transaction. Nobody else corrects the performance until that ends."""
+        await connection.execute("SELECT FROM frontrow.events WHERE id = %s FOR NO KEY UPDATE", [event_id])
+        row = await (await connection.execute(_FIND, [[event_id]])).fetchone()
+        return None if row is None else _performance(row)
 
     async def find_many(self, event_ids: Sequence[int]) -> dict[int, Performance]:
         """The performances of several events, by event id."""

@@ -9,7 +9,7 @@ from plugins.frontrow.core.desk import DESK_METHODS
 from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.performances import zone_of
-from plugins.frontrow.texts import Language, date_and_time, money, texts_in
+from plugins.frontrow.texts import Language, date_and_time, money, texts_in, time_of_day
 
 Kind = Literal[
     "tickets",
@@ -40,7 +40,9 @@ def news_of(
     if kind == "message":
         return News(details["subject"], (details["text"],))
     texts = texts_in(language)
-    key = "withdrawn" if kind == "refunded" and not order.captured else kind
+    key: str = "withdrawn" if kind == "refunded" and not order.captured else kind
+    if kind == "moved" and "before" in details:
+        key = _news_of_move(details["before"], details["after"])
 
     def say(name: str, amount: int = 0, /, **values: str) -> str:
         return texts[f"mail_{name}"].format(sum=money(amount, order.currency, language), event=event, **values)
@@ -56,9 +58,10 @@ def news_of(
         renamed = [say("renamed", place=each["place"], name=each["name"]) for each in details.get("renamed", ())]
         opening = say("changed" if has_tickets else "changed_without_tickets")
         paragraphs = [opening, "\n".join([*places, *renamed]), money_back(details.get("refunded", 0))]
-    elif key == "moved" and "before" in details:
-        times = [say(name, details=_when_and_where(details[name], language)) for name in ("before", "after")]
-        paragraphs.append("\n".join(times))
+    elif kind == "moved" and "before" in details:
+        changed = {name for name, value in details["before"].items() if value != details["after"].get(name)}
+        lines = [say(name, details=_when_and_where(details[name], changed, language)) for name in ("before", "after")]
+        paragraphs.append("\n".join(lines) if changed else "")
     elif key == "cancelled":
         paragraphs += [details.get("reason", ""), money_back(order.price if order.captured else 0)]
     elif key == "ended":
@@ -74,7 +77,24 @@ def news_of(
     return News(say(f"{key}_subject"), tuple(filter(None, paragraphs)))
 
 
-def _when_and_where(told: Mapping[str, Any], language: Language) -> str:
-    start = told["starts_at"] and datetime.fromisoformat(told["starts_at"]).astimezone(zone_of(told["time_zone"]))
-    parts = (start and date_and_time(start, language), told["place"], *told["address"].splitlines())
+def _news_of_move(before: Mapping[str, Any], after: Mapping[str, Any]) -> str:
+    if before["starts_at"] != after["starts_at"]:
+        return "moved" if after["starts_at"] else "postponed"
+    return "updated" if all(before[name] == after[name] for name in ("place", "address")) else "relocated"
+
+
+def _when_and_where(told: Mapping[str, Any], changed: set[str], language: Language) -> str:
+    texts, zone = texts_in(language), zone_of(told["time_zone"])
+    start, doors, end = (
+        told.get(name) and datetime.fromisoformat(told[name]).astimezone(zone)
+        for name in ("starts_at", "doors_at", "ends_at")
+    )
+    parts = (
+        "name" in changed and told["name"],
+        date_and_time(start, language) if start else texts["mail_no_date"],
+        doors and texts["mail_doors"].format(time=time_of_day(doors, language)),
+        end and texts["mail_end"].format(time=time_of_day(end, language)),
+        told["place"],
+        *told["address"].splitlines(),
+    )
     return ", ".join(filter(None, parts))

@@ -1,7 +1,8 @@
 """Builds the ticket routes and starts the e-mail queue."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 from email.message import EmailMessage
 from typing import Any
 
@@ -50,14 +51,21 @@ def open_tickets(
         buyer = await tickets.contact(booking_id)
         booked = await tickets.of_booking(order.event_id, booking_id, buyer[2])
         # An e-mail may have waited for days.
-        is_outdated = kind == "refund_failed" and order.state == "refunded"
+        performance = booked.performance
+        refunds = await orders.checkout.refunds.of_order(booking_id) if kind in ("refunded", "refund_failed") else []
+        is_outdated = kind == "refund_failed" and all(each.state in ("done", "replaced") for each in refunds)
         if is_outdated or not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
             return None
+        if kind == "moved" and "before" in details:
+            details = {**details, "after": performance.as_told()}
+            if performance.starts_at is None and details["before"]["starts_at"]:
+                # The file takes the old date out of the buyer's calendar.
+                old = datetime.fromisoformat(details["before"]["starts_at"]).astimezone(UTC)
+                performance = replace(performance, starts_at=old, cancelled_at=old)
         url = f"{settings.public_url.rstrip('/')}/frontrow/orders/{booking_id}" if settings.public_url else ""
         pdf = await print_tickets(booked, buyer[2]) if kind in WITH_TICKETS and booked.tickets else b""
         # People share calendars, so the file does not link to the order.
-        calendar = calendar_file(booked.performance) if kind in WITH_CALENDAR else None
-        refunds = await orders.checkout.refunds.of_order(booking_id) if kind == "refunded" else []
+        calendar = calendar_file(performance) if kind in WITH_CALENDAR else None
         last = max(refunds, key=lambda each: each.done_at or each.created_at, default=None)
         news = news_of(kind, details, order, booked.performance.name, buyer[2], last)
         return message(kind, booked, buyer, settings.mail_from, url, pdf, calendar or b"", news=news)

@@ -18,6 +18,7 @@ from plugins.frontrow.office.overview import list_performances
 from plugins.frontrow.office.pictures import InvalidPicture
 from plugins.frontrow.office.prices import Tier
 from plugins.frontrow.office.programme import InvalidProgramme
+from plugins.frontrow.office.repeats import SEATS_NAMED_MAX, new_places
 from plugins.frontrow.office.setup import read_setup
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.tickets.check_in import count_earlier
@@ -152,6 +153,8 @@ class PerformancePages:
         try:
             await self._office().programme.repeat(found, starts, account().name)
         except InvalidProgramme:
+            if found.starts_at:
+                return await self._refuse(event_id, say("This performance has no seat plan, so it cannot be repeated."))
             return await self._refuse(event_id, say("Give this performance a date first."))
         return redirect(url_for("home", words=found.name), 303)
 
@@ -159,7 +162,9 @@ class PerformancePages:
         await self._found(event_id)
         form = Form(await request.form)
         reason = form.text("reason", chars_max=500)
-        if form.errors or not form.is_checked("sure"):
+        if form.errors:
+            return await self._refuse(event_id, form.errors["reason"])
+        if not form.is_checked("sure"):
             return await self._refuse(event_id, say("Tick the box to cancel the performance and refund everybody."))
         await self._office().programme.cancel(event_id, reason, account().name)
         return _saved(event_id)
@@ -219,6 +224,8 @@ class PerformancePages:
             earlier_check_ins=await count_earlier(self._ctx.postgres, event_id),
             has_orders=await self._office().prices.has_orders(event_id),
             untaxed=await self._untaxed(event_id),
+            new_places=await new_places(self._ctx.postgres, event_id) if found.state == "draft" else [],
+            named_max=SEATS_NAMED_MAX,
             repeats=REPEATS_MAX,
             zones=_zones(),
             saved=saved,

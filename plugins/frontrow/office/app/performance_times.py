@@ -27,9 +27,9 @@ def read_times(form: Form, saved: Performance) -> Performance:
     times: dict[str, Any] = {}
     for name in TIMES:
         start = times.get("starts_at")
-        unmoved = _unmoved(name, typed, (stored, shown), zone) if start and name in DEPENDENT_TIMES else None
-        if start and unmoved:
-            times[name] = follow(*unmoved, start)
+        unmoved = _unmoved(name, typed, (stored, shown), zone) if name in DEPENDENT_TIMES else None
+        if unmoved:
+            times[name] = start and follow(*unmoved, start)
         elif typed[name] == stored[name] and zone.key == saved.time_zone:
             times[name] = getattr(saved, name)
         else:

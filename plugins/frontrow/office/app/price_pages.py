@@ -53,6 +53,8 @@ class PricePages:
         form = Form(await request.form)
         if code := form.values.get("remove", "").replace("\x00", " "):
             await prices.remove(event_id, code, account().name)
+            if any(tier.code == code for tier in await prices.tiers(event_id)):
+                return await self._refuse(event_id, say("This category has places. Move them to another one first."))
             return self._saved(event_id)
         currency = found.currency or "EUR"
         if "currency" in form.values:
@@ -63,6 +65,8 @@ class PricePages:
         ]
         if form.errors:
             return await self._page(event_id, form), 422
+        if currency != (found.currency or "EUR") and await prices.has_orders(event_id):
+            return await self._refuse(event_id, say("Nothing was saved. Somebody has ordered, so the currency stays."))
         await prices.save(event_id, currency, tiers, account().name)
         return self._saved(event_id)
 
@@ -131,6 +135,9 @@ class PricePages:
             abort(404)
         return found
 
+    async def _refuse(self, event_id: int, text: str) -> ResponseReturnValue:
+        return await self._page(event_id, Form({}), refused=text), 422
+
     def _saved(self, event_id: int) -> ResponseReturnValue:
         return redirect(url_for("prices", event_id=event_id, saved=1), 303)
 
@@ -143,6 +150,7 @@ class PricePages:
         assign: Form | None = None,
         reduction: Form | None = None,
         saved: str = "",
+        refused: str = "",
     ) -> str:
         prices = self._office().prices
         return await render_template(
@@ -162,6 +170,7 @@ class PricePages:
             areas=await prices.areas(event_id),
             has_orders=await prices.has_orders(event_id),
             saved=saved,
+            refused=refused,
         )
 
 
