@@ -18,6 +18,7 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.receipt import receipt_of
 from plugins.frontrow.orders.document import order_document
+from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.listing import Listing, upcoming
 from plugins.frontrow.sale.order_lines import Line, lines_of
@@ -37,6 +38,7 @@ from plugins.frontrow.texts import (
     texts_in,
     time_of_day,
 )
+from plugins.frontrow.tickets.desk_news import reserved_until
 from plugins.frontrow.tickets.qr import svg_path
 from plugins.frontrow.tickets.routes import find_order
 from plugins.frontrow.tickets.tickets import place_names
@@ -214,6 +216,8 @@ class SalePages:
             **await receipt_of(self._front_row.orders, found, language),
             "order": order | sums,
             "is_back_from_paying": "paid" in request.query and found.state == "held",
+            "reserved": found.is_reserved and reserved_until(found, booked.performance, language),
+            "exchanged_to": [each.order_id for each in (await links_of(self._front_row.ctx.postgres, found.id))[1]],
             "is_mail_late": bool(mail and mail[1]),
             "is_demo_sale": is_demo(found.id),
             "performance": performance_document(booked.performance, language),

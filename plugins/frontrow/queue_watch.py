@@ -17,7 +17,7 @@ TICK_S: Final = 0.2
 QUIET_TICKS: Final = 5
 """The ticks between two looks while this process does not use the database."""
 
-Queue = Literal["outbox", "deliveries", "orders", "refunds", "invoices", "mails", "cancellations"]
+Queue = Literal["outbox", "deliveries", "orders", "refunds", "invoices", "mails", "cancellations", "reservations"]
 WaitForWork = Callable[[], Awaitable[None]]
 
 _SOON: Final = f"now() + interval '{TICK_S * QUIET_TICKS:g} s'"
@@ -31,6 +31,8 @@ _HAS_WORK: Final[dict[Queue, str]] = {
     "invoices": "SELECT EXISTS (SELECT FROM frontrow.invoices_due)",
     "mails": f"SELECT min(try_at) <= {_SOON} FROM frontrow.mails WHERE state = 'due'",
     "cancellations": "SELECT min(refunds_until) IS NOT NULL FROM frontrow.performances",
+    "reservations": """SELECT bool_or((SELECT state FROM frontrow.orders WHERE id = order_id) <> 'unpaid')
+        FROM frontrow.reservations WHERE is_open""",
 }
 _LOOK: Final = "SELECT (SELECT coalesce(max(batch), 0) FROM frontrow.outbox), " + ", ".join(
     f"({condition})" for condition in _HAS_WORK.values()

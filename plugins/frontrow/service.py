@@ -14,6 +14,7 @@ from plugins.frontrow.figures.routes import FigureRoutes
 from plugins.frontrow.metrics import export_totals
 from plugins.frontrow.office.app.attention_pages import sentence_of
 from plugins.frontrow.office.attention import Area, Survey, read_attention
+from plugins.frontrow.office.invoice_routes import print_in_thread
 from plugins.frontrow.office.service import Office, open_office
 from plugins.frontrow.orders.service import Orders, open_orders
 from plugins.frontrow.outbox.kafka import kafka_module
@@ -59,7 +60,7 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
         seats = await open_seats(nursery, ctx, inventory, installation)
         sale = await open_sale(nursery, ctx, router, seats)
         orders = await open_orders(nursery, ctx, router, seats, sale)
-        tickets = open_tickets(nursery, ctx, router, seats, sale, orders)
+        tickets = open_tickets(nursery, ctx, router, seats, sale, orders, print_in_thread)
         door = open_door(ctx, router, seats, tickets)
         office = open_office(nursery, ctx, router, seats, sale, orders, tickets.mails)
         outbox = open_outbox(nursery, ctx, router, installation, seats.queues)

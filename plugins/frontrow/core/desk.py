@@ -7,6 +7,15 @@ from plugins.frontrow.core.payment import Payment
 DeskMethod = Literal["cash", "terminal", "free"]
 DESK_METHODS: Final[tuple[DeskMethod, ...]] = ("cash", "terminal", "free")
 """Coins and notes, a card terminal that is not connected, and nothing."""
+RESERVED: Final = "reserved"
+"""The method of a reservation until it is paid."""
+EXCHANGE: Final = "exchange"
+"""The method of money that moves between two orders."""
+PAID_LATER: Final = ("cash", "terminal", "transfer")
+"""How a reservation can be paid."""
+WITHOUT_PROVIDER: Final = (*DESK_METHODS, "transfer", RESERVED, EXCHANGE)
+EXCHANGED: Final = "exchanged for other tickets"
+"""The reason of an order or a refund whose money pays for a new order."""
 BUYER: Final = "box office"
 """How the buyers of the desk begin. Names with a space cannot be sent by customers, and have no limit of places."""
 _PAYMENT: Final = "desk_"

@@ -93,6 +93,16 @@ SALE_INVARIANTS: Final = (
             WHERE refunded <> coalesce(done, 0) AND state <> 'refunding' OR done > captured""",
     ),
     Statement(
+        "exchanges_add_up",
+        "All money that an exchange takes from an order arrives in another one.",
+        """SELECT count(*) FROM frontrow.orders AS known WHERE id IN (SELECT source_id FROM frontrow.exchanges)
+              AND (SELECT coalesce(sum(amount), 0) FROM frontrow.refunds
+                    WHERE order_id = known.id AND moved_to = 'new_order' AND state = 'done')
+               <> CASE WHEN starts_with(payment_id, 'desk_')
+                       THEN (SELECT sum(carried) FROM frontrow.exchanges WHERE source_id = known.id)
+                       ELSE (SELECT sum(at_provider) FROM frontrow.exchanges WHERE first_id = known.id) END""",
+    ),
+    Statement(
         "cancelled_keeps_nothing",
         "Ten minutes after a performance is cancelled, none of its orders has tickets.",
         """SELECT count(*) FROM frontrow.orders JOIN frontrow.performances AS known USING (event_id)
@@ -106,7 +116,9 @@ SALE_INVARIANTS: Final = (
              LEFT JOIN (SELECT order_id, sum(CASE kind WHEN 'invoice' THEN total ELSE -total END
                                              - coalesce((content->>'refunded')::bigint > 0, false)::int * total) AS open
                           FROM frontrow.invoices GROUP BY order_id) AS invoiced ON order_id = orders.id
-            WHERE state IN ('confirmed', 'refunded') AND id NOT IN (SELECT order_id FROM frontrow.invoices_due)
+            WHERE (state IN ('confirmed', 'refunded')
+                   OR id IN (SELECT order_id FROM frontrow.reservations WHERE NOT is_open) AND method = 'reserved')
+              AND id NOT IN (SELECT order_id FROM frontrow.invoices_due)
               AND coalesce(open, 0) <> CASE WHEN state = 'confirmed' AND NOT frontrow.is_demo(id) THEN price
                                             ELSE 0 END""",
     ),

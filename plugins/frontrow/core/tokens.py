@@ -13,7 +13,9 @@ from dataclasses import dataclass
 from typing import Final
 
 SEATS_MAX: Final = 10
-"""Seats in one hold: more than a family needs, and a bound on what one script call locks."""
+"""Places in one online hold: more than a family needs."""
+GROUP_MAX: Final = 200
+"""Places in one hold of the box office, which has no token. It bounds what one script call locks."""
 NONCE_BYTES: Final = 16
 MARK_BYTES: Final = 8
 """The first half of a nonce on public sale says whose it is: see `buyer_mark`."""
@@ -45,7 +47,7 @@ class Hold:
     quantity: int = 0
 
     def __post_init__(self) -> None:
-        assert 0 < len(self.seats) + self.quantity <= SEATS_MAX, f"a hold has 1 to {SEATS_MAX} seats"
+        assert 0 < len(self.seats) + self.quantity <= GROUP_MAX, f"a hold has 1 to {GROUP_MAX} seats"
         assert not (self.seats and self.area), "a hold is on seats or on an area"
         assert all(low < high for low, high in zip(self.seats, self.seats[1:], strict=False)), "ascending, each once"
 

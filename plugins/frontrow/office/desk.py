@@ -1,8 +1,9 @@
-"""Sells at the desk for cash, by card or for free. It also sells blocked seats and ignores a closed sale."""
+"""Sells at the desk for cash, by card or for free, and reserves. It takes blocked seats and ignores a closed sale."""
 
 import uuid
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime
 from typing import Final
 
 import trio
@@ -10,8 +11,12 @@ from psycopg.types.json import Jsonb
 
 from host.api import HostError, HttpProblem, Postgres, ServiceError
 from plugins.frontrow import problems
+from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.core.desk import BUYER, DeskMethod, desk_payment
+from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.office.desk_claims import holding
 from plugins.frontrow.office.operators import Operators
+from plugins.frontrow.office.reservations import Reservations
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.models import BuyerDetails
 from plugins.frontrow.orders.pricing import price_with
@@ -43,7 +48,7 @@ class SaleUndecided(HostError):
 class DeskSale:
     """A desk sale: places, buyer and payment method. Has either `seats` (ascending ids) or an area.
 
-    `reductions` has a name for each place, as in an online order.
+    `reductions` has a name for each place, as in an online order. `seen_price` is the sum that the clerk saw.
     """
 
     event_id: int
@@ -56,6 +61,11 @@ class DeskSale:
     language: Language = "en"
     voucher: str = ""
     reductions: tuple[str, ...] = ()
+    seen_price: int | None = None
+
+    @property
+    def selection(self) -> SeatSelection:
+        return SeatSelection(self.event_id, "", self.seats, self.area, self.quantity)
 
 
 class Desk:
@@ -69,6 +79,7 @@ class Desk:
         self._hold_service = hold_service
         self._checkout = checkout
         self._operators = operators
+        self.reservations = Reservations(postgres)
 
     async def sell(self, sale: DeskSale, actor: str) -> Order:
         """Sell all of it at once, or nothing; the confirmed order.
@@ -79,23 +90,13 @@ class Desk:
             ServiceUnavailable, OutcomeUnknown: the database is away, and nothing is sold.
             SaleUndecided: the database went away in the middle, and the sale may still complete.
         """
-        event = await self._venues.seat_map(sale.event_id)
-        if event is None:
-            raise problems.no_event(sale.event_id)
-        order_id = str(uuid.uuid4())
-        selection = SeatSelection(sale.event_id, f"{BUYER} {order_id}", sale.seats, sale.area, sale.quantity)
-        hold = (await self._hold_service.hold_at_desk(selection)).hold
+        hold = (await self._hold_service.hold_at_desk(sale.selection)).hold
         try:
-            price, places = price_with(event, hold, sale.reductions)
-            price = 0 if sale.method == "free" else price
-            details = BuyerDetails.model_construct(name=sale.name, email=sale.email, language=sale.language)
-            currency = event.currency or "EUR"
-            new = NewOrder(order_id, hold, selection.buyer, currency, price, sale.method, CLAIM_S, details)
-            order = await self._checkout.pricing.write(new, places, sale.voucher, is_online=False)
+            order = await self._write(sale, hold)
             # Whatever may fail comes before the payment. After it, the sale completes by itself.
             detail = {"order": order.id, "price": order.price, "method": sale.method}
             await self._postgres.execute(_LOG, [actor, sale.event_id, Jsonb(detail)])
-            kept_back = (await self._hold_service.status(selection)).blocked
+            kept_back = (await self._hold_service.status(sale.selection)).blocked
             if kept_back:
                 await self._operators.lend(kept_back)
         except (HttpProblem, ServiceError):
@@ -106,8 +107,32 @@ class Desk:
         if order.state != "confirmed":
             if kept_back:
                 await self._operators.set_blocked(sale.event_id, kept_back, is_blocked=True, actor=actor)
+            if order.reason == PERFORMANCE_CANCELLED:
+                raise problems.not_on_sale("cancelled")
             raise HttpProblem(409, "somebody else was faster", type="sold", title="Sold", order=order.id)
         return order
+
+    async def reserve(self, sale: DeskSale, until: datetime, note: str, actor: str) -> str:
+        """Reserve all of it, or nothing; the order's id. Raises `HttpProblem` as `sell` does."""
+        async with holding(self._hold_service, sale.selection) as hold:
+            order = await self._write(sale, hold)
+            await self.reservations.start(order, until, note, actor)
+        return order.id
+
+    async def _write(self, sale: DeskSale, hold: Hold) -> Order:
+        event = await self._venues.seat_map(sale.event_id)
+        if event is None:
+            raise problems.no_event(sale.event_id)
+        price, places = price_with(event, hold, sale.reductions)
+        if sale.seen_price not in (None, price):
+            raise HttpProblem(409, "the price has changed", type="price-changed")
+        price = 0 if sale.method == "free" else price
+        if sale.voucher and not price:
+            raise HttpProblem(422, "free places need no voucher", type="voucher-needless")
+        order_id, currency = str(uuid.uuid4()), event.currency or "EUR"
+        details = BuyerDetails.model_construct(name=sale.name, email=sale.email, language=sale.language)
+        new = NewOrder(order_id, hold, f"{BUYER} {order_id}", currency, price, sale.method, CLAIM_S, details)
+        return await self._checkout.pricing.write(new, places, sale.voucher, is_online=False)
 
     async def _pay(self, order: Order) -> Order:
         """Process an order until it is confirmed or has failed for good. Raises `SaleUndecided`."""

@@ -14,6 +14,8 @@ SELECT id::text, state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured'
        OR EXISTS (SELECT FROM frontrow.disputes WHERE order_id = known.id AND state = 'open')
   FROM frontrow.orders AS known
  WHERE id = %(order)s
+    OR id IN (SELECT unnest(ARRAY[order_id, first_id]) FROM frontrow.exchanges
+               WHERE first_id IN (%(order)s, (SELECT first_id FROM frontrow.exchanges WHERE order_id = %(order)s)))
     OR lower(buyer_email) = (SELECT lower(nullif(buyer_email, '')) FROM frontrow.orders WHERE id = %(order)s)
  ORDER BY id
 """
@@ -33,6 +35,7 @@ _ERASE: Final = (
     "UPDATE frontrow.bookings SET buyer = %(buyer)s WHERE id = %(order)s",
     """UPDATE frontrow.outbox SET payload = jsonb_set(payload - 'renamed', '{buyer}', to_jsonb(%(buyer)s::text), false)
         WHERE booking_id = %(order)s""",
+    "UPDATE frontrow.reservations SET note = '' WHERE order_id = %(order)s",
     "DELETE FROM frontrow.idempotency_keys WHERE booking_id = %(order)s",
     "DELETE FROM frontrow.mails WHERE booking_id = %(order)s",
 )
@@ -49,7 +52,7 @@ async def count_orders(postgres: Postgres, order_id: str) -> int:
 
 
 async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
-    """Erase the buyer from an order and from all orders with its e-mail address. Returns their number.
+    """Erase the buyer from an order, its exchanges and all orders with its e-mail address. Returns their number.
 
     Tickets stay valid, without names. Raises `StillOpen`.
     """

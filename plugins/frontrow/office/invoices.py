@@ -21,7 +21,7 @@ _MARGIN_MM: Final = 20.0
 _WHEN: Final = "EEE d MMM y, HH:mm"
 WORDS: Final = (
     "Invoice {number}", "Credit note {number}", "Corrects invoice {number}", "Date", "Performance", "Place", "Category",
-    "Tax rate", "Gross", "Total", "Tax", "Net", "Refunded", "Tax number", "Order number", "Voucher code",
+    "Tax rate", "Gross", "Total", "Tax", "Net", "Refunded", "Tax number", "Order number", "Voucher code", "Payable by",
 )  # fmt: skip
 
 
@@ -72,6 +72,7 @@ def invoice_pdf(
     page.set_title(title)
     page.set_creation_date(invoice.issued_at)
     printed = [*astuple(organiser), *(content[name] for name in ("event", "buyer_name", "buyer_address", "voucher"))]
+    printed.append(content.get("terms", ""))
     add_fonts(page, "".join(printed + [item.places + item.category for item in items]), fonts)
     page.add_page()
 
@@ -104,6 +105,11 @@ def invoice_pdf(
             entry = Entry(invoice.issued_at, invoice.order_id, gross, rate)
             table.row([per_cent(rate), sums(entry.net), sums(entry.tax), sums(gross)])
     page.ln(6)
+    if "due_by" in content and not is_credit:
+        due_by = datetime.fromisoformat(content["due_by"]).astimezone(invoice.issued_at.tzinfo)
+        write(f"{words['Payable by']}: {format_datetime(due_by, _WHEN, locale=content['language'])}", 11, "B")
+        write(content["terms"])
+        page.ln(6)
     if content["voucher"]:
         write(f"{words['Voucher code']}: {content['voucher']}")
     if content.get("refunded"):

@@ -35,6 +35,7 @@ class Part:
     failed_at: datetime | None = None
     by_hand: bool = False
     lowers_price: bool = True
+    is_moved: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +44,7 @@ class Entry:
 
     A refund that failed has a second, positive entry. `document` is the number of a refund's credit note.
     A correction of tax rates moves no money: its credit note and its new invoice have entries that add up to 0.
+    So have the two orders of an exchange, for the money that `is_moved` between them.
     """
 
     at: datetime
@@ -54,6 +56,7 @@ class Entry:
     is_refund: bool = False
     by_hand: bool = False
     is_correction: bool = False
+    is_moved: bool = False
 
     @property
     def tax(self) -> int:
@@ -74,11 +77,12 @@ def entries_of(
     kept: Sequence[Part],
     given_back: Sequence[Part],
     corrections: Sequence[Invoice] = (),
+    carried: int = 0,
 ) -> Iterator[Entry]:
     """The entries of an order. `kept` is what its places cost, `given_back` the parts that were refunded before.
 
     `corrections` are the documents that changed its tax rates. They count on their own day, and the payment keeps
-    the rates of its day, so a month that was exported stays as it was.
+    the rates of its day, so a month that was exported stays as it was. `carried` came from another order.
     """
     if not captured:
         return
@@ -93,14 +97,18 @@ def entries_of(
         for rate, amount in by_tax(document.total, listed):
             about = _places(listed, rate), document.number
             corrected.append(Entry(document.issued_at, order_id, sign * amount, rate, *about, is_correction=True))
-    for tax_rate, amount in by_tax(captured, parts):
-        yield Entry(paid_at, order_id, amount, tax_rate, _places(parts, tax_rate))
+    paid = dict(by_tax(captured, parts))
+    for (tax_rate, amount), moved in zip(paid.items(), shares(carried, list(paid.values())), strict=True):
+        for gross, is_moved in ((moved, True), (amount - moved, False)):
+            if gross:
+                yield Entry(paid_at, order_id, gross, tax_rate, _places(parts, tax_rate), is_moved=is_moved)
     yield from corrected
     for part in given_back:
         places = part.places or _places(kept, part.tax_rate)
         for at, gross in ((part.at, -part.amount), (part.at and part.failed_at, part.amount)):
             if at is not None and gross:
-                yield Entry(at, order_id, gross, part.tax_rate, places, part.document, True, part.by_hand)
+                entry = Entry(at, order_id, gross, part.tax_rate, places, part.document, True, part.by_hand)
+                yield replace(entry, is_moved=part.is_moved)
     rest = refunded - sum(part.amount for part in given_back if part.at is not None and part.failed_at is None)
     if rest > 0:
         refunded_at = times.get("refunded", times.get("refunding", paid_at))
@@ -114,7 +122,7 @@ def parts_of(refund: Refund) -> list[Part]:
     if refund.is_whole:
         parts = [Part(amount, rate, places=_places(parts, rate)) for rate, amount in by_tax(refund.amount, parts)]
     lowers_price = not refund.is_whole and refund.state != "replaced"
-    facts = refund.credit_note, refund.failed_at, refund.by_hand, lowers_price
+    facts = refund.credit_note, refund.failed_at, refund.by_hand, lowers_price, bool(refund.moved_to)
     return [Part(part.amount, part.tax_rate, refund.done_at, part.places, *facts) for part in parts]
 
 

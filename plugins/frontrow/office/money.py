@@ -11,7 +11,7 @@ from decimal import Decimal
 from typing import Final
 
 from host.api import Postgres
-from plugins.frontrow.core.desk import DESK_METHODS
+from plugins.frontrow.core.desk import EXCHANGE, WITHOUT_PROVIDER
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of, parts_of
 from plugins.frontrow.orders.invoices import Invoice, Invoices
@@ -35,10 +35,13 @@ SELECT known.id::text, known.event_id, event.name, coalesce(performance.time_zon
    AND (%(last)s::date IS NULL OR known.created_at < %(last)s::date + 2)
  ORDER BY known.id LIMIT %(limit)s
 """
+# A reservation may have had several invoices before it was paid. The last of them counts.
 _FIRST_INVOICES: Final = """
 SELECT DISTINCT ON (order_id) order_id::text, number FROM frontrow.invoices
- WHERE order_id = ANY(%s::uuid[]) AND kind = 'invoice' ORDER BY order_id, position
+ WHERE order_id = ANY(%s::uuid[]) AND kind = 'invoice'
+ ORDER BY order_id, CASE WHEN content ? 'due_by' THEN -position ELSE position END
 """
+_CARRIED: Final = "SELECT order_id::text, carried FROM frontrow.exchanges WHERE order_id = ANY(%s::uuid[])"
 BY_HAND: Final = "by_hand"
 """The method of a refund for an online payment that the office paid back itself."""
 _BEFORE_ALL: Final = "00000000-0000-0000-0000-000000000000"
@@ -122,6 +125,7 @@ async def journal(
         for refund in await refunds_of(postgres, ids):
             parts[refund.order_id] += parts_of(refund)
         invoices: dict[str, str] = dict(await postgres.fetch_all(_FIRST_INVOICES, [ids]))
+        carried: dict[str, int] = dict(await postgres.fetch_all(_CARRIED, [ids]))
         corrections: dict[str, list[Invoice]] = defaultdict(list)
         for document in await Invoices(postgres).rate_corrections(ids):
             corrections[document.order_id].append(document)
@@ -142,13 +146,23 @@ async def journal(
         ) in rows:
             zone = zone_of(zone_name)
             kept = [Part(line.price, line.tax_rate, places=line.places) for line in lines.get(order_id, ())]
-            for entry in entries_of(order_id, captured, refunded, steps, kept, parts[order_id], corrections[order_id]):
+            changes = parts[order_id], corrections[order_id], carried.get(order_id, 0)
+            for entry in entries_of(order_id, captured, refunded, steps, kept, *changes):
                 at = entry.at.astimezone(zone)
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
-                    way = BY_HAND if entry.by_hand and method not in DESK_METHODS else method
+                    way = BY_HAND if entry.by_hand and method not in WITHOUT_PROVIDER else method
                     number = entry.document if entry.is_refund or entry.is_correction else invoices.get(order_id, "")
-                    about = of_event, event, starts, buyer, entry.places, way, currency, number
+                    about = (
+                        of_event,
+                        event,
+                        starts,
+                        buyer,
+                        entry.places,
+                        EXCHANGE if entry.is_moved else way,
+                        currency,
+                        number,
+                    )
                     booked.append(JournalRow(at, entry, *about))
         yield booked
 

@@ -1,10 +1,11 @@
-"""Refunds or exchanges some of the places of a confirmed order.
+"""Refunds or exchanges some of the places of a confirmed order or a reservation.
 
 A change is one transaction, with rows locked in the order of a claim: orders, seats, areas, buyers. The same
 transaction records the refund and issues its credit note.
 """
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
@@ -12,8 +13,12 @@ import structlog
 from psycopg.types.json import Jsonb
 
 from host.api import HostError, OutageLog, Postgres, run_polling
+from plugins.frontrow.core.items import Item
+from plugins.frontrow.core.shares import shares
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.invoices import item_of, items_of, prepare_change
+from plugins.frontrow.office.desk_claims import holding
+from plugins.frontrow.office.reservations import announce
+from plugins.frontrow.orders.invoices import issue_credit_note, item_of, items_of, prepare_change
 from plugins.frontrow.orders.payments import PaymentProvider
 from plugins.frontrow.orders.refunds import AT_ONCE_MAX, Refunds
 from plugins.frontrow.orders.store import OrderStore
@@ -26,8 +31,8 @@ LOOK_INTERVAL_S: Final = 2.0
 REFUNDS_AT_ONCE: Final = AT_ONCE_MAX
 
 _LOCK: Final = """
-SELECT event_id, buyer, coalesce(area_id, 0) FROM frontrow.orders
- WHERE id = %s AND state = 'confirmed' FOR NO KEY UPDATE
+SELECT event_id, buyer, coalesce(area_id, 0), state = 'unpaid' FROM frontrow.orders
+ WHERE id = %s AND (state = 'confirmed' OR state = 'unpaid' AND method = 'reserved') FOR NO KEY UPDATE
 """
 _SEATS: Final = "SELECT event_id, seats FROM frontrow.orders WHERE id = %s"
 _LOCK_SEATS: Final = """
@@ -88,14 +93,15 @@ class InvalidChange(HostError):
 
 
 @dataclass(frozen=True, slots=True)
-class _Locked:
-    """A confirmed order, with one line for each place. `area` is 0 if it has seats."""
+class LockedOrder:
+    """An order with one line for each place. `area` is 0 if it has seats."""
 
     id: str
     event_id: int
     buyer: str
     area: int
     places: list[Line]
+    is_reserved: bool
 
 
 class OrderChanges:
@@ -124,21 +130,13 @@ class OrderChanges:
             InvalidChange: they are not the order's, or all that it has: refund the order then.
         """
         async with self._postgres.transaction() as connection:
-            order = await _lock(connection, order_id)
+            order = await lock_for_change(connection, order_id)
             used = await used_places(connection, order.event_id, order_id)
             given = _chosen(order, used, seats, places, nths)
-            old = [line.seat_id for line in given if line.seat_id]
-            kept = [line for line in order.places if line not in given]
-            await _keep_paid(connection, order_id, kept)
-            await connection.execute(_LOCK_SEATS, [old, order.event_id, order_id])
-            came_from = {line.seat_id: line.seat_id for line in kept if line.seat_id}
-            values = _values(order, kept, came_from) | {"old": old, "places": len(given)}
-            values["nths"] = [line.nth for line in given if line.nth]
-            for sql in (*(_FREE_PLACES if order.area else _FREE_SEATS), _COUNT_BUYER, _CHANGE):
-                await connection.execute(sql, values)
-            back = await self._refunds.owe_part(connection, order_id, items_of(grouped(given)), reason)
+            old = await remove_places(connection, order, given)
+            back = await self._owe(connection, order, items_of(grouped(given)), reason)
             told = {"given_back": len(given) if order.area else old, "refunded": back}
-            await _tell(connection, order, actor, "give back", told | _names(grouped(given), []))
+            await tell_change(connection, order, actor, "give back", told | names_of(grouped(given), []))
         await self._put_back(order.event_id, old, order.area, len(given) if order.area else 0)
         await self._refunds.settle(order_id)
         return back
@@ -146,7 +144,8 @@ class OrderChanges:
     async def exchange(self, order_id: str, old: Sequence[int], new: Sequence[int], actor: str) -> int:
         """Give an order the nth `new` seat for its nth `old` one; how much goes back because they cost less.
 
-        Dearer seats cost nothing more. Each ticket keeps its name, reduction, tax rate and check-in.
+        Dearer seats cost nothing more. Each ticket keeps its name, reduction, tax rate and check-in. A new seat
+        may be one that the order gives up, so a pair can shift by one seat.
 
         Raises:
             InvalidChange: the old ones are not the order's, or there are not as many new ones.
@@ -154,43 +153,56 @@ class OrderChanges:
         """
         event_id, owned = await self._postgres.fetch_one(_SEATS, [order_id]) or (0, [])
         is_paired = 0 < len(old) == len(new) == len(set(old)) == len(set(new))
-        if not is_paired or not set(owned) >= set(old) or set(owned) & set(new):
+        if not is_paired or not set(owned) >= set(old) or list(old) == list(new):
             raise InvalidChange("choose as many free seats as the order gives back")
-        taken = (await self._hold_service.hold_at_desk(SeatSelection(event_id, "", tuple(sorted(new))))).hold
-        try:
-            back = await self._exchange(order_id, dict(zip(old, new, strict=True)), actor)
-        except BaseException:
-            self._hold_service.holds.release_later(taken)
-            raise
-        self._hold_service.office.announce_sale(event_id, taken.seats)
-        self._hold_service.record_sale(taken)
-        await self._put_back(event_id, sorted(old), 0, 0)
+        pairs = {before: after for before, after in zip(old, new, strict=True) if before != after}
+        wanted = SeatSelection(event_id, "", tuple(sorted(set(new) - set(old))))
+        if set(owned) & set(wanted.seats):
+            raise InvalidChange("the order already has one of these seats; name a new seat for that one, too")
+        async with holding(self._hold_service, wanted) if wanted.seats else nullcontext():
+            back = await self._exchange(order_id, pairs, actor)
+        if wanted.seats:
+            await self._put_back(event_id, sorted(set(old) - set(new)), 0, 0)
         await self._refunds.settle(order_id)
         return back
 
     async def _exchange(self, order_id: str, pairs: dict[int, int], actor: str) -> int:
         async with self._postgres.transaction() as connection:
-            order = await _lock(connection, order_id)
+            order = await lock_for_change(connection, order_id)
             before = {line.seat_id: line for line in order.places}
-            both = sorted([*pairs, *pairs.values()])
+            freed, taken = pairs.keys() - pairs.values(), pairs.values() - pairs.keys()
+            both = sorted([*pairs, *taken])
             rows = await (await connection.execute(_LOCK_SEATS, [both, order.event_id, order_id])).fetchall()
-            if len(rows) != len(both) or not before.keys() >= pairs.keys() or before.keys() & set(pairs.values()):
+            if len(rows) != len(both) or not before.keys() >= pairs.keys() or before.keys() & taken:
                 raise InvalidChange("one of these seats was sold, or given back, meanwhile")
             await carry_admissions(connection, order.event_id, order_id, pairs)
-            moved = {old: await _moved(connection, order.event_id, before[old], new) for old, new in pairs.items()}
+            today = {old: await _moved(connection, order.event_id, before[old], new) for old, new in pairs.items()}
+            drops = [max(before[old].price - today[old].price, 0) for old in pairs]
+            if freed != pairs.keys():
+                # One guest takes another's seat, so only the sum can have become cheaper.
+                drops = shares(max(sum(before[old].price - today[old].price for old in pairs), 0), drops)
+            moved = {
+                old: replace(today[old], price=before[old].price - drop) for old, drop in zip(pairs, drops, strict=True)
+            }
             kept = list((before | moved).values())
             await _keep_paid(connection, order_id, kept)
             values = _values(order, kept, {pairs.get(seat, seat): seat for seat in before})
-            values |= {"old": sorted(pairs), "new": sorted(pairs.values())}
+            values |= {"old": sorted(freed), "new": sorted(taken)}
             for sql in (*_FREE_SEATS, *_TAKE_SEATS, _CHANGE):
                 await connection.execute(sql, values)
             items = [item_of(before[old], before[old].price - moved[old].price) for old in pairs]
-            back = await self._refunds.owe_part(connection, order_id, items, "exchanged for cheaper seats")
+            back = await self._owe(connection, order, items, "exchanged for cheaper seats")
             after = {line.seat_id: line for line in await places_in(connection, order_id)}
-            names = _names([before[old] for old in pairs], [after[new] for new in pairs.values()])
+            names = names_of([before[old] for old in pairs if old in freed], [after[new] for new in pairs.values()])
             told = {"given_back": values["old"], "taken": values["new"], "refunded": back}
-            await _tell(connection, order, actor, "exchange", told | names)
+            await tell_change(connection, order, actor, "exchange", told | names)
         return back
+
+    async def _owe(self, connection: Any, order: LockedOrder, items: Sequence[Item], reason: str) -> int:
+        if not order.is_reserved:
+            return await self._refunds.owe_part(connection, order.id, items, reason)
+        await issue_credit_note(connection, order.id, items)
+        return 0
 
     async def run(self) -> None:
         """Send due refunds until cancelled. The plugin does not need this, because its orders have such a task."""
@@ -204,18 +216,32 @@ class OrderChanges:
         await self._hold_service.put_back_on_sale(Hold(event_id, tuple(seats), new_nonce(), area, places))
 
 
-async def _lock(connection: Any, order_id: str) -> _Locked:
+async def lock_for_change(connection: Any, order_id: str) -> LockedOrder:
     """Lock the order until the transaction ends and return it."""
     row = await (await connection.execute(_LOCK, [order_id])).fetchone()
     if row is None:
         raise InvalidChange("only a confirmed order can be changed")
     await prepare_change(connection, order_id)
-    event_id, buyer, area = row
-    return _Locked(order_id, event_id, buyer, area, await places_in(connection, order_id))
+    event_id, buyer, area, is_reserved = row
+    return LockedOrder(order_id, event_id, buyer, area, await places_in(connection, order_id), is_reserved)
+
+
+async def remove_places(connection: Any, order: LockedOrder, given: Sequence[Line]) -> list[int]:
+    """Free some of an order's places, and lower its price by theirs. Returns the seats among them."""
+    old = [line.seat_id for line in given if line.seat_id]
+    kept = [line for line in order.places if line not in given]
+    await _keep_paid(connection, order.id, kept)
+    await connection.execute(_LOCK_SEATS, [old, order.event_id, order.id])
+    came_from = {line.seat_id: line.seat_id for line in kept if line.seat_id}
+    values = _values(order, kept, came_from) | {"old": old, "places": len(given)}
+    values["nths"] = [line.nth for line in given if line.nth]
+    for sql in (*(_FREE_PLACES if order.area else _FREE_SEATS), _COUNT_BUYER, _CHANGE):
+        await connection.execute(sql, values)
+    return old
 
 
 def _chosen(
-    order: _Locked, used: Collection[tuple[int, int]], seats: Sequence[int], places: int, nths: Sequence[int]
+    order: LockedOrder, used: Collection[tuple[int, int]], seats: Sequence[int], places: int, nths: Sequence[int]
 ) -> list[Line]:
     """The places to give back, in the order's own order. Raises `InvalidChange`."""
     if order.area and not nths and not seats:
@@ -229,10 +255,10 @@ def _chosen(
 
 
 async def _moved(connection: Any, event_id: int, line: Line, seat_id: int) -> Line:
-    """A line for another seat. It costs what was paid, or today's price with its reduction if that is less."""
+    """A line for another seat, at today's price with its reduction."""
     row = await (await connection.execute(_PRICE_TODAY, [event_id, line.reduction, seat_id])).fetchone()
     tier, price = row or (line.tier, line.price)
-    return replace(line, seat_id=seat_id, tier=tier, price=min(price, line.price))
+    return replace(line, seat_id=seat_id, tier=tier, price=price)
 
 
 async def _keep_paid(connection: Any, order_id: str, places: Sequence[Line]) -> None:
@@ -240,7 +266,7 @@ async def _keep_paid(connection: Any, order_id: str, places: Sequence[Line]) -> 
     await connection.execute(_KEEP_PAID, [order_id, *map(list, zip(*rows, strict=True))])
 
 
-def _values(order: _Locked, kept: Sequence[Line], came_from: Mapping[int, int]) -> dict[str, Any]:
+def _values(order: LockedOrder, kept: Sequence[Line], came_from: Mapping[int, int]) -> dict[str, Any]:
     """The values of a change after which the order has `kept`. `came_from` has the earlier seat of each seat."""
     seats = sorted(came_from)
     return {
@@ -255,15 +281,19 @@ def _values(order: _Locked, kept: Sequence[Line], came_from: Mapping[int, int]) 
     }
 
 
-def _names(given_back: Sequence[Line], taken: Sequence[Line]) -> dict[str, Any]:
+def names_of(given_back: Sequence[Line], taken: Sequence[Line]) -> dict[str, Any]:
+    """The places of a change in words, for its event."""
     return {
         "given_back_names": [line.description for line in given_back],
         "taken_names": [line.description for line in taken],
     }
 
 
-async def _tell(connection: Any, order: _Locked, actor: str, action: str, change: dict[str, Any]) -> None:
-    told = {"buyer": order.buyer} | change
-    await connection.execute(_TELL, [order.id, order.event_id, Jsonb(told)])
+async def tell_change(connection: Any, order: LockedOrder, actor: str, action: str, change: dict[str, Any]) -> None:
+    """Write a change to the outbox and the audit trail."""
+    if order.is_reserved:
+        await announce(connection, order.id)
+    else:
+        await connection.execute(_TELL, [order.id, order.event_id, Jsonb({"buyer": order.buyer} | change)])
     # The audit trail never changes, so it must not name the buyer.
     await connection.execute(_LOG, [actor, action, order.event_id, Jsonb(change | {"order": order.id})])

@@ -7,7 +7,7 @@ from typing import Final
 from psycopg.types.json import Jsonb
 
 from host.api import Postgres
-from plugins.frontrow.core.desk import DESK_METHODS
+from plugins.frontrow.core.desk import WITHOUT_PROVIDER
 
 SHOWN_MAX: Final = 100
 
@@ -54,7 +54,7 @@ class Payouts:
 
     async def outstanding(self) -> dict[str, int]:
         """The provider's balance by currency: payments minus refunds, fees and payouts."""
-        return dict(await self._postgres.fetch_all(_OUTSTANDING, {"desk": list(DESK_METHODS)}))
+        return dict(await self._postgres.fetch_all(_OUTSTANDING, {"desk": list(WITHOUT_PROVIDER)}))
 
     async def add(self, payout: Payout, actor: str) -> None:
         """Write one down."""

@@ -64,7 +64,8 @@ SELECT detail->>'starts_at' FROM frontrow.operations
 _TELL_HOLDERS: Final = """
 INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
 SELECT id, event_id, %(kind)s, jsonb_build_object('buyer', buyer) || %(told)s
-  FROM frontrow.bookings WHERE event_id = %(event_id)s AND state = 'confirmed' ORDER BY id
+  FROM frontrow.bookings WHERE event_id = %(event_id)s
+   AND (state = 'confirmed' OR id IN (SELECT order_id FROM frontrow.reservations WHERE is_open)) ORDER BY id
 """
 _CANCEL: Final = """
 INSERT INTO frontrow.performances AS known (event_id, cancelled_at, refunds_until)

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.invoice_routes import invoice_document
 from plugins.frontrow.orders.service import Orders
 from plugins.frontrow.orders.store import Order
@@ -10,10 +11,13 @@ from plugins.frontrow.texts import Language, money
 
 async def receipt_of(orders: Orders, order: Order, language: Language) -> dict[str, Any]:
     """The template values `refunds` and `invoices`."""
-    if not order.captured:
+    if not order.captured and order.method != RESERVED:
         return {"refunds": [], "invoices": []}
     refunds = await orders.checkout.refunds.of_order(order.id)
     return {
-        "refunds": [{"state": each.state, "sum": money(each.amount, order.currency, language)} for each in refunds],
+        "refunds": [
+            {"state": each.moved_to or each.state, "sum": money(each.amount, order.currency, language)}
+            for each in refunds
+        ],
         "invoices": list(map(invoice_document, await orders.invoices.of_order(order.id))),
     }

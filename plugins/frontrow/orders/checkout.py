@@ -151,6 +151,8 @@ class Checkout:
             return unless_declined(await self.advance(order))
         if order.left_ms <= 0:
             return await self._expire(order)
+        if order.is_reserved:
+            raise HttpProblem(409, "a reservation is paid at the box office or by invoice", type="reserved")
         if not order.price:
             return await self.advance(order, desk_payment(order.id, 0))
         try:

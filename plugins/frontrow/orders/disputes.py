@@ -18,6 +18,9 @@ _WAKE_REFUNDS: Final = """
 UPDATE frontrow.refunds SET try_at = clock_timestamp() WHERE order_id = %s AND state IN ('requested', 'failed')
 """
 _SELECT: Final = "SELECT id, order_id::text, amount, currency, reason, state, due_by FROM frontrow.disputes"
+_OF_ORDER: Final = f"""{_SELECT}
+ WHERE order_id IN (%(order)s, (SELECT first_id FROM frontrow.exchanges WHERE order_id = %(order)s AND at_provider > 0))
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,5 +49,5 @@ async def open_disputes(postgres: Postgres) -> list[Dispute]:
 
 
 async def disputes_of(postgres: Postgres, order_id: str) -> list[Dispute]:
-    """All disputes of an order."""
-    return [Dispute(*row) for row in await postgres.fetch_all(f"{_SELECT} WHERE order_id = %s", [order_id])]
+    """All disputes of an order, or of the payment that an exchange has passed on to it."""
+    return [Dispute(*row) for row in await postgres.fetch_all(_OF_ORDER, {"order": order_id})]

@@ -26,7 +26,9 @@ def order_document(order: Order, refunds: Sequence[Refund] = ()) -> dict[str, An
         "captured": order.captured,
         "refunded": order.refunded,
         "refunds": [
-            {"id": each.id, "amount": each.amount, "state": each.state, "reason": each.reason} for each in refunds
+            {"id": each.id, "amount": each.amount, "state": each.state, "reason": each.reason}
+            | ({"moved_to": each.moved_to} if each.moved_to else {})
+            for each in refunds
         ],
         "reason": order.reason,
         "pay_by": order.pay_by,

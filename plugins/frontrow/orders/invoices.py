@@ -21,6 +21,9 @@ AT_ONCE_MAX: Final = 200
 
 _PREFIX: Final = {"invoice": "", "credit_note": "C-"}
 _LOCK: Final = "SELECT FROM frontrow.organiser FOR NO KEY UPDATE"
+_LOCK_FIRST: Final = """
+SELECT FROM frontrow.orders WHERE id = (SELECT first_id FROM frontrow.exchanges WHERE order_id = %s) FOR NO KEY UPDATE
+"""
 _DUE: Final = """
 SELECT order_id::text FROM frontrow.invoices_due WHERE order_id = coalesce(%s::uuid, order_id)
  ORDER BY position LIMIT %s
@@ -98,7 +101,7 @@ class Invoice:
 
     In `content`, "corrects" is the invoice of a credit note, and "refunded" is a remark on invoices of format 2.
     An invoice that corrects tax rates names its credit note in "old_rates_in". Documents up to format 3 lack
-    "has_local_numbers", and keep their decimal point in every language.
+    "has_local_numbers", and keep their decimal point in every language. That of a reservation has "due_by" and "terms".
     """
 
     number: str
@@ -208,13 +211,23 @@ def item_of(line: Line, amount: int) -> Item:
 
 async def prepare_change(connection: Any, order_id: str) -> None:
     """Lock the numbers, and issue the order's invoice if it is due. Call it between locking and changing an order."""
+    await connection.execute(_LOCK_FIRST, [order_id])
     await _issue_due(connection, {order_id: await lines_in(connection, order_id)})
+
+
+async def issue_unpaid(connection: Any, order_id: str, due_by: datetime, terms: str) -> None:
+    """Issue the invoice of a reservation, after `prepare_change`. A credit note cancels an earlier one."""
+    items = items_of(await lines_in(connection, order_id))
+    await issue_credit_note(connection, order_id, items)
+    ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
+    content = details | {"items": items_to_json(items), "due_by": due_by.isoformat(), "terms": terms}
+    await _insert(connection, "invoice", {order_id: content})
 
 
 async def issue_credit_note(connection: Any, order_id: str, items: Sequence[Item]) -> str:
     """Credit items of an order, after `prepare_change`. Returns the number, or "" if the order has no invoice."""
     invoice = await _newest_invoice(connection, order_id)
-    if invoice is None:
+    if invoice is None or not total_of(items):
         return ""
     content = {**invoice.content, "items": items_to_json(items), "corrects": invoice.number, "refunded": 0}
     return (await _insert(connection, "credit_note", {order_id: content}))[0]

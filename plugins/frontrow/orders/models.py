@@ -94,6 +94,7 @@ class RefundAnswer(BaseModel):
     amount: int
     state: Literal["requested", "pending", "done", "failed", "to_hand_back"]
     reason: str
+    moved_to: Literal["new_order", "first_order"] | None = Field(None, description="Set if it went to another order.")
 
 
 class OrderAnswer(BaseModel):

@@ -10,7 +10,7 @@ import trio
 
 from host.api import OutcomeUnknown
 from plugins.frontrow.core.checkout import FINAL
-from plugins.frontrow.core.desk import DESK_METHODS
+from plugins.frontrow.core.desk import WITHOUT_PROVIDER
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.orders.payments import PaymentProvider, Refused
 from plugins.frontrow.orders.store import Order, OrderStore
@@ -83,7 +83,7 @@ async def reconcile(store: OrderStore, provider: PaymentProvider, event_id: int 
         by_hand = await store.paid_back_by_hand([order.id for order in page])
         async with trio.open_nursery() as nursery:
             for order in page:
-                if order.method in DESK_METHODS:
+                if order.method in WITHOUT_PROVIDER:
                     continue
                 if order.state in FINAL:
                     nursery.start_soon(compare, replace(order, refunded=order.refunded - by_hand.get(order.id, 0)))

@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, fields, replace
 from datetime import datetime
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from psycopg.types.json import Jsonb
 
@@ -17,11 +17,13 @@ from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, difference, items_from_json, items_to_json, scaled
 from plugins.frontrow.core.payment import ProviderRefund
+from plugins.frontrow.orders.exchange_links import take_share
 from plugins.frontrow.orders.invoices import issue_credit_note, items_of, prepare_change
-from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, sum_of
+from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, renewed, split, sum_of
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
 
+_MOVED_TO: Final[tuple[Literal["new_order", "first_order"], ...]] = ("new_order", "first_order")
 _NAMES: Final = [each.name for each in fields(Refund)]
 COLUMNS: Final = ", ".join(f"refund.{name}{'::text' * name.endswith('id')}" for name in _NAMES)
 """The columns that `refund_of` reads, of the table as `refund`."""
@@ -70,14 +72,39 @@ class Books:
         """One of the order's refunds."""
         return next(each for each in self.refunds if each.id == refund_id)
 
-    async def owe(self, items: Sequence[Item], reason: str, *, is_whole: bool = False) -> Refund:
-        """Add a refund with its credit note, after `prepare_change`."""
+    async def owe(self, items: Sequence[Item], reason: str, *, is_whole: bool = False, carried: int = 0) -> Refund:
+        """Add a refund with its credit note, after `prepare_change`. `carried` of it pays for a new order.
+
+        Money that came from the online payment of an earlier order returns to that order, which refunds it.
+        """
         by_hand = self.is_paid_at_desk
         number = await issue_credit_note(self.connection, self.order.id, items)
         state: Final = "to_hand_back" if by_hand else "requested"
         refund = Refund(new_id(), self.order.id, tuple(items), reason, state, self.now, number, is_whole, by_hand)
-        self.put(refund)
+        first_id, returned = await take_share(self.connection, self.order.id, refund.amount - carried)
+        rest = refund
+        for moved_to, amount in zip(_MOVED_TO, (carried, returned), strict=True):
+            if amount:
+                part, rest = split(rest, amount, new_id())
+                self.put(moved(replace(part, by_hand=True, moved_to=moved_to), "done", self.now))
+        if rest.amount:
+            self.put(rest)
+        if returned:
+            async with open_books(self.connection, first_id) as first:
+                first.refund_moved(returned, reason)
         return refund
+
+    def refund_moved(self, amount: int, reason: str) -> None:
+        """Owe the buyer money that had moved to a new order. The old entries are reversed today, and not changed."""
+        for old in self.refunds:
+            if amount and old.moved_to and old.state == "done":
+                replaced, new = renewed(moved(old, "failed", self.now), new_id())
+                owed, rest = split(new, min(amount, old.amount), new_id())
+                self.put(replaced, replace(owed, reason=reason, created_at=self.now))
+                if rest.amount:
+                    self.put(moved(replace(rest, by_hand=True, moved_to=old.moved_to), "done", self.now))
+                amount -= owed.amount
+        assert not amount, "later orders have no more than the first one has moved"
 
     async def lower_price(self, amount: int) -> tuple[Item, ...]:
         """Lower the order's price while it keeps its places. Returns by how much each of its lines drops."""
@@ -88,9 +115,9 @@ class Books:
 
     async def book(self, seen: Sequence[ProviderRefund]) -> ProviderRefund | None:
         """Book the provider's refunds. Returns one that the order cannot afford while it keeps its tickets."""
-        has_tickets = self.order.state == "confirmed"
+        has_tickets = self.order.state == "confirmed" and self.order.price > 0
         self.refunds, unexpected = match(self.refunds, seen, self.now, new_id, has_tickets=has_tickets)
-        if not unexpected or not has_tickets or not self.order.price:
+        if not unexpected or not has_tickets:
             if seen and self.order.state in ("confirmed", "refunding", "refunded"):
                 excess = sum(each.amount for each in unexpected)
                 await self.connection.execute(_SET_OVERPAID, {"order": self.order.id, "amount": excess})
@@ -174,7 +201,7 @@ def _news(before: Refund | None, after: Refund, now: datetime) -> str:
     if after.state == "failed" and after.failed_at == now:
         return "refund.failed"
     if after.state == "done" and after.done_at == now:
-        return "refund.done"
+        return "" if after.moved_to else "refund.done"
     return "refund.waiting" if _is_waiting(after) and not (before and _is_waiting(before)) else ""
 
 

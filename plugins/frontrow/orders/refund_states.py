@@ -29,6 +29,7 @@ class Refund:
 
     `is_whole` marks the refund that ends the order. `by_hand` means that the money bypasses the provider. `attempt`
     counts the errors after which the request needs a new idempotency key, and `problem` is the provider's last error.
+    Money that has `moved_to` another order pays for an exchange, or goes back through the payment that it came from.
     """
 
     id: str
@@ -45,6 +46,7 @@ class Refund:
     problem: str = ""
     done_at: datetime | None = None
     failed_at: datetime | None = None
+    moved_to: Literal["", "new_order", "first_order"] = ""
 
     @property
     def amount(self) -> int:
@@ -65,6 +67,12 @@ def moved(refund: Refund, state: State, now: datetime, problem: str = "") -> Ref
     """The refund in a new state, with the time of the change."""
     done_at = refund.done_at or (now if state == "done" else None)
     return replace(refund, state=state, problem=problem, done_at=done_at, failed_at=now if state == "failed" else None)
+
+
+def split(refund: Refund, amount: int, new_id: str) -> tuple[Refund, Refund]:
+    """A refund of `amount` with a new id, and the rest. Either may be empty."""
+    items = scaled(refund.items, amount)
+    return replace(refund, id=new_id, items=items), replace(refund, items=difference(refund.items, items))
 
 
 def renewed(failed: Refund, new_id: str) -> tuple[Refund, Refund]:

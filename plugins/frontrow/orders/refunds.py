@@ -16,9 +16,11 @@ from psycopg.types.json import Jsonb
 
 from host.api import HostError, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import RETRY_S
+from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, scaled, total_of
 from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.orders.disputes import disputes_of
+from plugins.frontrow.orders.exchange_links import links_of, share_of, without_money
 from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused
 from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, refunds_of
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, moved, renewed, sum_of
@@ -96,10 +98,15 @@ class Refunds:
         if not items:
             return 0
         async with open_books(connection, order_id) as books:
-            unit = 1 if books.is_paid_at_desk else self._provider.unit(books.order.currency)
+            unit = await self.unit_of(connection, books.order)
             if extra := min(-total_of(items) % unit, books.order.price):
                 await books.lower_price(extra)
             return (await books.owe(scaled(items, total_of(items) + extra), reason)).amount
+
+    async def unit_of(self, connection: Any, order: Order) -> int:
+        """The smallest amount that an order can pay back."""
+        is_cash = order_of(order.payment_id or "") and not (await share_of(connection, order.id))[1]
+        return 1 if is_cash else self._provider.unit(order.currency)
 
     async def settle_due(self) -> int:
         """Settle the next orders whose refunds are due. Returns the number of refunds."""
@@ -113,6 +120,9 @@ class Refunds:
         """Record all that an order owes, and send it. An error of the provider is stored with the refund."""
         books = await self._book(order_id, ())
         order, waiting = books.order, [each for each in books.refunds if each.state == "requested"]
+        has_returned = any(each.moved_to == "first_order" for each in books.refunds)
+        if has_returned and (link := (await links_of(self._postgres, order_id))[0]):
+            await self.settle(link.first_id)
         if books.is_paid_at_desk or not books.refunds:
             return
         try:
@@ -241,17 +251,24 @@ class Refunds:
         async with self._books(order_id) as books:
             whole = await books.book(seen)
         if whole is not None:
-            order, has_moved = await self._store.apply(
-                Transition(order_id, "refund", reason=whole.reason, try_s=RETRY_S)
-            )
-            if has_moved:
-                await self._hold_service.put_back_on_sale(order.hold)
+            await self._end(order_id, whole.reason)
             async with self._books(order_id) as books:
                 await books.book(seen)
+        if seen and any(each.moved_to for each in books.refunds):
+            for later_id in await without_money(self._postgres, order_id):
+                await self._end(later_id, seen[-1].reason)
+                await self._book(later_id, ())
+                async with self._books(order_id) as books:
+                    await books.book(seen)
         if seen:
             days = WATCH_DAYS if any(each.can_fail for each in seen) else 0
             await self._postgres.execute(_REST, [days, order_id])
         return books
+
+    async def _end(self, order_id: str, reason: str) -> None:
+        order, has_moved = await self._store.apply(Transition(order_id, "refund", reason=reason, try_s=RETRY_S))
+        if has_moved:
+            await self._hold_service.put_back_on_sale(order.hold)
 
     @asynccontextmanager
     async def _books(self, order_id: str) -> AsyncIterator[Books]:

@@ -9,6 +9,7 @@ from psycopg import errors as sql_error
 
 from host.api import HostError, Postgres, ServiceUnavailable
 from plugins.frontrow.core.checkout import STEPS
+from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.models import BuyerDetails
@@ -67,6 +68,11 @@ class Order:
     def has_had_seats(self) -> bool:
         """Whether the seats were its own at some time, and so marked as sold."""
         return "claimed@" in self.steps
+
+    @property
+    def is_reserved(self) -> bool:
+        """Whether it is a reservation of the box office that waits for its payment."""
+        return self.method == RESERVED and self.state == "unpaid"
 
     @property
     def is_overdue(self) -> bool:

@@ -93,7 +93,9 @@ SELECT told.position, told.booking_id, mail.kind
   JOIN (VALUES ('booking.confirmed', 'tickets'), ('booking.changed', 'changed'), ('performance.moved', 'moved'),
                ('performance.cancelled', 'cancelled'), ('order.refunded', 'refunded'), ('order.voided', 'voided'),
                ('refund.waiting', 'ended'), ('refund.done', 'part_refunded'), ('refund.failed', 'refund_failed'),
-               ('order.refunding', 'ended'), ('performance.changed', 'moved')
+               ('order.refunding', 'ended'), ('performance.changed', 'moved'),
+               ('reservation.made', 'reserved'), ('reservation.changed', 'reserved'),
+               ('reservation.ended', 'unreserved')
        ) AS mail (event, kind) ON mail.event = told.kind
  WHERE told.position {0} AND paid.buyer_email <> ''
    AND (paid.method NOT IN ('cash', 'terminal') OR paid.steps LIKE '%%confirmed@%%')

@@ -34,6 +34,9 @@ Kind = Literal[
     "performance.changed",
     "performance.moved",
     "performance.cancelled",
+    "reservation.made",
+    "reservation.changed",
+    "reservation.ended",
 ]
 
 

@@ -25,6 +25,8 @@ SELECT CASE
          THEN 'cancelled'
     WHEN EXISTS (SELECT FROM frontrow.valid_tickets WHERE {_TICKET}) THEN ''
     WHEN EXISTS (SELECT FROM frontrow.exchanged_seats WHERE booking_id = %(booking)s AND old_seat_id = %(place)s)
+      OR EXISTS (SELECT FROM frontrow.exchanges WHERE source_id = %(booking)s
+                    AND coalesce(nullif(%(nth)s::bigint, 0), %(place)s) = ANY(tickets))
          THEN 'exchanged'
     ELSE 'refunded' END
 """

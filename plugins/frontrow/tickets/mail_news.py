@@ -22,6 +22,8 @@ Kind = Literal[
     "part_refunded",
     "refund_failed",
     "message",
+    "reserved",
+    "unreserved",
 ]
 
 
@@ -48,7 +50,8 @@ def news_of(
         return texts[f"mail_{name}"].format(sum=money(amount, order.currency, language), event=event, **values)
 
     def money_back(amount: int) -> str:
-        return say("money_at_desk" if order.method in DESK_METHODS else "money_online", amount) if amount else ""
+        way = "money_at_desk" if order.method in DESK_METHODS else "money_online"
+        return say("money_both_ways" if details.get("is_paid_both_ways") else way, amount) if amount else ""
 
     amount, has_tickets = details.get("amount", 0), order.state == "confirmed"
     paragraphs = [say(key, amount)]
@@ -57,6 +60,7 @@ def news_of(
         places = [say(name, places=text) for name, text in names.items() if text]
         renamed = [say("renamed", place=each["place"], name=each["name"]) for each in details.get("renamed", ())]
         opening = say("changed" if has_tickets else "changed_without_tickets")
+        opening += f" {say('exchanged')}" if "new_order" in details else ""
         paragraphs = [opening, "\n".join([*places, *renamed]), money_back(details.get("refunded", 0))]
     elif kind == "moved" and "before" in details:
         changed = {name for name, value in details["before"].items() if value != details["after"].get(name)}

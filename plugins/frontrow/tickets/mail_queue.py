@@ -100,14 +100,14 @@ SELECT CASE WHEN mail.state IN ('sent', 'due') THEN mail.state
                         AND starts_with(kind, 'performance.') ORDER BY position DESC LIMIT 1) AS told
   LEFT JOIN frontrow.mails AS mail USING (position)
  WHERE booking.event_id = %s AND erased_at IS NULL
-   AND (booking.state = 'confirmed' OR told.kind = 'performance.cancelled') GROUP BY 1
+   AND (booking.state IN ('confirmed', 'claimed') OR told.kind = 'performance.cancelled') GROUP BY 1
 """
 _BUYERS: Final = """
 SELECT count(DISTINCT lower(nullif(buyer_email, ''))), count(*) FILTER (WHERE buyer_email = '')
   FROM frontrow.orders WHERE event_id = %(event)s AND {0}
 """
 # After a cancellation, the buyers are those who had tickets then.
-_IS_BUYER: Final = """(state = 'confirmed' OR EXISTS (
+_IS_BUYER: Final = """(state = 'confirmed' OR state = 'unpaid' AND method = 'reserved' OR EXISTS (
     SELECT FROM frontrow.outbox WHERE booking_id = orders.id AND kind = 'performance.cancelled'))"""
 _WRITE: Final = f"""
 WITH logged AS (

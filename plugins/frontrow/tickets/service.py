@@ -1,6 +1,6 @@
 """Builds the ticket routes and starts the e-mail queue."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from email.message import EmailMessage
@@ -9,13 +9,18 @@ from typing import Any
 import trio
 
 from host.api import PluginContext, Router
+from plugins.frontrow.core.desk import DESK_METHODS
+from plugins.frontrow.orders.exchange_links import links_of
+from plugins.frontrow.orders.invoices import Invoice, newest_invoice
 from plugins.frontrow.orders.service import Orders
-from plugins.frontrow.orders.store import NoOrder
+from plugins.frontrow.orders.store import NoOrder, Order
+from plugins.frontrow.sale.order_lines import lines_of
 from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.seats.service import Seats
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.calendar import calendar_file
+from plugins.frontrow.tickets.desk_news import after_exchange, reservation_news
 from plugins.frontrow.tickets.mail_news import news_of
 from plugins.frontrow.tickets.mail_queue import MailQueue
 from plugins.frontrow.tickets.messages import WITH_CALENDAR, WITH_TICKETS, Kind, message
@@ -32,7 +37,13 @@ class TicketOffice:
 
 
 def open_tickets(
-    nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats, sale: Sale, orders: Orders
+    nursery: trio.Nursery,
+    ctx: PluginContext,
+    router: Router,
+    seats: Seats,
+    sale: Sale,
+    orders: Orders,
+    print_invoice: Callable[[PluginContext, Invoice], Awaitable[bytes]] | None = None,
 ) -> TicketOffice:
     """Add the routes, and send e-mails where there is a mail server."""
     settings: Settings = ctx.config
@@ -43,6 +54,18 @@ def open_tickets(
             _print_tickets, booked, language, settings.ticket_fonts, limiter=ctx.threads
         )
 
+    async def compose_reservation(kind: Kind, order: Order, booked: TicketSet, url: str) -> EmailMessage:
+        buyer, lines = await tickets.contact(order.id), (await lines_of(ctx.postgres, [order.id]))[order.id]
+        places = ", ".join(line.description for line in lines)
+        news = reservation_news(kind, order, booked.performance, buyer[2], places)
+        written = message(kind, booked, buyer, settings.mail_from, url, b"", b"", news=news)
+        documents = await orders.invoices.of_order(order.id)
+        if print_invoice and (newest := newest_invoice(documents)):
+            for each in documents[documents.index(newest) :]:
+                pdf = await print_invoice(ctx, each)
+                written.add_attachment(pdf, maintype="application", subtype="pdf", filename=f"{each.number}.pdf")
+        return written
+
     async def compose(booking_id: str, kind: Kind, details: Mapping[str, Any]) -> EmailMessage | None:
         try:
             order = await orders.checkout.store.find(booking_id)
@@ -50,19 +73,27 @@ def open_tickets(
             return None
         buyer = await tickets.contact(booking_id)
         booked = await tickets.of_booking(order.event_id, booking_id, buyer[2])
+        url = f"{settings.public_url.rstrip('/')}/frontrow/orders/{booking_id}" if settings.public_url else ""
+        if order.is_reserved and buyer[1] and kind in ("reserved", "moved"):
+            return await compose_reservation(kind, order, booked, url)
         # An e-mail may have waited for days.
         performance = booked.performance
-        refunds = await orders.checkout.refunds.of_order(booking_id) if kind in ("refunded", "refund_failed") else []
+        refunds = await orders.checkout.refunds.of_order(booking_id) if kind != "tickets" else []
         is_outdated = kind == "refund_failed" and all(each.state in ("done", "replaced") for each in refunds)
         if is_outdated or not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
             return None
+        if kind == "reserved" or not (told := after_exchange(kind, details, order, refunds)):
+            return None
+        kind, details = told
+        if order.method in DESK_METHODS and (link := (await links_of(ctx.postgres, booking_id))[0]):
+            has_returned = any(each.moved_to == "first_order" for each in refunds)
+            details = {**details, "is_paid_both_ways": has_returned or link.at_provider > 0}
         if kind == "moved" and "before" in details:
             details = {**details, "after": performance.as_told()}
             if performance.starts_at is None and details["before"]["starts_at"]:
                 # The file takes the old date out of the buyer's calendar.
                 old = datetime.fromisoformat(details["before"]["starts_at"]).astimezone(UTC)
                 performance = replace(performance, starts_at=old, cancelled_at=old)
-        url = f"{settings.public_url.rstrip('/')}/frontrow/orders/{booking_id}" if settings.public_url else ""
         pdf = await print_tickets(booked, buyer[2]) if kind in WITH_TICKETS and booked.tickets else b""
         # People share calendars, so the file does not link to the order.
         calendar = calendar_file(performance) if kind in WITH_CALENDAR else None

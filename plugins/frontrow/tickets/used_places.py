@@ -10,16 +10,22 @@ from typing import Any, Final
 _LOCK: Final = "SELECT pg_advisory_xact_lock(hashtextextended('frontrow admissions ' || %s::bigint, 0))"
 _USED: Final = "SELECT place_id, nth FROM frontrow.admissions WHERE booking_id = %s AND state = 'admitted'"
 _PAIRS: Final = "unnest(%(old)s::bigint[], %(new)s::bigint[]) AS pair (old_id, new_id)"
-_CARRY: Final = (
-    # The booking may have had the new seat before, for another guest.
-    """UPDATE frontrow.admissions SET state = 'withdrawn', position = nextval('frontrow.admission_positions')
-        WHERE booking_id = %(booking)s AND place_id = ANY(%(new)s::bigint[]) AND nth = 0 AND state = 'admitted'""",
-    # The old row stays, so a phone with an old list still refuses the old ticket.
-    f"""INSERT INTO frontrow.admissions (booking_id, place_id, nth, event_id, state, door, admitted_at, scan)
-        SELECT booking_id, new_id, 0, event_id, state, door, admitted_at, scan FROM frontrow.admissions, {_PAIRS}
-         WHERE booking_id = %(booking)s AND place_id = old_id AND nth = 0 AND state = 'admitted'
-        ON CONFLICT (booking_id, place_id, nth) DO UPDATE SET state = excluded.state, door = excluded.door,
-           admitted_at = excluded.admitted_at, scan = excluded.scan, position = excluded.position""",
+# One statement, because a seat may be old and new. The booking may have had a new seat before, for another guest.
+# The row of a seat that is given up stays, so a phone with an old list still refuses the old ticket.
+_CARRY: Final = f"""
+WITH carried AS (
+    INSERT INTO frontrow.admissions (booking_id, place_id, nth, event_id, state, door, admitted_at, scan)
+    SELECT booking_id, new_id, 0, event_id, state, door, admitted_at, scan FROM frontrow.admissions, {_PAIRS}
+     WHERE booking_id = %(booking)s AND place_id = old_id AND nth = 0 AND state = 'admitted'
+    ON CONFLICT (booking_id, place_id, nth) DO UPDATE SET state = excluded.state, door = excluded.door,
+       admitted_at = excluded.admitted_at, scan = excluded.scan, position = excluded.position
+    RETURNING place_id
+)
+UPDATE frontrow.admissions SET state = 'withdrawn', position = nextval('frontrow.admission_positions')
+ WHERE booking_id = %(booking)s AND place_id = ANY(%(new)s::bigint[]) AND nth = 0 AND state = 'admitted'
+   AND place_id NOT IN (TABLE carried)
+"""
+_REPLACE: Final = (
     f"""UPDATE frontrow.exchanged_seats SET seat_id = new_id FROM {_PAIRS}
          WHERE booking_id = %(booking)s AND seat_id = old_id""",
     f"""INSERT INTO frontrow.exchanged_seats (booking_id, old_seat_id, seat_id)
@@ -41,12 +47,14 @@ async def used_places(connection: Any, event_id: int, booking_id: str) -> set[tu
 
 
 async def carry_admissions(connection: Any, event_id: int, booking_id: str, pairs: Mapping[int, int]) -> None:
-    """Give each new seat the state of the old one. `pairs` maps old to new seat ids, and no seat is both.
+    """Give each new seat the state of the old one. `pairs` maps old to new seat ids.
 
     Call it for every exchange: an offline phone may report the old ticket later.
     """
-    assert not pairs.keys() & set(pairs.values()), "no seat is both old and new"
     await lock_admissions(connection, event_id)
-    values = {"booking": booking_id, "old": list(pairs), "new": list(pairs.values())}
-    for statement in _CARRY:
-        await connection.execute(statement, values)
+    await connection.execute(_CARRY, {"booking": booking_id, "old": list(pairs), "new": list(pairs.values())})
+    # A seat that stays in the booking keeps its code. So a ticket that ends stands for a seat that is really new.
+    old = [seat for seat in pairs if seat not in pairs.values()]
+    new = [seat for seat in pairs.values() if seat not in pairs]
+    for statement in _REPLACE:
+        await connection.execute(statement, {"booking": booking_id, "old": old, "new": new})

@@ -10,6 +10,7 @@ from quart_trio import QuartTrio
 from host.api import HttpProblem, OutcomeUnknown, PluginContext, ServiceUnavailable, TemplateCache
 from plugins.frontrow.office.app.attention_pages import AttentionPages
 from plugins.frontrow.office.app.buyer_pages import BuyerPages
+from plugins.frontrow.office.app.exchange_pages import ExchangePages
 from plugins.frontrow.office.app.guard import Guard, OfficeOf, refusal
 from plugins.frontrow.office.app.guest_pages import GuestPages
 from plugins.frontrow.office.app.invoice_pages import InvoicePages
@@ -21,6 +22,7 @@ from plugins.frontrow.office.app.place_pages import PlacePages
 from plugins.frontrow.office.app.plan_pages import PlanPages
 from plugins.frontrow.office.app.price_pages import PricePages
 from plugins.frontrow.office.app.refund_pages import RefundPages
+from plugins.frontrow.office.app.reservation_pages import ReservationPages
 from plugins.frontrow.office.app.sell_pages import SellPages
 from plugins.frontrow.office.app.settings_pages import SettingsPages
 from plugins.frontrow.office.app.setup_pages import SetupPages
@@ -61,6 +63,8 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     order_page = OrderPage(guard, ctx)
     for pages in (OrderPages, PlacePages, TicketPages, RefundPages, InvoicePages, BuyerPages):
         pages(guard, ctx, order_page)
+    ExchangePages(guard, ctx, order_page)
+    ReservationPages(guard, ctx, order_page)
     GuestPages(guard, ctx)
     MoneyPages(guard, ctx)
     VoucherPages(guard, ctx)

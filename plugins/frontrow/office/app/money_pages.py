@@ -18,7 +18,7 @@ from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.reconciliation import Reconciliation, reconcile
 
 DIFFERENCES_SHOWN: Final = 50
-_METHODS: Final = ("cash", "terminal", "card", "by_hand")
+_METHODS: Final = ("cash", "terminal", "card", "by_hand", "transfer", "exchange")
 
 
 class MoneyPages:

@@ -37,16 +37,17 @@ class OrderPage:
     def saved(self, order_id: UUID) -> ResponseReturnValue:
         return redirect(url_for("order", order_id=order_id, saved=1), 303)
 
-    async def refuse(self, order_id: UUID, text: str) -> ResponseReturnValue:
-        return await self.render(order_id, Form({}), refused=text), 422
+    async def refuse(self, order_id: UUID, text: str, sent: Form | None = None) -> ResponseReturnValue:
+        """The page with a refusal, and with what the clerk has typed."""
+        return await self.render(order_id, Form({}), refused=text, sent=sent or Form(await request.form)), 422
 
-    async def render(self, order_id: UUID, form: Form, *, refused: str = "") -> str:
+    async def render(self, order_id: UUID, form: Form, *, refused: str = "", sent: Form | None = None) -> str:
         order = await self.found(order_id)
         more = {name: await read(order) for name, read in self.parts.items()}
         return await render_template(
             "order.html",
             form=form,
-            empty=Form({}),
+            sent=sent or Form({}),
             order=order,
             disputes=await disputes_of(self._ctx.postgres, str(order_id)),
             mail=await self._office().mails.last_state(str(order_id)),

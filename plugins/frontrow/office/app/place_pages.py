@@ -9,9 +9,11 @@ from quart import request
 from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, PluginContext
+from plugins.frontrow.office.app.desk_refusals import refusal_of
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.order_page import OrderPage
+from plugins.frontrow.office.app.sell_pages import live_seats
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.order_changes import InvalidChange
 from plugins.frontrow.office.order_search import FoundOrder, seats_named
@@ -58,12 +60,6 @@ class PlacePages:
                 await self._give_back(found, form, seats, _numbers(values.getlist("nth")))
         except InvalidChange as error:
             return await self._page.refuse(order_id, say("Not possible: {reason}.", reason=say(str(error))))
-        except HttpProblem as problem:
-            if problem.status != 409:
-                raise
-            if problem.type == "not-on-sale":
-                return await self._page.refuse(order_id, say("This performance is cancelled."))
-            return await self._page.refuse(order_id, say("Somebody else has one of these places."))
         if form.errors:
             return await self._page.refuse(order_id, next(iter(form.errors.values())))
         return self._page.saved(order_id)
@@ -89,7 +85,11 @@ class PlacePages:
             text = say("There is no seat {name}, or several sections have one. Add the section to its name.")
             form.refuse("new_seats", text.format(name=missing[0]))
             return
-        await self._office().order_changes.exchange(found.id, seats, [seat for seat in new if seat], account().name)
+        office, wanted = self._office(), [seat for seat in new if seat]
+        try:
+            await office.order_changes.exchange(found.id, seats, wanted, account().name)
+        except HttpProblem as problem:
+            form.refuse("new_seats", refusal_of(problem, await live_seats(office, found.event_id), wanted))
 
     async def _places(self, order: FoundOrder) -> list[ShownPlace]:
         postgres = self._ctx.postgres

@@ -1,27 +1,30 @@
-"""The desk: seats and standing places are chosen in a list of rows, and sold at once."""
+"""The desk: seats and standing places are chosen in a list of rows, and sold or reserved."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import zip_longest
-from typing import Final
+from typing import Any, Final
 
 from quart import abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem
-from plugins.frontrow.core.desk import DESK_METHODS
+from plugins.frontrow.core.desk import DESK_METHODS, RESERVED
 from plugins.frontrow.core.seating import BLOCKED, FREE, STATE_LETTERS
-from plugins.frontrow.core.tokens import SEATS_MAX
+from plugins.frontrow.core.tokens import GROUP_MAX
+from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.reservation_pages import read_reservation
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.desk import DeskSale, SaleUndecided
-from plugins.frontrow.orders.vouchers import REFUSALS
-from plugins.frontrow.sale import reductions
+from plugins.frontrow.office.service import Office
+from plugins.frontrow.sale.hold_service import SeatSelection
 from plugins.frontrow.sale.live_seats import LiveSeats
 from plugins.frontrow.sale.venues import Area, SeatMap
 from plugins.frontrow.texts import LANGUAGE_NAMES, LANGUAGES
 
 MAP_AGE_MAX_S: Final = 0.5
+ALL_SECTIONS: Final = "*"
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,62 +59,71 @@ class SellPages:
     async def take_sale(self, event_id: int) -> ResponseReturnValue:
         values = await request.form
         form = Form(values)
-        live = await self._live(event_id)
+        live = await live_seats(self._office(), event_id)
         seats = tuple(sorted(set(map(id_of, values.getlist("seat"))) - {0}))
-        if (keeps := form.values.get("keep")) in ("back", "release"):
-            wanted_seats = [seat for seat in seats if seat in live.event.position_of]
-            await self._office().operators.set_blocked(event_id, wanted_seats, keeps == "back", account().name)
-            return redirect(url_for("sell", event_id=event_id, section=request.args.get("section")), 303)
-        sale = _read_sale(form, live.event, seats)
-        if not form.errors:
-            try:
-                order = await self._office().desk.sell(sale, account().name)
-                return redirect(url_for("order", order_id=order.id, sold=1), 303)
-            except SaleUndecided as undecided:
-                return redirect(url_for("order", order_id=undecided.order_id, undecided=1), 303)
-            except HttpProblem as problem:
-                if problem.type in REFUSALS:
-                    form.refuse("voucher", say(problem.detail))
-                elif problem.type == reductions.REFUSAL:
-                    form.refuse("places", say("This reduction is no longer offered. Choose again."))
-                elif problem.type == "not-on-sale":
-                    form.refuse("places", say("This performance is cancelled."))
-                elif problem.status == 409:
-                    form.refuse("places", say("Somebody else has one of these places now. Choose again."))
-                else:
-                    raise
+        try:
+            if location := await (self._keep if "keep" in values else self._sell)(form, live.event, seats):
+                return redirect(location, 303)
+        except SaleUndecided as undecided:
+            return redirect(url_for("order", order_id=undecided.order_id, undecided=1), 303)
+        except HttpProblem as problem:
+            form.refuse("voucher" if problem.type.startswith("voucher") else "places", refusal_of(problem, live, seats))
         return await self._page(event_id, form, chosen=frozenset(seats)), 422
 
-    async def _live(self, event_id: int) -> LiveSeats:
-        live = await self._office().sale.live_seats.get(event_id, age_max_s=MAP_AGE_MAX_S)
-        if live is None:
-            abort(404)
-        return live
+    async def _sell(self, form: Form, event: SeatMap, seats: tuple[int, ...]) -> str:
+        """Returns the address of the order, or "" if the form has errors."""
+        desk, sale = self._office().desk, _read_sale(form, event, seats)
+        if form.values.get("method") != RESERVED:
+            if form.text("until") or form.text("note"):
+                form.refuse("places", say("Only a reservation has a deadline and a note. Reserve, or clear them."))
+            return "" if form.errors else url_for("order", order_id=(await desk.sell(sale, account().name)).id, sold=1)
+        form.text("name", is_required=True)
+        until, note = await read_reservation(form, self._office(), event.event_id)
+        return "" if form.errors else url_for("order", order_id=await desk.reserve(sale, until, note, account().name))
+
+    async def _keep(self, form: Form, event: SeatMap, seats: tuple[int, ...]) -> str:
+        """Keep seats back or release them. Returns as `_sell` does."""
+        office, wanted = self._office(), [seat for seat in seats if seat in event.position_of]
+        await office.operators.set_blocked(event.event_id, wanted, form.values["keep"] == "back", account().name)
+        if sold := (await office.sale.hold_service.status(SeatSelection(event.event_id, "", tuple(wanted)))).sold:
+            text = say("Already sold or reserved: {seats}. Only the other ticked seats have changed.")
+            form.refuse("places", text.format(seats=seat_names(event, sold)))
+        elif not wanted:
+            form.refuse("places", say("Tick at least one seat."))
+        return "" if form.errors else url_for("sell", event_id=event.event_id, section=request.args.get("section"))
 
     async def _page(self, event_id: int, form: Form, chosen: frozenset[int] = frozenset()) -> str:
-        live = await self._live(event_id)
-        sections = list(dict.fromkeys(place.section for place in live.event.places))
-        section = request.args.get("section", "")
-        if section not in sections:
-            section = sections[0] if sections else ""
-        names = {code: name for code, name, _ in live.event.tiers}
-        areas = [
-            {"area": area, "free": live.free_of(area), "price": live.event.prices[area.tier], "tier": names[area.tier]}
-            for area in live.event.areas
-        ]
+        live = await live_seats(self._office(), event_id)
         return await render_template(
             "sell.html",
             form=form,
             chosen=chosen,
             performance=await self._office().sale.performances.find(event_id),
-            sections=sections,
-            section=section,
-            rows=rows_of(live, section),
-            areas=areas,
             reductions=live.event.reductions,
             ticket_languages=list(LANGUAGE_NAMES.items()),
-            most=SEATS_MAX,
+            **shown_places(live),
         )
+
+
+async def live_seats(office: Office, event_id: int) -> LiveSeats:
+    """The seats of a performance as they are now. Ends the request if there is none."""
+    live = await office.sale.live_seats.get(event_id, age_max_s=MAP_AGE_MAX_S)
+    if live is None:
+        abort(404)
+    return live
+
+
+def shown_places(live: LiveSeats) -> dict[str, Any]:
+    """The values of the template `_seats.html`, for the section that the request names."""
+    sections = list(dict.fromkeys(place.section for place in live.event.places))
+    section = request.args.get("section", "")
+    if section not in (*sections, ALL_SECTIONS):
+        section = sections[0] if sections else ""
+    areas = [
+        {"area": area, "free": live.free_of(area), "price": live.event.prices[area.tier]} for area in live.event.areas
+    ]
+    rows = {each: rows_of(live, each) for each in sections if section in (each, ALL_SECTIONS)}
+    return {"sections": sections, "section": section, "rows": rows, "areas": areas, "most": GROUP_MAX}
 
 
 def rows_of(live: LiveSeats, section: str) -> list[tuple[str, list[ShownSeat]]]:
@@ -137,21 +149,32 @@ def rows_of(live: LiveSeats, section: str) -> list[tuple[str, list[ShownSeat]]]:
     return shown
 
 
-def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
-    """The sale that a form asks for. It is only valid if the form has no errors afterwards."""
+def read_places(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
+    """The places that a form asks for. They are only valid if the form has no errors afterwards."""
     wanted = {area.id: names for area in event.areas if (names := _standing_places(form, area))}
     area, names = next(iter(wanted.items()), (0, [form.values.get(f"reduction-{seat}", "") for seat in seats]))
-    if not names or any(seat not in event.position_of for seat in seats):
+    areas = {id_of(field.split("-")[1]) for field, count in form.values.items() if field.startswith("area-") and count}
+    if any(seat not in event.position_of for seat in seats) or not all(map(event.area, areas)):
+        form.refuse("places", say("This performance has no such place. Choose again."))
+    elif not names and not form.errors:
         form.refuse("places", say("Choose at least one place."))
     elif len(wanted) + bool(seats) > 1:
         form.refuse("places", say("Sell seats and each standing area one after the other."))
-    elif len(names) > SEATS_MAX:
-        form.refuse("places", say("One sale has at most {most} places.", most=SEATS_MAX))
-    method = form.choice("method", DESK_METHODS)
-    name, email = form.text("name"), form.email("email")
-    language, voucher = form.choice("language", LANGUAGES), form.text("voucher")
-    quantity = len(names) if area else 0
-    return DeskSale(event.event_id, method, seats, area, quantity, name, email, language, voucher, tuple(names))
+    elif len(names) > GROUP_MAX:
+        form.refuse("places", say("One sale has at most {most} places.", most=GROUP_MAX))
+    return DeskSale(event.event_id, "cash", seats, area, len(names) if area else 0, reductions=tuple(names))
+
+
+def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
+    return replace(
+        read_places(form, event, seats),
+        method="cash" if form.values.get("method") == RESERVED else form.choice("method", DESK_METHODS),
+        name=form.text("name"),
+        email=form.email("email"),
+        language=form.choice("language", LANGUAGES),
+        voucher=form.text("voucher"),
+        seen_price=id_of(form.values["seen_price"]) if form.is_checked("seen_price") else None,
+    )
 
 
 def _standing_places(form: Form, area: Area) -> list[str]:
@@ -159,4 +182,4 @@ def _standing_places(form: Form, area: Area) -> list[str]:
     full = f"area-{area.id}"
     # A reduction that was removed since the page was shown must be refused, not left out of the sale.
     reduced = [field for field in form.values if field.startswith(f"{full}-")]
-    return [field[len(full) + 1 :] for field in (full, *reduced) for _ in range(form.integer(field, 0, SEATS_MAX) or 0)]
+    return [field[len(full) + 1 :] for field in (full, *reduced) for _ in range(form.integer(field, 0, GROUP_MAX) or 0)]

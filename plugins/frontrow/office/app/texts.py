@@ -56,6 +56,9 @@ def method_of(method: str) -> str:
         "free": say("Free ticket"),
         "card": say("Online, card"),
         "instant": say("Online, bank"),
+        "transfer": say("Bank transfer"),
+        "reserved": say("Reservation"),
+        "exchange": say("Moved by an exchange"),
         "by_hand": say("Paid back in another way"),
     }
     return words.get(method, method)
@@ -73,6 +76,7 @@ def reason_of(reason: str) -> str:
         "the performance was cancelled": say("The performance was cancelled."),
         "the sale has ended": say("The money came after the end of the sale."),
         "exchanged for cheaper seats": say("Exchanged for cheaper seats."),
+        "exchanged for other tickets": say("Exchanged for other tickets."),
         "refunded at Stripe": say("Refunded in Stripe’s dashboard."),
         "dispute lost": say("The dispute was lost."),
     }

@@ -5,6 +5,24 @@ const total = /** @type {HTMLOutputElement | null} */ (document.querySelector("#
 const count = document.querySelector("#sell-count");
 /** @type {Map<HTMLInputElement, HTMLSelectElement>} by the box of each ticked seat that has reductions */
 const choices = new Map();
+const seats = /** @type {HTMLInputElement[]} */ ([...document.querySelectorAll("input[name=seat]:enabled")]);
+const forAll = /** @type {HTMLSelectElement | null} */ (document.querySelector("#all-reductions"));
+let lastTicked = -1;
+
+/** With Shift, a click also sets the seats back to the last click. @param {MouseEvent} event */
+function tickRun(event) {
+  const seat = /** @type {HTMLInputElement} */ (event.target);
+  const at = seats.indexOf(seat);
+  if (event.shiftKey && lastTicked >= 0) {
+    for (const each of seats.slice(Math.min(at, lastTicked), Math.max(at, lastTicked) + 1)) each.checked = seat.checked;
+  }
+  lastTicked = at;
+}
+
+/** @param {HTMLSelectElement} select @param {string | undefined} name a reduction, if the seat's category has it */
+function choose(select, name) {
+  select.selectedIndex = Math.max([...select.options].findIndex(({ value }) => value === name), 0);
+}
 
 /** @param {HTMLInputElement} seat */
 function offerReductions(seat) {
@@ -19,13 +37,13 @@ function offerReductions(seat) {
   const select = /** @type {HTMLSelectElement} */ (label.querySelector("select"));
   label.querySelector("span")?.append(seat.dataset["name"] ?? "");
   select.name = `reduction-${seat.value}`;
-  select.selectedIndex = Math.max([...select.options].findIndex(({ value }) => value === seat.dataset["reduction"]), 0);
+  choose(select, forAll?.value || seat.dataset["reduction"]);
   document.querySelector("#sell-reductions")?.append(label);
   choices.set(seat, select);
 }
 
 function show() {
-  if (!form || !total || !count) return;
+  if (!form || !count) return;
   let [places, sum] = [0, 0];
   for (const input of /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll("input[data-price]"))) {
     const quantity = input.type === "checkbox" ? Number(input.checked) : Math.max(Math.floor(input.valueAsNumber) || 0, 0);
@@ -33,12 +51,18 @@ function show() {
     places += quantity;
     sum += quantity * Number(choices.get(input)?.selectedOptions[0]?.dataset["price"] ?? input.dataset["price"]);
   }
+  form.querySelector("[name=seen_price]")?.setAttribute("value", String(sum));
+  forAll?.parentElement?.toggleAttribute("hidden", choices.size < 2 && !forAll.value);
   const isFree = new FormData(form).get("method") === "free";
   const decimals = Number(form.dataset["decimals"]);
   count.textContent = (form.dataset["count"] ?? "").replace("{count}", String(places));
-  total.value = places ? `${((isFree ? 0 : sum) / 10 ** decimals).toFixed(decimals).replace(".", document.documentElement.lang === "en" ? "." : ",")} ${total.dataset["currency"]}` : "–";
+  if (total) total.value = places ? `${((isFree ? 0 : sum) / 10 ** decimals).toFixed(decimals).replace(".", document.documentElement.lang === "en" ? "." : ",")} ${total.dataset["currency"]}` : "–";
 }
 
+for (const seat of seats) seat.addEventListener("click", tickRun);
+forAll?.addEventListener("input", () => {
+  for (const select of choices.values()) choose(select, forAll.value);
+});
 form?.addEventListener("input", show);
 // Going back restores the ticks after this script has run.
 addEventListener("pageshow", show);

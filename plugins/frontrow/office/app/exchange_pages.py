@@ -1,0 +1,92 @@
+"""The page that exchanges tickets to another date: the clerk picks places, sees the difference, and confirms."""
+
+from typing import Any
+from uuid import UUID
+
+from quart import redirect, render_template, request, url_for
+from quart.typing import ResponseReturnValue
+
+from host.api import HttpProblem, PluginContext
+from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
+from plugins.frontrow.office.app.forms import Form, id_of
+from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.order_page import OrderPage
+from plugins.frontrow.office.app.sell_pages import live_seats, read_places, shown_places
+from plugins.frontrow.office.app.texts import say, when
+from plugins.frontrow.office.date_changes import DateChanges, other_dates
+from plugins.frontrow.office.order_search import FoundOrder, find_order
+from plugins.frontrow.orders.exchange_links import links_of
+from plugins.frontrow.sale.hold_service import SeatSelection
+
+
+class ExchangePages:
+    """For the box office. The query has each `ticket`, the performance that they go `to`, and the new places."""
+
+    def __init__(self, guard: Guard, ctx: PluginContext, page: OrderPage) -> None:
+        self._office = guard.office
+        self._postgres = ctx.postgres
+        self._page = page
+        page.parts["exchanges"] = self._of_order
+        guard.add("/orders/<uuid:order_id>/exchange", self.another_date, "box-office", post=self.take_exchange)
+
+    async def take_exchange(self, order_id: UUID) -> ResponseReturnValue:
+        return await self.another_date(order_id)
+
+    async def another_date(self, order_id: UUID) -> ResponseReturnValue:
+        order, office, form = await self._page.undisputed(order_id), self._office(), Form(request.args)
+        tickets, seats = (tuple(sorted(set(request.args.getlist(name, id_of)))) for name in ("ticket", "seat"))
+        if not tickets:
+            return await self._page.refuse(order_id, say("Tick the tickets that you want to exchange."))
+        live, quote = await live_seats(office, id_of(form.text("to"))), None
+        wanted = read_places(form, live.event, seats).selection if "quote" in request.args else None
+        if wanted and wanted.places != len(tickets):
+            form.refuse("places", say("Choose one place for each ticket. Tickets: {count}.", count=len(tickets)))
+        try:
+            if wanted and not form.errors:
+                quote = await self._changes().quote(order.id, tickets, wanted)
+                if request.method == "POST":
+                    return await self._exchange(order, tickets, wanted)
+        except HttpProblem as problem:
+            form.refuse("places", refusal_of(problem, live, seats))
+            quote = quote if problem.type == "price-changed" else None
+        area = wanted and live.event.area(wanted.area)
+        page = await render_template(
+            "exchange.html",
+            form=form,
+            order=order,
+            tickets=tickets,
+            chosen=seats,
+            quote=quote,
+            name_of=lambda place: area.name if area else seat_names(live.event, [place.seat_id]),
+            performance=await office.sale.performances.find(live.event.event_id),
+            **shown_places(live),
+        )
+        return page, 422 if form.errors else 200
+
+    async def _exchange(
+        self, order: FoundOrder, tickets: tuple[int, ...], wanted: SeatSelection
+    ) -> ResponseReturnValue:
+        values = await request.form
+        difference, method = values.get("difference", 0, int), values.get("method", "")
+        if difference and method not in (("cash", "terminal", "waived") if difference > 0 else ("refunded", "waived")):
+            return await self._page.refuse(UUID(order.id), say("Choose what happens to the difference."))
+        new_id = await self._changes().exchange(
+            order.id, tickets, wanted, difference=difference, method=method, actor=account().name
+        )
+        return redirect(url_for("order", order_id=new_id, exchanged=1), 303)
+
+    def _changes(self) -> DateChanges:
+        sale, checkout = self._office().sale, self._office().orders.checkout
+        return DateChanges(self._postgres, sale.venues, sale.hold_service, checkout.refunds)
+
+    async def _of_order(self, order: FoundOrder) -> dict[str, Any]:
+        link, later = await links_of(self._postgres, order.id)
+        dates = await other_dates(self._postgres, order.event_id)
+        refunds = await self._office().orders.checkout.refunds.of_order(link.source_id) if link else []
+        return {
+            "link": link,
+            "source": link and await find_order(self._postgres, link.source_id),
+            "to_hand_back": sum(each.amount for each in refunds if each.state == "to_hand_back"),
+            "later": [await find_order(self._postgres, each.order_id) for each in later],
+            "dates": [(event_id, f"{when(start) or say('No date yet')} · {name}") for event_id, name, start in dates],
+        }

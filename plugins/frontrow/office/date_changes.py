@@ -1,0 +1,201 @@
+"""Exchanges tickets for places of another performance.
+
+The new tickets are a new order. One transaction claims its places, ends the old tickets, moves their money and issues
+the credit note. So the buyer has either the old tickets or the new ones.
+"""
+
+import uuid
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, Final
+
+from host.api import HttpProblem, Postgres
+from plugins.frontrow import problems
+from plugins.frontrow.core.checkout import RETRY_S
+from plugins.frontrow.core.demo_ids import is_demo
+from plugins.frontrow.core.desk import BUYER, EXCHANGE, EXCHANGED, WITHOUT_PROVIDER
+from plugins.frontrow.core.items import scaled
+from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.office.desk import CLAIM_S
+from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places, refuse_cancelled
+from plugins.frontrow.office.order_changes import LockedOrder, lock_for_change, names_of, remove_places, tell_change
+from plugins.frontrow.orders import buyers
+from plugins.frontrow.orders.exchange_links import take_share
+from plugins.frontrow.orders.invoices import items_of
+from plugins.frontrow.orders.refund_ledger import open_books
+from plugins.frontrow.orders.refunds import Refunds
+from plugins.frontrow.orders.statements import FREE
+from plugins.frontrow.orders.store import NewOrder, Order, Transition, insert_order, lock_order, made_or_found, step_in
+from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
+from plugins.frontrow.sale.order_lines import Line, grouped, places_in
+from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.sale.reductions import PricedPlace, keep_places, priced_places
+from plugins.frontrow.sale.venues import SeatMap, Venues
+from plugins.frontrow.seats.box_office import new_nonce
+from plugins.frontrow.tickets.used_places import used_places
+
+_DATES: Final = """
+SELECT event.id, event.name, starts_at, coalesce(time_zone, 'UTC')
+  FROM frontrow.events AS own, frontrow.events AS event LEFT JOIN frontrow.performances ON event_id = event.id
+ WHERE own.id = %s AND event.is_public AND (own.is_sample OR NOT event.is_sample) AND cancelled_at IS NULL
+   AND archived_at IS NULL AND coalesce(ends_at, starts_at + interval '3 hours', 'infinity') > now()
+ ORDER BY event.id = own.id, event.name <> own.name, starts_at, event.id
+"""
+_COPY_BUYER: Final = f"""
+UPDATE frontrow.orders SET ({buyers.NAMES}) = (SELECT {buyers.NAMES} FROM frontrow.orders WHERE id = %s) WHERE id = %s
+"""
+_PICK_HOLDERS: Final = """
+UPDATE frontrow.orders SET holders = ARRAY(SELECT coalesce(holders[nth], '') FROM unnest(%s::int[]) AS nth ORDER BY nth)
+ WHERE id = %s
+"""
+_LINK: Final = """
+INSERT INTO frontrow.exchanges (order_id, source_id, first_id, tickets, carried, at_provider)
+VALUES (%s, %s, %s, %s, %s, %s)
+"""
+# An order that has ended gives its voucher back, but the new tickets still have the discount.
+_KEEP_VOUCHER: Final = "UPDATE frontrow.voucher_uses SET order_id = %s WHERE order_id = %s"
+
+
+@dataclass(frozen=True, slots=True)
+class Quote:
+    """The nth `old` place becomes the nth `new` one. `paid` is what the old ones cost, and `price` the new ones."""
+
+    order: Order
+    old: list[Line]
+    new: list[PricedPlace]
+    paid: int
+    price: int
+
+    @property
+    def difference(self) -> int:
+        return self.price - self.paid
+
+
+class DateChanges:
+    """`tickets` are an order's seats, or the numbers of its standing places. A refusal is an `HttpProblem` 409."""
+
+    def __init__(self, postgres: Postgres, venues: Venues, hold_service: HoldService, refunds: Refunds) -> None:
+        self._postgres = postgres
+        self._venues = venues
+        self._hold_service = hold_service
+        self._refunds = refunds
+
+    async def quote(self, order_id: str, tickets: Sequence[int], wanted: SeatSelection) -> Quote:
+        """What an exchange would cost now. Holds nothing."""
+        event = await self._event(wanted)
+        async with self._postgres.transaction() as connection:
+            return await self._quote(connection, await _lock_paid(connection, order_id), tickets, wanted, event)
+
+    async def exchange(
+        self, order_id: str, tickets: Sequence[int], wanted: SeatSelection, *, difference: int, method: str, actor: str
+    ) -> str:
+        """Exchange at the `difference` of a quote, and return the new order's id.
+
+        `method` says how the buyer pays the difference. With "waived", nobody pays it or gets it back.
+        """
+        event = await self._event(wanted)
+        async with holding(self._hold_service, wanted) as hold, self._postgres.transaction() as connection:
+            old = await _lock_paid(connection, order_id)
+            locked = await lock_for_change(connection, order_id)
+            quote = await self._quote(connection, old, tickets, wanted, event)
+            if quote.difference != difference:
+                raise _refusal("price-changed")
+            await lock_places(connection, old.hold, hold)
+            new = await _sell(connection, quote, hold, method)
+            back = await _take_back(connection, quote, locked, new)
+            seats = tuple(line.seat_id for line in quote.old if line.seat_id)
+            told = {"given_back": seats or len(quote.old), "refunded": back, "new_order": new.id}
+            waived = {"waived": quote.price - new.price}
+            await tell_change(connection, locked, actor, "exchange", told | waived | names_of(grouped(quote.old), []))
+            if len(quote.old) == len(locked.places):
+                await _end(connection, order_id, new.id)
+        freed = Hold(old.event_id, seats, new_nonce(), old.area, len(quote.old) - len(seats))
+        await self._hold_service.put_back_on_sale(freed)
+        await self._refunds.settle(order_id)
+        return new.id
+
+    async def _event(self, wanted: SeatSelection) -> SeatMap:
+        if (event := await self._venues.seat_map(wanted.event_id)) is None:
+            raise problems.no_event(wanted.event_id)
+        return event
+
+    async def _quote(
+        self, connection: Any, order: Order, tickets: Sequence[int], wanted: SeatSelection, event: SeatMap
+    ) -> Quote:
+        old = [line for line in await places_in(connection, order.id) if (line.nth or line.seat_id) in tickets]
+        if not 0 < len(old) == len(tickets) == wanted.places:
+            raise _refusal("tickets-changed")
+        if (event.currency or "EUR") != order.currency:
+            raise _refusal("other-currency")
+        used = await used_places(connection, order.event_id, order.id)
+        if any((line.seat_id or order.area, line.nth) in used for line in old):
+            raise _refusal("ticket-used")
+        hold = Hold(wanted.event_id, wanted.seats, "", wanted.area, wanted.quantity)
+        reductions = [
+            line.reduction if line.reduction in event.reductions.get(place.tier, ()) else ""
+            for line, place in zip(old, priced_places(event, hold, ()), strict=True)
+        ]
+        new = priced_places(event, hold, reductions)
+        paid, price = sum(line.price for line in old), sum(place.price for place in new)
+        # The provider must be able to refund each part of the payment. The buyer gains by the rounding.
+        unit = await self._refunds.unit_of(connection, order)
+        return Quote(order, old, new, min(paid + -paid % unit, order.price), price - price % unit)
+
+
+async def other_dates(postgres: Postgres, event_id: int) -> list[tuple[int, str, datetime | None]]:
+    """The id, name and start of each coming performance. Those with the same name come first, and its own last."""
+    rows = await postgres.fetch_all(_DATES, [event_id])
+    return [(each, name, start and start.astimezone(zone_of(zone))) for each, name, start, zone in rows]
+
+
+async def _lock_paid(connection: Any, order_id: str) -> Order:
+    order = await lock_order(connection, order_id)
+    await refuse_cancelled(connection, order.event_id)
+    if order.state != "confirmed" or is_demo(order_id):
+        raise _refusal("demo-sale" if is_demo(order_id) else "tickets-changed")
+    return order
+
+
+async def _sell(connection: Any, quote: Quote, hold: Hold, method: str) -> Order:
+    """Write, claim and confirm the new order. Its method is that of the money which the desk would hand back."""
+    old, new_id = quote.order, str(uuid.uuid4())
+    price = quote.paid if method == "waived" else quote.price
+    if price <= quote.paid:
+        method = old.method if old.method in WITHOUT_PROVIDER else EXCHANGE
+    wanted = NewOrder(new_id, hold, f"{BUYER} {new_id}", old.currency, price, method, CLAIM_S)
+    new = made_or_found(await insert_order(connection, wanted))
+    await keep_places(connection, new_id, hold.event_id, quote.new)
+    await connection.execute(_COPY_BUYER, [old.id, new_id])
+    holders = [line.nth or old.seats.index(line.seat_id) + 1 for line in quote.old]
+    await connection.execute(_PICK_HOLDERS, [holders, new_id])
+    await claim_in(connection, new)
+    await step_in(connection, Transition(new_id, "capture", price, price))
+    return new
+
+
+async def _take_back(connection: Any, quote: Quote, locked: LockedOrder, new: Order) -> int:
+    """Credit the old tickets, and move their money to the new order. Returns what is left for the buyer."""
+    is_whole, carried = len(quote.old) == len(locked.places), min(quote.paid, new.price)
+    if not is_whole:
+        await remove_places(connection, locked, quote.old)
+    async with open_books(connection, locked.id) as books:
+        first_id, share = await take_share(connection, locked.id, carried)
+        tickets = [line.nth or line.seat_id for line in quote.old]
+        at_provider = share if books.is_paid_at_desk else carried
+        await connection.execute(_LINK, [new.id, locked.id, first_id, tickets, carried, at_provider])
+        if rounded := quote.paid - sum(line.price for line in quote.old):
+            await books.lower_price(rounded)
+        await books.owe(scaled(items_of(grouped(quote.old)), quote.paid), EXCHANGED, is_whole=is_whole, carried=carried)
+    return quote.paid - carried
+
+
+async def _end(connection: Any, order_id: str, new_id: str) -> None:
+    """End an order that has exchanged all its tickets. The checkout finishes the step, as for any refund."""
+    await step_in(connection, Transition(order_id, "refund", reason=EXCHANGED, try_s=RETRY_S))
+    await connection.execute(FREE, {"id": order_id})
+    await connection.execute(_KEEP_VOUCHER, [new_id, order_id])
+
+
+def _refusal(kind: str) -> HttpProblem:
+    return HttpProblem(409, "these tickets cannot be exchanged like this", type=kind)

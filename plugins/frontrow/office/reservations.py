@@ -1,0 +1,160 @@
+"""Keeps places under a name until they are paid at the desk or by invoice.
+
+A reservation is an "unpaid" order: it owns its places and has no tickets. The checkout ends it at its deadline, as it
+ends any unpaid order. `close_ended` then credits its invoice and tells the buyer.
+"""
+
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime
+from typing import Any, Final, NamedTuple
+
+from psycopg.types.json import Jsonb
+
+from host.api import HttpProblem, Postgres
+from plugins.frontrow.core.desk import RESERVED
+from plugins.frontrow.office.desk_claims import claim_in, lock_places, refuse_cancelled
+from plugins.frontrow.orders.invoices import issue_credit_note, issue_unpaid, items_of, prepare_change
+from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
+from plugins.frontrow.sale.order_lines import lines_in
+from plugins.frontrow.sale.performances import zone_of
+
+AT_ONCE_MAX: Final = 50
+SOON_DAYS: Final = 3
+
+_START: Final = f"""
+WITH made AS (INSERT INTO frontrow.reservations (order_id, note) VALUES (%(order)s, %(note)s))
+UPDATE frontrow.orders SET state = 'unpaid', method = '{RESERVED}', pay_by = %(until)s, try_at = %(until)s,
+       steps = frontrow.step('held') || frontrow.step('claimed') WHERE id = %(order)s
+"""
+_CHANGE: Final = """
+WITH noted AS (UPDATE frontrow.reservations SET note = %(note)s WHERE order_id = %(order)s)
+UPDATE frontrow.orders SET pay_by = %(until)s, try_at = %(until)s WHERE id = %(order)s AND pay_by <> %(until)s
+"""
+_PAY: Final = "UPDATE frontrow.orders SET state = 'claimed', method = %s WHERE id = %s"
+_NO_SECOND_INVOICE: Final = """
+DELETE FROM frontrow.invoices_due WHERE order_id IN (SELECT order_id FROM frontrow.invoices WHERE order_id = %s)
+"""
+_TERMS: Final = "UPDATE frontrow.reservations SET terms = %s WHERE order_id = %s"
+_CLOSE: Final = "UPDATE frontrow.reservations SET is_open = false WHERE order_id = %s AND is_open"
+_TABLES: Final = "frontrow.reservations JOIN frontrow.orders AS known ON known.id = order_id"
+_ENDED: Final = f"SELECT order_id::text FROM {_TABLES} WHERE is_open AND state <> 'unpaid' LIMIT {AT_ONCE_MAX}"
+_LAST_TERMS: Final = f"SELECT terms FROM {_TABLES} WHERE terms <> '' ORDER BY id = %s DESC, created_at DESC LIMIT 1"
+_SELECT: Final = f"""
+SELECT coalesce(time_zone, 'UTC'), pay_by, starts_at, order_id::text, buyer_name, note, event.name,
+       cardinality(seats) + quantity
+  FROM {_TABLES} JOIN frontrow.events AS event ON event.id = event_id LEFT JOIN frontrow.performances USING (event_id)
+"""
+# A performance may have moved to a day before the deadline.
+_OPEN: Final = f"""{_SELECT}
+ WHERE is_open AND known.state = 'unpaid' AND event_id = coalesce(%s::bigint, event_id)
+   AND (NOT %s OR least(pay_by, starts_at) < now() + interval '{SOON_DAYS} days') ORDER BY least(pay_by, starts_at)
+"""
+_TELL: Final = """
+INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
+SELECT id, event_id, %s, jsonb_build_object(
+       'buyer', buyer, 'price', price, 'currency', currency, 'seats', seats, 'area', area_id, 'quantity', quantity,
+       'reason', reason, 'pay_by', extract(epoch FROM pay_by)::float8)
+  FROM frontrow.orders WHERE id = %s
+"""
+_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
+
+
+class Reservation(NamedTuple):
+    """Its times are those of the place. Only the office sees the `note`."""
+
+    until: datetime
+    starts_at: datetime | None
+    order_id: str
+    name: str
+    note: str
+    event: str
+    places: int
+
+
+class Reservations:
+    """Any number of people and hosts may use it at once. Changes raise `HttpProblem` 409 once it is paid or over."""
+
+    def __init__(self, postgres: Postgres) -> None:
+        self._postgres = postgres
+
+    async def start(self, order: Order, until: datetime, note: str, actor: str) -> None:
+        """Turn a held order into a reservation."""
+        async with self._postgres.transaction() as connection:
+            await lock_order(connection, order.id)
+            await lock_places(connection, order.hold)
+            await claim_in(connection, order)
+            await connection.execute(_START, {"order": order.id, "until": until, "note": note})
+            await announce(connection, order.id, "reservation.made")
+            await connection.execute(_LOG, [actor, "reserve", order.event_id, Jsonb({"order": order.id})])
+
+    async def change(self, order_id: str, until: datetime, note: str, actor: str) -> None:
+        """Set the deadline and the note."""
+        async with self._changing(order_id, actor, "change reservation") as (connection, _):
+            if (await connection.execute(_CHANGE, {"order": order_id, "until": until, "note": note})).rowcount:
+                await announce(connection, order_id)
+
+    async def invoice(self, order_id: str, terms: str, actor: str) -> None:
+        """Issue an invoice that is due at the deadline. It replaces an earlier one."""
+        async with self._changing(order_id, actor, "invoice reservation") as (connection, order):
+            await prepare_change(connection, order_id)
+            await issue_unpaid(connection, order_id, datetime.fromtimestamp(order.pay_by, UTC), terms)
+            await connection.execute(_TERMS, [terms, order_id])
+            await announce(connection, order_id)
+
+    async def pay(self, order_id: str, method: str, amount: int, actor: str) -> None:
+        """Record the payment and issue the tickets. Refuses an `amount` that is not the price."""
+        async with self._changing(order_id, actor, "pay reservation") as (connection, order):
+            if amount != order.price:
+                raise HttpProblem(409, "the price has changed", type="price-changed")
+            await connection.execute(_PAY, [method if amount else "free", order_id])
+            await step_in(connection, Transition(order_id, "capture", amount, amount))
+            await connection.execute(_NO_SECOND_INVOICE, [order_id])
+            await connection.execute(_CLOSE, [order_id])
+
+    async def close_ended(self) -> int:
+        """Credit and announce the next reservations that have ended unpaid. Returns how many."""
+        rows = await self._postgres.fetch_all(_ENDED)
+        for (order_id,) in rows:
+            async with self._postgres.transaction() as connection:
+                await lock_order(connection, order_id)
+                if (await connection.execute(_CLOSE, [order_id])).rowcount:
+                    await prepare_change(connection, order_id)
+                    await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
+                    await announce(connection, order_id, "reservation.ended")
+        return len(rows)
+
+    async def find(self, order_id: str) -> Reservation | None:
+        """The reservation that an order is or was."""
+        return next(iter(await self._read(f"{_SELECT} WHERE order_id = %s", order_id)), None)
+
+    async def unpaid(self, event_id: int | None = None, *, only_soon: bool = False) -> list[Reservation]:
+        """The open reservations, the most urgent first."""
+        return await self._read(_OPEN, event_id, only_soon)
+
+    async def last_terms(self, order_id: str) -> str:
+        """The terms of this reservation's invoice, or else of the newest one."""
+        return await self._postgres.fetch_value(_LAST_TERMS, [order_id]) or ""
+
+    async def _read(self, sql: str, *values: object) -> list[Reservation]:
+        return [
+            Reservation(until.astimezone(zone_of(zone)), starts_at and starts_at.astimezone(zone_of(zone)), *rest)
+            for zone, until, starts_at, *rest in await self._postgres.fetch_all(sql, list(values))
+        ]
+
+    @asynccontextmanager
+    async def _changing(self, order_id: str, actor: str, action: str) -> AsyncIterator[tuple[Any, Order]]:
+        async with self._postgres.transaction() as connection:
+            order = await lock_order(connection, order_id)
+            await refuse_cancelled(connection, order.event_id)
+            # After the deadline, the checkout may be about to end it.
+            if not order.is_reserved or order.is_overdue:
+                kind = "paid" if order.state == "confirmed" else "reservation-ended"
+                raise HttpProblem(409, "the order is no open reservation", type=kind)
+            yield connection, order
+            await connection.execute(_LOG, [actor, action, order.event_id, Jsonb({"order": order_id})])
+
+
+async def announce(connection: Any, order_id: str, kind: str = "reservation.changed") -> None:
+    """Write an event with the reservation as it is now."""
+    await connection.execute(_TELL, [kind, order_id])

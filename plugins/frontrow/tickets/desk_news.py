@@ -1,0 +1,43 @@
+"""Words the e-mails about reservations, and about money that an exchange has moved."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime
+from typing import Any
+
+from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
+from plugins.frontrow.core.desk import EXCHANGED
+from plugins.frontrow.orders.refund_states import Refund
+from plugins.frontrow.orders.store import Order
+from plugins.frontrow.sale.performances import Performance, zone_of
+from plugins.frontrow.texts import Language, date_and_time, money, texts_in
+from plugins.frontrow.tickets.mail_news import Kind, News
+
+
+def reserved_until(order: Order, performance: Performance, language: Language) -> str:
+    """The sentence with the sum and the deadline of a reservation."""
+    until = date_and_time(datetime.fromtimestamp(order.pay_by, zone_of(performance.time_zone)), language)
+    return texts_in(language)["order_reserved"].format(until=until, sum=money(order.price, order.currency, language))
+
+
+def reservation_news(kind: Kind, order: Order, performance: Performance, language: Language, places: str) -> News:
+    """An open reservation as it is now. `kind` is "reserved", or "moved" after a change of the performance."""
+    texts = texts_in(language)
+    change = texts["mail_reserved_moved" if performance.starts_at else "mail_reserved_postponed"]
+    paragraphs = change if kind == "moved" else "", reserved_until(order, performance, language), places
+    return News(texts["mail_reserved_subject"].format(event=performance.name), paragraphs)
+
+
+def after_exchange(
+    kind: Kind, details: Mapping[str, Any], order: Order, refunds: Sequence[Refund]
+) -> tuple[Kind, Mapping[str, Any]] | None:
+    """The kind and details of an e-mail, so that money which only moved is no refund. None if nothing is to be told."""
+    is_exchanged = order.reason == EXCHANGED
+    if not is_exchanged and not any(each.moved_to for each in refunds):
+        return kind, details
+    done = [each for each in refunds if each.state == "done"]
+    last = max(done, key=lambda each: each.done_at or each.created_at, default=None)
+    if kind == "refunded" and last and not last.moved_to:
+        return "part_refunded", {"amount": last.amount, "is_whole": not is_exchanged}
+    if kind in ("refunded", "ended"):
+        return None if is_exchanged or order.reason == PERFORMANCE_CANCELLED else ("ended", {"amount": order.price})
+    return kind, {**details, "is_whole": False} if is_exchanged else details
