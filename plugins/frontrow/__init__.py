@@ -53,6 +53,7 @@ from plugins.frontrow.stampede.chaos import routes as chaos_routes
 from plugins.frontrow.stampede.service import Stampedes
 from plugins.frontrow.stampede.strategies import routes as comparison_routes
 from plugins.frontrow.tickets import routes as ticket_routes
+from plugins.frontrow.tickets.lost_tickets import LostTickets
 
 WEB: Final = Path(__file__).parents[2] / "web" / "frontrow"
 BODY_BYTES_MAX: Final = 16 * 1024
@@ -116,6 +117,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         order_routes.OrderRoutes,
         stripe_webhooks.StripeWebhooks,
         ticket_routes.TicketRoutes,
+        LostTickets,
         invoice_routes.InvoiceRoutes,
         audit_routes.AuditRoutes,
         webhook_routes.WebhookRoutes,
@@ -186,6 +188,7 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         is_shared=True,
     )
     yield Page("/frontrow/orders/{order_id}", "FrontRow order", WEB, "order.html", request_context=pages.order)
+    yield Page("/frontrow/lost-tickets", "FrontRow tickets", WEB, "lost.html", request_context=pages.lost_tickets)
     yield Page("/frontrow/door", "FrontRow door", WEB / "door", request_context=pages.door)
     yield Page(
         "/frontrow/door/lists/{event_id}", "FrontRow list", WEB / "door", "list.html", request_context=pages.door_list

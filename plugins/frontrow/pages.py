@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from plugins.frontrow.service import FrontRow, Plugin
 
 BUYERS_PATHS: Final = (
-    *(f"/frontrow/{name}" for name in ("programme", "events", "orders", "shop")),
+    *(f"/frontrow/{name}" for name in ("programme", "events", "orders", "shop", "lost-tickets")),
     "/api/frontrow/orders",
     SHOP,
 )
@@ -169,7 +169,6 @@ class SalePages:
             "has_room": data.has_waiting_room and not data.performance.is_sale_over(now),
             "is_simulated": is_demo_sale or self._front_row.orders.simulated is not None,
             "is_demo_sale": is_demo_sale,
-            "has_mail": bool(self._plugin.settings.mail_server),
         }
 
     async def run(self, params: Mapping[str, str]) -> dict[str, Any]:
@@ -235,6 +234,10 @@ class SalePages:
             raise HttpProblem(404, "the shop has no such text")
         return self._frame(shop, language_of(request)) | {"name": name, "blocks": _blocks(text)}
 
+    async def lost_tickets(self, request: Request) -> dict[str, Any]:
+        """The form that sends tickets again."""
+        return self._frame(await self._front_row.sale.page_data.shops.ask(None), language_of(request))
+
     async def problem(self, request: Request) -> dict[str, Any]:
         """The frame of an error page. Works without the database, and after the plugin has stopped."""
         shop = self._last_shop
@@ -246,7 +249,8 @@ class SalePages:
     def _frame(self, shop: Shop, language: Language) -> dict[str, Any]:
         self._last_shop = shop
         settings = self._plugin.settings
-        return page_texts(language) | {"shop": shop_document(shop, has_samples=settings.demo and settings.samples)}
+        document = shop_document(shop, has_samples=settings.demo and settings.samples)
+        return page_texts(language) | {"shop": document, "has_mail": bool(settings.mail_server)}
 
 
 def _tier(event: SeatMap, code: str, name: str, price: int, language: Language) -> dict[str, Any]:

@@ -231,6 +231,7 @@ STOPS = (
     Stop("frontrow-theatre", "/frontrow/events/{event_id}", _event(THEATRE), hold_the_best),
     Stop("frontrow-arena", "/frontrow/events/{event_id}", _event(ARENA), see_the_house),
     Stop("frontrow-order", "/frontrow/orders/{order_id}", _order),
+    Stop("frontrow-lost-tickets", "/frontrow/lost-tickets"),
     Stop("frontrow-shop", "/frontrow/shop/{name}", _always("/frontrow/shop/none"), refusals=(404,)),
     Stop("frontrow-door", "/frontrow/door", use=come_back_signed_in),
     Stop("frontrow-door-list", "/frontrow/door/lists/{event_id}", _door_list, come_back_signed_in, refusals=(403,)),

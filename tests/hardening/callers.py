@@ -62,6 +62,7 @@ GET /benchmarks
 GET /frontrow
 GET /frontrow/door
 GET /frontrow/events/{event_id}
+GET /frontrow/lost-tickets
 GET /frontrow/orders/{order_id}
 GET /frontrow/programme
 GET /frontrow/runs/{run_id}
@@ -97,6 +98,7 @@ POST /api/frontrow/figures/claim
 POST /api/frontrow/figures/sale
 POST /api/frontrow/holds
 POST /api/frontrow/invariants
+POST /api/frontrow/lost-tickets
 POST /api/frontrow/stampede
 POST /api/gateway/demo/chat/completions
 POST /api/gateway/demo/heal

@@ -8,7 +8,7 @@ from typing import Any
 
 import trio
 
-from host.api import PluginContext, Router
+from host.api import OutageLog, PluginContext, Router, run_polling
 from plugins.frontrow.core.desk import DESK_METHODS
 from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.orders.invoices import Invoice, newest_invoice
@@ -21,8 +21,9 @@ from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.calendar import calendar_file
 from plugins.frontrow.tickets.desk_news import after_exchange, reservation_news
+from plugins.frontrow.tickets.lost_tickets import AT_ONCE_MAX, LostTickets
 from plugins.frontrow.tickets.mail_news import news_of
-from plugins.frontrow.tickets.mail_queue import MailQueue
+from plugins.frontrow.tickets.mail_queue import INTERVAL_S, MailQueue
 from plugins.frontrow.tickets.messages import WITH_CALENDAR, WITH_TICKETS, Kind, message
 from plugins.frontrow.tickets.routes import TicketRoutes
 from plugins.frontrow.tickets.tickets import Tickets, TicketSet
@@ -103,7 +104,11 @@ def open_tickets(
 
     mails = MailQueue(ctx.postgres, settings, compose, ctx.log)
     router.include(TicketRoutes(tickets, orders, print_tickets))
+    lost, outage = LostTickets(ctx), OutageLog(ctx.log, "requests for lost tickets wait")
+    router.include(lost)
     if settings.mail_server:
+        waiter = seats.queues.waiter("lost_tickets")
+        nursery.start_soon(run_polling, lost.serve_some, INTERVAL_S, outage, AT_ONCE_MAX, waiter)
         nursery.start_soon(mails.run, seats.queues.waiter("mails"))
     return TicketOffice(tickets, mails)
 
