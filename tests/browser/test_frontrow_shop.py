@@ -14,6 +14,7 @@ from tests.browser.conftest import Open
 from tests.browser.frontrow_kit import draw_rows
 from tests.browser.tour import OFFICE, sign_in
 from tests.plugins.frontrow.mail_server import MailServer, serve_mail
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(400)]
 
@@ -163,5 +164,14 @@ def test_empty_office_becomes_the_organisers_shop(open_page: Open, mails: MailSe
     buyer.goto("/frontrow/orders/none")
     expect(buyer.get_by_role("banner")).to_contain_text(SHOP)
     look(buyer)
+    wait_until(lambda: "zoe@example.org" in mails.recipients, "the first tickets")
+    buyer.get_by_role("link", name="Lost tickets").click()
+    for email, said in (("zoe@example", "not a complete"), ("ZOE@example.org", "If this address has tickets")):
+        address.fill(email)
+        press(buyer, "Send my tickets")
+        expect(buyer.get_by_role("status")).to_contain_text(said)
+    look(buyer)
+    wait_until(lambda: sum("La Mouette" in each["subject"] for each in mails.taken) == 2, "the tickets again")
+    assert next(mails.taken[-1].iter_attachments()).get_content_type() == "application/pdf"
     office.goto(f"{OFFICE}/orders?words=zoe@example.org")
     expect(office.get_by_role("link", name="Zoë Ångström")).to_be_visible()

@@ -23,6 +23,7 @@ from tests.plugins.frontrow.shop import ORDERS, opened
 from tests.waiting import eventually
 
 ACME = {"payment_plugin": "acme", "public_url": "https://tickets.example.org"}
+THANKS = "https://theatre.example.org/thanks"
 ANNOUNCE = "INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s, %s, '{}')"
 
 
@@ -53,6 +54,7 @@ class Acme:
         return await answer() if callable(answer) else answer
 
     async def start(self, order):
+        self.started = order
         return await self.find(order.id)
 
     def set(self, order_id, state, **more):
@@ -109,9 +111,11 @@ async def test_reader_misses_no_late_commit_and_is_told_of_a_deleted_event(shop)
 async def test_provider_that_reports_two_payments_for_one_seat_refunds_one(shop, acme, capsys):
     service, late = service_of(shop), await shop.order(0)
     await shop.expire(late)
-    order = await shop.order(0, buyer="bob")
+    wish = {"token": await shop.hold(0, buyer="bob"), "buyer": "bob", "return_url": THANKS}
+    order = (await shop.client.post(ORDERS, json=wish)).json()
     acme.set(order["id"], "pending", url="https://pay.example.org/1")
     assert (await shop.pay(order)).json()["pay_url"] == "https://pay.example.org/1"
+    assert acme.started.paid_url == f"{THANKS}?order={order['id']}&paid=1"
     for each, state, result in ((order, "authorised", "confirmed"), (late, "captured", "refunded")):
         acme.set(each["id"], state)
         assert await service.payment_changed(each["id"])
@@ -121,7 +125,9 @@ async def test_provider_that_reports_two_payments_for_one_seat_refunds_one(shop,
 
     # A command has no plugin beside it, and asks the host.
     host = httpx.AsyncClient(transport=httpx.ASGITransport(shop.front_row.router), base_url="http://test")
-    ctx = replace(shop.front_row.ctx, open_host_client=lambda **options: host, extensions_of=Extensions)
+    ctx = replace(
+        shop.front_row.ctx, open_host_client=lambda **options: host, return_urls=[THANKS], extensions_of=Extensions
+    )
     reconcile = next(each for each in frontrow.quartet_commands() if each.name == "reconcile")
     assert await reconcile.run(ctx, Namespace(event=None)) == 0
     assert json.dumps({"orders": 2, "under_way": 0, "differences": []}, indent=2) in capsys.readouterr().out
