@@ -17,7 +17,9 @@ TICK_S: Final = 0.2
 QUIET_TICKS: Final = 5
 """The ticks between two looks while this process does not use the database."""
 
-Queue = Literal["outbox", "deliveries", "orders", "refunds", "invoices", "mails", "cancellations", "reservations"]
+Queue = Literal[
+    "outbox", "deliveries", "orders", "refunds", "invoices", "mails", "cancellations", "reservations", "lost_tickets"
+]
 WaitForWork = Callable[[], Awaitable[None]]
 
 _SOON: Final = f"now() + interval '{TICK_S * QUIET_TICKS:g} s'"
@@ -30,6 +32,7 @@ _HAS_WORK: Final[dict[Queue, str]] = {
     "refunds": f"SELECT min(try_at) <= {_SOON} FROM frontrow.refunds",
     "invoices": "SELECT EXISTS (SELECT FROM frontrow.invoices_due)",
     "mails": f"SELECT min(try_at) <= {_SOON} FROM frontrow.mails WHERE state = 'due'",
+    "lost_tickets": f"SELECT min(try_at) <= {_SOON} FROM frontrow.ticket_requests",
     "cancellations": "SELECT min(refunds_until) IS NOT NULL FROM frontrow.performances",
     "reservations": """SELECT bool_or((SELECT state FROM frontrow.orders WHERE id = order_id) <> 'unpaid')
         FROM frontrow.reservations WHERE is_open""",

@@ -22,7 +22,12 @@ from tests.browser.tour import STOPS, Stop, is_in_the_shop, ready
 
 pytestmark = pytest.mark.browser
 
-LIKE_ANOTHER = {"frontrow-arena", "liveboard", *(f"writing-{article.slug}" for article in ARTICLES[:-1])}
+LIKE_ANOTHER = {
+    "frontrow-arena",
+    "frontrow-lost-tickets",
+    "liveboard",
+    *(f"writing-{article.slug}" for article in ARTICLES[:-1]),
+}
 """What has the script and the frame of another stop: the same page with other content."""
 OF_ITS_OWN = [stop for stop in STOPS if stop.name not in LIKE_ANOTHER]
 of_its_own = pytest.mark.parametrize("arrival", OF_ITS_OWN, indirect=True, ids=lambda stop: stop.name)

@@ -76,7 +76,7 @@ def acme():
 @pytest.fixture
 async def shop(postgres_url, redis_url, tmp_path, acme):
     options = ACME | {"extensions_of": lambda hook: Extensions(hook, use=acme.use)}
-    async with open_front_row(postgres_url, redis_url, tmp_path, **options) as front_row:
+    async with open_front_row(postgres_url, redis_url, tmp_path, return_urls=[THANKS], **options) as front_row:
         yield await opened(front_row)
 
 
@@ -125,9 +125,7 @@ async def test_provider_that_reports_two_payments_for_one_seat_refunds_one(shop,
 
     # A command has no plugin beside it, and asks the host.
     host = httpx.AsyncClient(transport=httpx.ASGITransport(shop.front_row.router), base_url="http://test")
-    ctx = replace(
-        shop.front_row.ctx, open_host_client=lambda **options: host, return_urls=[THANKS], extensions_of=Extensions
-    )
+    ctx = replace(shop.front_row.ctx, open_host_client=lambda **options: host, extensions_of=Extensions)
     reconcile = next(each for each in frontrow.quartet_commands() if each.name == "reconcile")
     assert await reconcile.run(ctx, Namespace(event=None)) == 0
     assert json.dumps({"orders": 2, "under_way": 0, "differences": []}, indent=2) in capsys.readouterr().out

@@ -31,6 +31,7 @@ class VoucherPages:
     """For organisers only."""
 
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
+        self._office = guard.office
         self._postgres = ctx.postgres
         guard.add("/vouchers", self.vouchers, post=self.add_vouchers)
         guard.add_action("/vouchers/<int:voucher_id>", self.switch_voucher)
@@ -62,7 +63,8 @@ class VoucherPages:
 
     async def _choices(self) -> tuple[list[str], dict[str, str]]:
         """The units of a discount, and the labels of everything that a voucher can be valid for."""
-        listed, _ = await upcoming(self._postgres, with_drafts=True, limit=PERFORMANCES_OFFERED_MAX)
+        hidden = self._office().sale.drafts.hidden_samples
+        listed, _ = await upcoming(self._postgres, with_drafts=True, without=hidden, limit=PERFORMANCES_OFFERED_MAX)
         found = [each.performance for each in listed]
         scopes = {"": say("All performances")}
         scopes |= {f"series-{each.series_id}": f"{say('Series')}: {each.series}" for each in found if each.series}
