@@ -1,9 +1,11 @@
 """A real SMTP server on loopback, with STARTTLS and a password."""
 
+import asyncio
 import email
 import math
 import socket
 import ssl
+import threading
 from email import policy
 
 import trustme
@@ -17,6 +19,8 @@ class MailServer:
     def __init__(self):
         self.taken, self.refusals, self.recipients = [], [], []
         self.limit, self.over_limit = math.inf, 0
+        self.password, self.receipts, self.may_answer = "office", [], threading.Event()
+        self.may_answer.set()
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if self.refusals:
@@ -30,7 +34,8 @@ class MailServer:
             self.over_limit += 1
             return "550 5.4.5 Daily user sending limit exceeded."
         self.taken.append(email.message_from_bytes(envelope.content, policy=policy.default))
-        return "250 OK"
+        await asyncio.to_thread(self.may_answer.wait, 60)
+        return self.receipts.pop(0) if self.receipts else "250 OK"
 
 
 def free_port():
@@ -48,7 +53,7 @@ def serve_mail(monkeypatch, tmp_path):
     handler, port = MailServer(), free_port()
 
     def check(server, session, envelope, mechanism, login):
-        return AuthResult(success=(login.login, login.password) == (b"box", b"office"))
+        return AuthResult(success=(login.login, login.password) == (b"box", handler.password.encode()), handled=False)
 
     controller = Controller(
         handler,

@@ -6,8 +6,17 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 
-from tests.plugins.frontrow.life import bank_steps, buyer_steps, door_steps, office_steps, programme_steps, race_steps
+from tests.plugins.frontrow.life import (
+    bank_steps,
+    buyer_steps,
+    door_steps,
+    edit_steps,
+    office_steps,
+    programme_steps,
+    race_steps,
+)
 from tests.plugins.frontrow.life.document_checks import check_export, check_invoices, check_numbers
+from tests.plugins.frontrow.life.edit_checks import check_last_told, check_seats
 from tests.plugins.frontrow.life.faults import Fault
 from tests.plugins.frontrow.life.mail_checks import check_mails
 from tests.plugins.frontrow.life.model import MINUTE_S, Order
@@ -22,7 +31,7 @@ from tests.plugins.frontrow.life.page_checks import (
 from tests.plugins.frontrow.life.steps import STEPS, plan_trouble
 from tests.plugins.frontrow.life.theatre import SKIPPED_MAX_S, Conditions, StepEnded, Theatre
 
-STEP_MODULES = (bank_steps, buyer_steps, door_steps, office_steps, programme_steps, race_steps)
+STEP_MODULES = (edit_steps, bank_steps, buyer_steps, door_steps, office_steps, programme_steps, race_steps)
 """Importing them fills `STEPS`."""
 POLL_S = 0.1
 SKIPS = ((1.0, 0), (2.0, 6), (4.0, 60), (float("inf"), 600))
@@ -128,6 +137,7 @@ def _check_orders(theatre: Theatre) -> Iterator[Fault]:
 def _check_mails(theatre: Theatre) -> Iterator[Fault]:
     for order in theatre.orders:
         yield from check_mails(theatre, order, theatre.money(order))
+        yield from check_last_told(theatre, order)
 
 
 def _check_views(theatre: Theatre) -> Iterator[Fault]:
@@ -135,6 +145,7 @@ def _check_views(theatre: Theatre) -> Iterator[Fault]:
         yield from _check_changed_order(theatre, order)
     for performance in theatre.performances:
         yield from check_places(theatre, performance)
+        yield from check_seats(theatre, performance)
         yield from check_export(theatre, performance)
     yield from check_refund_list(theatre)
     yield from check_numbers(theatre)

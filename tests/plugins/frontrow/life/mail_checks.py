@@ -11,7 +11,7 @@ from tests.plugins.frontrow.life.office_steps import CHANGED
 from tests.plugins.frontrow.life.provider import Money
 from tests.plugins.frontrow.life.theatre import Theatre
 
-COUNTED = ("Your tickets", "New date", "Notice")
+COUNTED = ("Your tickets", "New date", "Postponed", "New venue", "Updated details", "Notice")
 """A buyer gets exactly the expected number of these. Other kinds may also follow from Stripe's reports."""
 TICKETS_END = re.compile("no longer valid|no valid tickets")
 

@@ -3,6 +3,7 @@
 Amounts are in the smallest unit that ISO 4217 gives a currency, as in FrontRow's API.
 """
 
+import math
 from collections import Counter
 from dataclasses import dataclass, field
 from decimal import Decimal
@@ -62,6 +63,17 @@ class Place:
         return self.place_id, self.nth
 
 
+@dataclass
+class Hall:
+    """A seat plan. `seats` has the category of each seat by its name, such as "A 1", in the plan's order."""
+
+    name: str
+    seats: dict[str, str]
+    wheelchairs: set[str] = field(default_factory=set)
+    id: str = ""
+    revision: int = 0
+
+
 @dataclass(eq=False)
 class Performance:
     """`seats` has the name and the category of each seat. `prices` has one per category and reduction."""
@@ -73,15 +85,22 @@ class Performance:
     area: int
     prices: dict[tuple[str, str], int]
     times: dict[str, int]
-    """The times of the office's form, in Unix seconds."""
+    """The times of the office's form, in Unix seconds. A postponed performance has none."""
+    hall: Hall
+    place: str
+    wheelchairs: set[str]
+    kept_back: set[str] = field(default_factory=set)
+    """Names of seats. One that the desk sells stays here."""
+    wants_kept_back: bool = False
+    """The clerk of this step chooses kept-back seats."""
     is_cancelled: bool = False
     orders: list["Order"] = field(default_factory=list)
     unknown_seats: set[int] = field(default_factory=set)
     """Seats whose owner the judge no longer knows, after a fault or a kill. 0 stands for standing places."""
 
     @property
-    def sale_ends_at(self) -> int:
-        return self.times.get("sale_ends_at", self.times["starts_at"])
+    def sale_ends_at(self) -> float:
+        return self.times.get("sale_ends_at", self.times.get("starts_at", math.inf))
 
     def price_of(self, place_id: int, reduction: str) -> int:
         category = self.seats[place_id][1] if place_id in self.seats else "floor"
@@ -92,7 +111,11 @@ class Performance:
 
     def free_seats(self) -> list[int]:
         taken = self.seats_of("open", "undecided", "sold") | self.unknown_seats
-        return [seat for seat in self.seats if seat not in taken]
+        kept = self.kept_back_seats()
+        return [seat for seat in self.seats if seat not in taken and (seat in kept) == self.wants_kept_back]
+
+    def kept_back_seats(self) -> set[int]:
+        return {seat for seat, (name, _) in self.seats.items() if name in self.kept_back}
 
 
 @dataclass(eq=False)
@@ -182,6 +205,7 @@ class Order:
         """Decide what a payment buys. The product may learn of it up to `margin_s` later."""
         performance, seats = self.performance, set(self.seats)
         is_gone = self.is_given_up or performance.is_cancelled or seats & performance.seats_of("sold", but=self)
+        is_gone = is_gone or seats & performance.kept_back_seats()
         is_contested = seats & (performance.seats_of("open", but=self) | performance.unknown_seats)
         if is_gone or (self.status == "unsold" and now > performance.sale_ends_at):
             self.status = "unsold"

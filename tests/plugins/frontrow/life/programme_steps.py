@@ -6,12 +6,22 @@ from datetime import datetime
 from decimal import Decimal
 from zoneinfo import ZoneInfo
 
+import httpx
 import openpyxl
 from hypothesis import strategies as st
 
 from tests.plugins.frontrow.life.browser import API, OFFICE, Form
 from tests.plugins.frontrow.life.faults import Fault
-from tests.plugins.frontrow.life.model import CURRENCIES, DAY_S, HOUR_S, MINUTE_S, REDUCTION, Currency, Performance
+from tests.plugins.frontrow.life.model import (
+    CURRENCIES,
+    DAY_S,
+    HOUR_S,
+    MINUTE_S,
+    REDUCTION,
+    Currency,
+    Hall,
+    Performance,
+)
 from tests.plugins.frontrow.life.steps import ENDING, PICK, step
 from tests.plugins.frontrow.life.theatre import SKIPPED_MAX_S, StepEnded, Theatre, pick_from
 
@@ -38,10 +48,11 @@ def on_sale(theatre: Theatre, pick: int) -> Performance:
 
 @step(pick=PICK, hours=st.sampled_from([168, -5, 2, 1000]))
 def move(theatre: Theatre, pick: int, hours: int) -> None:
-    """Type a new start and leave the other times as they are."""
+    """Type a new start and leave the other times as they are. A postponed performance gets its date."""
     performance = on_sale(theatre, pick)
     path = f"{OFFICE}/performances/{performance.id}"
     moved = {name: time + hours * HOUR_S for name, time in performance.times.items()}
+    moved = moved or {"starts_at": int(theatre.clock.now()) // MINUTE_S * MINUTE_S + 9 * DAY_S}
     theatre.tell(f"move {performance.name} by {hours} h", *performance.orders)
     start = _typed(moved["starts_at"])
 
@@ -104,7 +115,7 @@ def correct_the_tax(theatre: Theatre, pick: int) -> None:
     performance = pick_from([each for each in theatre.performances if each.orders], pick)
     path, rate = f"{OFFICE}/performances/{performance.id}/prices", 20 + next(theatre.numbers) % 70
     theatre.tell(f"correct the tax of {performance.name} to {rate} %", *performance.orders)
-    taxes = {f"tax-{category}": rate for category in CATEGORIES}
+    taxes = {f"tax-{category}": rate for category, _ in performance.prices}
     theatre.submit(theatre.form(path, "[name=tax-front]", "set taxes"), "set taxes", **taxes)
     sold = [each for each in performance.orders if each.status == "sold" and each.price and not each.is_abandoned]
     for order in sold:
@@ -152,9 +163,9 @@ def _publish(theatre: Theatre, currency: Currency, days: int, has_sale_end: bool
     times = {"starts_at": start, "doors_at": start - 30 * MINUTE_S, "ends_at": start + 2 * HOUR_S}
     times |= {"sale_ends_at": start - HOUR_S} if has_sale_end else {}
     theatre.tell(f"publish {name} in {currency.code}, {days} days ahead")
-    venue = draw_hall(theatre, currency)
+    hall = _new_hall(theatre, currency)
     form = theatre.form(f"{OFFICE}/performances/new", "[name=venue]", "create a performance")
-    typed = {"venue": venue, "name": name, "starts_at": _typed(start), "time_zone": ZONE.key}
+    typed = {"venue": hall.id, "name": name, "starts_at": _typed(start), "time_zone": ZONE.key}
     path = theatre.submit(form, "create a performance", **typed).partition("?")[0]
     drafts = {each["href"] for each in browser.page(f"{OFFICE}/?words={name}").select("a[href]") if name in each.text}
     if len(drafts) > 1:
@@ -165,29 +176,56 @@ def _publish(theatre: Theatre, currency: Currency, days: int, has_sale_end: bool
     prices |= _set_prices(theatre, f"{path}/prices", currency, prices)
     theatre.submit(theatre.form(path, "[name=state]", "publish"), "publish", state="open")
     event_id = int(path.rpartition("/")[2])
-    ids = [seat["id"] for seat in browser.get(f"{API}/events/{event_id}/seats").json()["seats"]]
-    names = [(f"{row} {number + 1}", category) for row, category in ROWS.items() for number in range(SEATS_PER_ROW)]
-    area = browser.get(f"{API}/events/{event_id}").json()["areas"][0]["id"]
-    seats = dict(zip(sorted(ids), names, strict=True))
-    theatre.performances.append(Performance(event_id, name, currency, seats, area, prices, times))
+    seats, area = read_places(theatre, event_id, hall.seats)
+    where = hall, hall.name, set(hall.wheelchairs)
+    theatre.performances.append(Performance(event_id, name, currency, seats, area, prices, times, *where))
     theatre.counts["performances"] += 1
 
 
-def draw_hall(theatre: Theatre, currency: Currency) -> str:
-    def line(y: int) -> dict:
-        return {"count": SEATS_PER_ROW, "start": {"x": -3, "y": y}, "end": {"x": 3, "y": y}}
+def read_places(theatre: Theatre, event_id: int, categories: dict[str, str]) -> tuple[dict[int, tuple[str, str]], int]:
+    """The seats of these names by their ids, and the area's id."""
+    listed = theatre.browser.get(f"{API}/events/{event_id}/seats").json()["seats"]
+    ids = {seat["label"].removeprefix("Stalls ").replace("-", " "): seat["id"] for seat in listed}
+    area = theatre.browser.get(f"{API}/events/{event_id}").json()["areas"][0]["id"]
+    return dict(sorted((ids[name], (name, category)) for name, category in categories.items())), area
 
-    rows = [{"label": row, "tier": category, "line": line(4 + n)} for n, (row, category) in enumerate(ROWS.items())]
+
+def draw_hall(theatre: Theatre, currency: Currency) -> str:
+    return _new_hall(theatre, currency).id
+
+
+def _new_hall(theatre: Theatre, currency: Currency) -> Hall:
+    seats = {f"{row} {number + 1}": category for row, category in ROWS.items() for number in range(SEATS_PER_ROW)}
+    hall = Hall(f"Studio {next(theatre.numbers)}", seats)
+    hall.id = save_hall(theatre, hall, currency).json()["url"].rpartition("/")[2]
+    return hall
+
+
+def plan_prices(currency: Currency) -> dict[str, int]:
+    """The category "box" comes with a change of the plan."""
+    return dict(zip(CATEGORIES, currency.prices, strict=True)) | {"box": 2 * currency.prices[0]}
+
+
+def save_hall(theatre: Theatre, hall: Hall, currency: Currency) -> httpx.Response:
+    rows: dict[str, dict] = {}
+    for name, category in hall.seats.items():
+        label, number = name.split()
+        row = rows.setdefault(label, {"label": label, "tier": category, "seats": []})
+        seat = {"number": number, "x": int(number) * 0.85 - 4, "y": 4 + ord(label) - ord("A")}
+        seat |= {"kind": "accessible"} if name in hall.wheelchairs else {}
+        row["seats"].append(seat | ({"tier": category} if category != row["tier"] else {}))
+    prices = plan_prices(currency)
+    codes = dict.fromkeys((*CATEGORIES, *hall.seats.values()))
     plan = {
-        "name": f"Studio {next(theatre.numbers)}",
+        "name": hall.name,
         "currency": currency.code,
-        "sections": [{"name": "Stalls", "tier": "front", "rows": rows}],
-        "tiers": [{"code": code, "name": code, "price": currency.prices[n]} for n, code in enumerate(CATEGORIES)],
+        "sections": [{"name": "Stalls", "tier": "front", "rows": list(rows.values())}],
+        "tiers": [{"code": code, "name": code, "price": prices[code]} for code in codes],
         "areas": [{"name": "Floor", "tier": "floor", "capacity": STANDING_PLACES, "y": 12}],
     }
     token = theatre.form(f"{OFFICE}/settings", "[name=form_token]", "save settings").values["form_token"]
-    saved = theatre.browser.send("POST", f"{OFFICE}/plans", json=plan, headers={"x-form-token": token})
-    return saved.json()["url"].rpartition("/")[2]
+    path = f"{OFFICE}/plans/{hall.id}?revision={hall.revision}" if hall.id else f"{OFFICE}/plans"
+    return theatre.browser.send("POST", path, json=plan, headers={"x-form-token": token})
 
 
 def _set_prices(theatre: Theatre, path: str, currency: Currency, prices: dict) -> dict[tuple[str, str], int]:

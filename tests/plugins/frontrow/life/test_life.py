@@ -13,7 +13,7 @@ from tests.plugins.frontrow.life.machine import live
 from tests.plugins.frontrow.life.provider import intents_of
 from tests.plugins.frontrow.life.run import PATIENCE_S, open_theatre
 from tests.plugins.frontrow.life.theatre import Conditions
-from tests.plugins.frontrow.life.tours import CHANGES, EVERY_CALL, LATE_MONEY, OPENING_NIGHT, RACES, take_tour
+from tests.plugins.frontrow.life.tours import CHANGES, EDITS, EVERY_CALL, LATE_MONEY, OPENING_NIGHT, RACES, take_tour
 
 SEED = 1
 
@@ -39,6 +39,7 @@ def theatre(shared_theatre, request):
     [
         pytest.param(OPENING_NIGHT, id="opening night"),
         pytest.param(CHANGES, id="changes", marks=pytest.mark.slow),
+        pytest.param(EDITS, id="edits", marks=pytest.mark.slow),
         pytest.param(LATE_MONEY, id="late money", marks=pytest.mark.slow),
         pytest.param(RACES, id="races", marks=pytest.mark.slow),
     ],

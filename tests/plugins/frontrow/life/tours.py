@@ -89,6 +89,21 @@ RACES: Tour = (
     ("retry_a_refund", {}, CALM),
     ("pay_into_an_outage", {"span": "a month", "status": 500}, CALM),
 )
+EDITS: Tour = (
+    ("publish", {"currency": 0, "has_sale_end": True}, CALM),
+    ("keep_back_or_release", {"seat": 3}, CALM),
+    ("give_a_kept_back_seat", {"how": "sell"}, CALM),
+    ("change_a_price", {"moves_row": False}, CALM),
+    ("edit_the_plan", {"edit": "remove a chair"}, CALM),
+    ("edit_the_plan", {"edit": "add a row"}, CALM),
+    ("edit_the_plan", {"edit": "mark wheelchair places"}, CALM),
+    ("repeat", {}, TWICE),
+    ("refund_the_order", {}, CALM),
+    ("sell_at_the_desk", {"method": "cash"}, CALM),
+    ("change_a_detail", {"field": "starts_at"}, AT_ONCE),
+    ("change_a_detail", {"field": "name"}, CALM),
+    ("move", {"hours": 2}, CALM),
+)
 EVERY_CALL: Tour = (
     ("publish", {"currency": 4}, CALM),
     ("buy", {"count": 3}, AT_ONCE),
@@ -100,7 +115,7 @@ EVERY_CALL: Tour = (
     ("pay_unnoticed", {"then": "cancel"}, CALM),
 )
 """A short way through the methods of a payment plugin."""
-TOURS = (OPENING_NIGHT, CHANGES, LATE_MONEY, RACES)
+TOURS = (OPENING_NIGHT, CHANGES, EDITS, LATE_MONEY, RACES)
 
 
 def take_tour(theatre: Theatre, tour: Tour) -> None:

@@ -47,7 +47,9 @@ def topic():
 def read(brokers, topic, count):
     """The first messages of the topic: key, headers, document."""
     consumer = kafka.Consumer({"bootstrap.servers": brokers, "group.id": topic, "auto.offset.reset": "earliest"})
-    consumer.subscribe([topic])
+    # Joining a group would take three seconds.
+    partitions = consumer.list_topics(topic, timeout=WITHIN_S).topics[topic].partitions
+    consumer.assign([kafka.TopicPartition(topic, each, kafka.OFFSET_BEGINNING) for each in partitions])
     found = []
     try:
         while len(found) < count:
@@ -92,6 +94,27 @@ async def test_events_wait_in_the_outbox_while_the_brokers_are_away(outbox, brok
     assert "Kafka" in await postgres.fetch_value("SELECT problem FROM frontrow.relay_turn")
     assert await postgres.fetch_value("SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL") == 20
     assert await Relay(postgres, [KafkaTopic(brokers, topic)], LOG).relay_some() == 20
+
+
+async def test_slow_brokers_get_each_event_once(outbox, brokers, topic, monkeypatch):  # noqa: F811
+    postgres, _ = outbox
+    await postgres.execute(WRITE)
+    produced, unconfirmed = [], [20, 20]
+
+    class Slow(kafka.Producer):
+        def produce(self, *message, **options):
+            produced.append(message)
+            super().produce(*message, **options)
+
+        def flush(self, timeout_s):
+            return unconfirmed.pop() if unconfirmed else super().flush(WITHIN_S)
+
+    monkeypatch.setattr(kafka, "Producer", Slow)
+    relay = Relay(postgres, [KafkaTopic(brokers, topic)], LOG)
+    for _ in range(2):
+        with pytest.raises(ServiceUnavailable, match="not confirmed"):
+            await relay.relay_some()
+    assert await relay.relay_some() == len(produced) == 20
 
 
 def test_missing_package_names_the_extra(monkeypatch):

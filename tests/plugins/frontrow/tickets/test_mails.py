@@ -1,5 +1,6 @@
 """E-mails to buyers, taken by a real mail server on loopback: with TLS, a password, and refusals."""
 
+import smtplib
 from dataclasses import replace
 from datetime import timedelta
 from types import SimpleNamespace
@@ -7,13 +8,18 @@ from typing import get_args
 
 import pytest
 import structlog
+import trio
 
+from host.api import Secret
+from plugins.frontrow.office.app.advice import advice_for
 from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.refund_ledger import open_books
 from plugins.frontrow.texts import LANGUAGES
 from plugins.frontrow.tickets.mail_news import Kind, news_of
 from plugins.frontrow.tickets.mail_queue import MailQueue
+from plugins.frontrow.tickets.mail_server import deliver
+from tests.closed_port import CLOSED
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.shop import opened
@@ -220,6 +226,41 @@ async def test_test_mail_reports_the_servers_answer(shop, mail_server):
     send_test = shop.front_row.tickets.mails.send_test
     assert "No such mailbox" in await send_test("ada@example.org", "en")
     assert await send_test("ada@example.org", "en") == ""
+    ctx, mail_server.password = shop.front_row.ctx, "Bühne§"
+
+    def queue_with(**changes):
+        return MailQueue(ctx.postgres, ctx.config.model_copy(update=changes), None, ctx.log)
+
+    assert await queue_with(mail_password=Secret("Bühne§")).send_test("ada@example.org", "en") == ""
+    for key, value in (
+        ("mail_password", Secret("Böhne")),
+        ("mail_password", None),
+        ("mail_security", "tls"),
+        ("mail_security", "none"),
+        ("mail_server", CLOSED),
+        ("mail_server", mail_server.address.replace("localhost", "127.0.0.1")),
+        ("mail_from", "tickets@example..org"),
+    ):
+        queue = queue_with(**{key: value})
+        error = await queue.send_test("ada@example.org", "en")
+        assert key in advice_for("mail", await queue.last_problem()), error
+
+
+async def test_slow_server_gets_its_time_and_a_repeat_has_the_same_id(shop, mail_server, monkeypatch):
+    mails, limits = shop.front_row.tickets.mails, []
+    monkeypatch.setattr(mails, "_lease_s", 0.1)
+    mail_server.receipts = ["451 Lost after all"]
+    mail_server.may_answer.clear()
+    await buy(shop, 0, email="bob@example.org")
+    first = await received(mail_server, 1)
+    until = await shop.value("SELECT try_at FROM frontrow.mails")
+    await eventually(lambda: shop.value("SELECT try_at > %s FROM frontrow.mails", until))
+    mail_server.may_answer.set()
+    assert (await received(mail_server, 2))["message-id"] == first["message-id"]
+    read = smtplib.SMTP.getreply
+    monkeypatch.setattr(smtplib.SMTP, "getreply", lambda self: limits.append(self.sock.gettimeout()) or read(self))
+    await trio.to_thread.run_sync(deliver, first, shop.front_row.ctx.config, 9)
+    assert {300, 600} <= set(limits)
 
 
 def text_of(mail):
