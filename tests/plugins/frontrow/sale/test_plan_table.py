@@ -8,7 +8,7 @@ import pytest
 from host.api import HostError
 from plugins.frontrow.office.app.texts import say_in
 from plugins.frontrow.office.plan_files import read_plan_file
-from plugins.frontrow.sale import plan_table, table_file
+from plugins.frontrow.sale import plan_pretix, plan_table, table_file
 from plugins.frontrow.sale.plan_table import TableSeat, read_seats
 from plugins.frontrow.sale.table_file import UnreadableTable, decode
 
@@ -105,7 +105,12 @@ def test_what_is_left_out_or_filled_in_is_a_warning():
 
 
 def test_every_message_is_translated():
-    constants = [value for module in (plan_table, table_file) for name, value in vars(module).items() if name.isupper()]
+    constants = [
+        value
+        for module in (plan_pretix, plan_table, table_file)
+        for name, value in vars(module).items()
+        if name.isupper()
+    ]
     sentences = [value for value in constants if isinstance(value, str) and value.endswith(".")]
     assert len(sentences) > 15
     assert [each for each in sentences if say_in("de", each) == each] == []
