@@ -131,6 +131,44 @@ FRONTROW: Final = (
         limit_s=600,
     ),
     Entry(
+        "pretix",
+        "frontrow",
+        "Beside pretix",
+        "16 clients hold, order and pay seats through each API, in three turns on one Postgres and Redis. Then 1,000 "
+        "buyers ask for the last seat, once. pretix runs with five gunicorn workers and Celery, as its manual advises. "
+        "Processor time counts every process of a side and both servers. Neither sends e-mails; only FrontRow asks a "
+        "payment provider and writes invoices. pretix does much that FrontRow does not: several organisers, add-on "
+        "products, questions to buyers, waiting lists, gift cards, memberships, customer accounts, PayPal, imports of "
+        "bank statements, badges and dozens of languages. `make bench-peers` installs it.",
+        (
+            Measure(
+                "purchases per second of processor time",
+                "purchases_per_cpu_s",
+                beside=(Beside("pretix", "pretix.purchases_per_cpu_s", times=10, phrase="pretix completes {}"),),
+                phrase="Completes {} purchases per second of processor time",
+            ),
+            Measure("purchases", "purchases_per_s", "per second", beside=(Beside("pretix", "pretix.purchases_per_s"),)),
+            Measure(
+                "until 1,000 have an answer and one has paid",
+                "last_seat.total_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("pretix", "pretix.last_seat.total_ms"),),
+            ),
+            Measure(
+                "processor time for the last seat",
+                "last_seat.cpu_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("pretix", "pretix.last_seat.cpu_ms"),),
+            ),
+            count("holds granted of 1,000", "last_seat.holds", 1),
+            count("failed requests", "last_seat.failed", 0),
+        ),
+        quick=("--purchases", "16", "--rounds", "1", "--buyers", "50"),
+        limit_s=900,
+    ),
+    Entry(
         "visitors",
         "frontrow",
         "A crowd on one page",
