@@ -22,7 +22,7 @@ def advice_for(kind: str, error: str) -> str:
         ),
         r"gaierror|resolve|mail_server": say("The server’s name is unknown. Check {server}."),
         r"connection ?refused|unreachable": say("No server answers at this address and port. Check {server}."),
-        r"SSL\w*Error|SSL handshake|STARTTLS|AUTH extension|^538|security\.protocol": say(
+        r"SSL\w*Error|(SSL|SASL).handshake|STARTTLS|AUTH extension|^538|security\.protocol": say(
             "The server expects another kind of encryption or sign-in. Check {security} and the port."
         ),
         r"^53[045]|authenticat|relay(ing| access)": say("The server refuses our sign-in, or needs one. Check {login}."),

@@ -34,6 +34,7 @@ def mail_server(monkeypatch, tmp_path):
 
 @pytest.fixture
 async def shop(mail_server, postgres_url, redis_url, tmp_path, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.tickets.mail_queue.INTERVAL_S", 0.05)
     monkeypatch.setenv("MAIL_PASSWORD", "office")
     settings = {
         "mail_server": mail_server.address,
