@@ -32,7 +32,9 @@ BUSY_S: Final = 0.2
 PACE_S_MIN: Final = 0.016
 PACE_S_MAX: Final = 0.05
 """Between these bounds a tick lasts twice as long as its reading, which leaves half of the time to new requests."""
-_PACED_PER_TURN: Final = 24
+_PACED_AT_ONCE: Final = 8
+_SLICE_S: Final = 0.0003
+_TURNS_GIVEN_MAX: Final = 8
 if sys.platform == "linux":
     _WATCHED_EVENTS = select.EPOLLIN | select.EPOLLRDHUP | select.EPOLLET
     _END_EVENTS = select.EPOLLRDHUP | select.EPOLLHUP | select.EPOLLERR
@@ -126,7 +128,8 @@ class WatchedSocket:
 class SocketWatch:
     """Tells sockets of their news, while `run` runs. Where there is no epoll it never watches."""
 
-    def __init__(self) -> None:
+    def __init__(self, pace_s_min: float = PACE_S_MIN) -> None:
+        self._pace_s_min = pace_s_min
         self._epoll: Any = None
         self._paced: Any = None
         self.sockets: dict[int, WatchedSocket] = {}
@@ -207,14 +210,15 @@ class SocketWatch:
             await trio.lowlevel.wait_readable(self._paced.fileno())
             began_s = trio.current_time()
             events = self._paced.poll(0, len(self.sockets) + 1)
-            for at in range(0, len(events), _PACED_PER_TURN):
-                if at:
-                    await trio.lowlevel.checkpoint()
+            until_s = began_s + _SLICE_S
+            for at in range(0, len(events), _PACED_AT_ONCE):
+                if trio.current_time() >= until_s:
+                    until_s = await _give_way()
                 # A number may belong to a new socket by now. That one can bear a needless look, but no false end.
-                self._hand_out([(number, 0) for number, _ in events[at : at + _PACED_PER_TURN]])
+                self._hand_out([(number, 0) for number, _ in events[at : at + _PACED_AT_ONCE]])
             if self.is_pacing:
                 took_s = trio.current_time() - began_s
-                await trio.sleep_until(began_s + min(max(2 * took_s, PACE_S_MIN), PACE_S_MAX))
+                await trio.sleep_until(began_s + min(max(2 * took_s, self._pace_s_min), PACE_S_MAX))
 
     def _hand_out(self, events: list[tuple[int, int]]) -> None:
         now_s, busy = trio.current_time(), self._busy
@@ -247,3 +251,17 @@ class SocketWatch:
                 self._paced.register(sock.number, _WATCHED_EVENTS)
                 sock.paced_by = self
                 self._epoll.modify(sock.number, _WATCHED_EVENTS & ~select.POLLIN)
+
+
+async def _give_way() -> float:
+    """Let other tasks run for several turns while they wake each other, as those of a new request do.
+
+    Returns the end of the next slice of reading. After long turns it is longer, so that reading keeps its share.
+    """
+    began_s = trio.current_time()
+    for _ in range(_TURNS_GIVEN_MAX):
+        await trio.lowlevel.checkpoint()
+        now_s = trio.current_time()
+        if now_s - began_s > _TURNS_GIVEN_MAX * _SLICE_S or not trio.lowlevel.current_statistics().tasks_runnable:
+            break
+    return now_s + max(_SLICE_S, (now_s - began_s) / 2)

@@ -58,6 +58,10 @@ class ClientStatistics:
     expired_total: int
 
 
+STREAM_PACE_S_MIN = 0.025
+"""Under load, a token stream is read at most 40 times in a second. A faster model's chunks then share reads."""
+
+
 class TrioTransport(httpx.AsyncBaseTransport):
     """HTTP/1.1 for httpx on Trio. Belongs to one Trio run; any number of tasks may use it at once.
 
@@ -81,7 +85,7 @@ class TrioTransport(httpx.AsyncBaseTransport):
     ) -> None:
         limits = limits or PoolLimits()
         self._clocks = ClockTable(clocks or Clocks())
-        self._watch = SocketWatch()
+        self._watch = SocketWatch(STREAM_PACE_S_MIN)
         self._connector = Connector(
             verify=verify,
             cert=cert,

@@ -5,6 +5,7 @@ import socket
 from contextlib import ExitStack
 
 import pytest
+import trio
 from trio.testing import wait_all_tasks_blocked
 
 from host.http.watched_socket import BUSY_S, PACE_S_MAX, PACE_SOCKETS_MIN, SocketWatch, WatchedSocket
@@ -85,3 +86,18 @@ async def test_a_first_message_an_end_and_a_reading_task_wait_for_no_tick(relays
     mock_clock.jump(PACE_S_MAX)
     await wait_all_tasks_blocked()
     assert await stopping.gets_at_once(b"next answer")
+
+
+async def test_a_tick_shares_the_loop_with_a_task_that_computes(relays, mock_clock):
+    await keep_busy(relays, mock_clock)
+    read = []
+    for relay in relays:
+        relay.sock.on_news = lambda _, relay=relay: mock_clock.jump(0.0001) or not read.append(relay.read())
+        relay.peer.send(b"x")
+    seen = set()
+    while len(read) < len(relays):
+        seen.add(len(read))
+        mock_clock.jump(0.01)
+        await trio.lowlevel.checkpoint()
+    # The task ran within the tick, but its long turns did not cut the tick into many slices.
+    assert len(seen - {0}) == 1
