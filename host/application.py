@@ -53,6 +53,7 @@ from host.system.process import (
     EXIT_OK,
     HARD_STOP_S,
     collect_a_run,
+    collect_after_growth,
     end_if_it_hangs,
     freeze_imports,
     handle_signals,
@@ -182,6 +183,7 @@ class Application:
                     await self._settle()
                     if self.options.owns_process:
                         spare_the_collector()
+                        services.start_soon(collect_after_growth)
                     if not self._stop.is_set():
                         self._announce(trio.current_time() - began_s)
                     task_status.started(self)

@@ -4,6 +4,7 @@ import ctypes
 import gc
 import os
 import signal
+import sys
 import threading
 from collections.abc import Callable
 
@@ -25,12 +26,15 @@ HARMLESS = (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
 HARD_STOP_S = 20.0
 """How long after the first signal, beyond the connections' grace period, the process is ended, whatever still runs."""
 
-GC_THRESHOLD_OBJECTS = 50_000
+GC_THRESHOLD_OBJECTS = 12_000
 """New container objects before the youngest are looked through (CPython's default: 700 to 2,000)."""
-GC_YOUNG_PASSES = 5
-"""Passes over the youngest before those that survived one are looked through (CPython's default: 10)."""
-GC_MIDDLE_PASSES = 10
-"""Passes over the survivors before a full pass, which frees long-lived objects in reference cycles."""
+GC_YOUNG_PASSES = 0
+"""With 0, every second pass also takes the survivors of the one before, so no pass is long (CPython's default: 10)."""
+GC_MIDDLE_PASSES = 150
+"""Passes over the survivors before a full pass, unless `collect_after_growth` comes first."""
+GC_GROWTH = 1.25
+GC_GROWTH_S = 30.0
+"""A full pass runs when the number of allocated blocks has grown by this factor, and is still as high so much later."""
 
 
 async def handle_signals(
@@ -97,12 +101,27 @@ def freeze_imports() -> None:
 def spare_the_collector() -> None:
     """Take what start-up built, which stays, out of the garbage collector's sight, and let it run more rarely.
 
-    A full pass over it would stop the loop for milliseconds, as long as a whole stampede; and a thousand tasks are far
-    more objects than the default threshold of the youngest generation.
+    A full pass over it would stop the loop for milliseconds, as long as a whole stampede.
     """
     gc.collect()
     gc.freeze()
     gc.set_threshold(GC_THRESHOLD_OBJECTS, GC_YOUNG_PASSES, GC_MIDDLE_PASSES)
+
+
+async def collect_after_growth() -> None:
+    """Free old objects in reference cycles, until cancelled.
+
+    That takes a full pass, which stops the loop. Memory that is level, or that one large request needs for a moment,
+    gives no reason for it.
+    """
+    level = earlier = sys.getallocatedblocks()
+    while True:
+        await trio.sleep(GC_GROWTH_S)
+        blocks = sys.getallocatedblocks()
+        if min(earlier, blocks) > level * GC_GROWTH:
+            gc.collect()
+            level = blocks = sys.getallocatedblocks()
+        level, earlier = min(level, blocks), blocks
 
 
 def collect_a_run() -> None:

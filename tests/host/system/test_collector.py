@@ -1,7 +1,9 @@
 """The garbage collector rests while a host imports its code, and works again afterwards."""
 
 import pytest
+import trio
 
+from host.system.process import GC_GROWTH_S, collect_after_growth
 from host.testing import host_process
 from tests.host.fake_plugins import install
 
@@ -27,3 +29,24 @@ def test_every_process_collects_garbage_after_its_imports(tmp_path, monkeypatch,
     with host_process({"witness": {}}, data_dir=tmp_path, sets=(f"server.workers={workers}",)):
         pass
     assert [file.read_text() for file in tmp_path.glob("*.seen")] == ["False, then True"] * processes
+
+
+@pytest.mark.parametrize(
+    ("blocks", "collected_at"),
+    [
+        pytest.param([100, 110, 120, 110], [], id="level"),
+        pytest.param([100, 300, 100, 300, 100], [], id="large requests"),
+        pytest.param([100, 200, 200, 200, 200], [2], id="grown for good"),
+        pytest.param([300, 100, 130, 160], [3], id="growing after it has shrunk"),
+    ],
+)
+async def test_only_lasting_growth_causes_a_full_collection(blocks, collected_at, autojump_clock, monkeypatch):
+    def look():
+        return round(trio.current_time() / GC_GROWTH_S)
+
+    collected = []
+    with monkeypatch.context() as patched, trio.move_on_after((len(blocks) - 0.5) * GC_GROWTH_S):
+        patched.setattr("sys.getallocatedblocks", lambda: blocks[look()])
+        patched.setattr("gc.collect", lambda: collected.append(look()))
+        await collect_after_growth()
+    assert collected == collected_at
