@@ -125,6 +125,11 @@ def _plugin_files(words: list[str]) -> dict[str, Path]:
 
 
 def _plugin_command(words: list[str], terminal: Terminal) -> int:
+    from host.commands.plugin_help import built_in_parser
+
+    if words[1:] in ([], ["-h"], ["--help"]) and (parser := built_in_parser(words[0])):
+        parser.parse_args(words[1:])  # It prints the help or the usage, and exits.
+
     from host.commands import of_plugin
     from host.loader.discovery import find_candidates
 

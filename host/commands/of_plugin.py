@@ -2,7 +2,7 @@
 
 import signal
 import threading
-from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
+from argparse import ArgumentParser, Namespace
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import AsyncExitStack, contextmanager
 from functools import partial
@@ -16,6 +16,7 @@ from host.base.crashes import unwrap_single_error
 from host.base.data_dir import ensure_directory
 from host.commands import Exit
 from host.commands.options import add_config_options, settings_from
+from host.commands.plugin_help import plugin_parser
 from host.commands.running_host import open_host_client
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
@@ -79,20 +80,13 @@ def _hangup_terminates() -> Iterator[None]:
 
 
 def _parser(plugin: LoadedPlugin, commands: dict[str, Command]) -> ArgumentParser:
-    parser = ArgumentParser(
-        prog=f"quartet {plugin.name}",
-        description=plugin.info.summary,
-        formatter_class=RawDescriptionHelpFormatter,
+    parser, parsers = plugin_parser(
+        plugin.name, plugin.info.summary, {each.name: each.help for each in commands.values()}
     )
-    subparsers = parser.add_subparsers(title="commands", metavar="COMMAND", dest="command", required=True)
     for name, command in commands.items():
-        # Examples at the end of a help are to be copied, line by line.
-        own = subparsers.add_parser(
-            name, help=command.help, description=command.help, formatter_class=RawDescriptionHelpFormatter
-        )
         if command.arguments is not None:
-            command.arguments(own)
-        add_config_options(own)
+            command.arguments(parsers[name])
+        add_config_options(parsers[name])
     return parser
 
 

@@ -1,5 +1,7 @@
 """`quartet NAME-OF-PLUGIN command`: found, parsed and run with the plugin's services, while nothing else of it runs."""
 
+import subprocess
+import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterable, Iterator
 from functools import partial
@@ -13,7 +15,7 @@ from pydantic import BaseModel
 
 from host.api import Command, HostError, Metric, PluginContext, PluginInfo, Task
 from host.cli import main
-from host.loader.discovery import Candidate
+from host.loader.discovery import Candidate, find_candidates
 from host.services.embedded import run_embedded_redis
 from tests.closed_port import CLOSED
 from tests.host.fake_plugins import make_module
@@ -131,3 +133,15 @@ def test_help_of_a_plugin_lists_its_commands(quartet: Any, capsys: Capture) -> N
     output = capsys.readouterr().out
     assert "Comes and goes." in output
     assert "Greet somebody." in output
+
+
+@pytest.mark.parametrize("name", find_candidates(safe_mode=True)[0])
+def test_a_built_in_plugins_help_needs_no_import_and_is_that_of_its_hooks(name, capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "100")
+    words = [sys.executable, "-X", "importtime", "-m", "host.cli", name, "--help"]
+    quick = subprocess.run(words, capture_output=True, text=True, check=True)
+    assert "argparse" in quick.stderr
+    assert " trio" not in quick.stderr
+    with patch("host.commands.plugin_help.built_in_parser", return_value=None), pytest.raises(SystemExit):
+        main([name, "--help"])
+    assert quick.stdout == capsys.readouterr().out, f"bring plugins/{name}/help.toml up to date"
