@@ -138,7 +138,9 @@ class MessageReader:
             shortest = 0
         if not shortest <= size < 1 << 63:
             raise FrameError(PROTOCOL_ERROR, "a length is not in its shortest form")
-        self._check(first, second, size)
+        # A whole, masked binary message within the limit passes every check.
+        if first != 0x82 or second < 0x80 or self._opcode or size > self._message_bytes_max:
+            self._check(first, second, size)
         end = start + size
         if len(buffer) < end:
             if self._deflate is None and (first & 0x0F == TEXT or (first & 0x0F == 0 and self._utf8 is not None)):

@@ -3,8 +3,8 @@
 ASGI's own messages work as everywhere; what is here is for boards and feeds, where one message goes to hundreds.
 """
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
 from types import TracebackType
 from typing import Any, Self
 
@@ -28,6 +28,8 @@ class WebSocketFrame:
     payload: str | bytes
     encoded: bytes
     kind: str = ""
+    parts: tuple["WebSocketFrame", ...] = field(default=(), kw_only=True)
+    at_once: bool = field(default=False, kw_only=True)
 
     @classmethod
     def text(cls, payload: str, kind: str = "") -> "WebSocketFrame":
@@ -38,6 +40,21 @@ class WebSocketFrame:
     def binary(cls, payload: bytes, kind: str = "") -> "WebSocketFrame":
         """A binary message."""
         return cls(payload, encode_frame(BINARY, payload), kind)
+
+    @classmethod
+    def joined(cls, frames: Sequence["WebSocketFrame"], *, at_once: bool = False) -> "WebSocketFrame":
+        """Several messages that a socket queues in one step, all or none. The peer gets them one by one.
+
+        Of several, the result has `parts` instead of a payload, and a `kind` if they share it. With `at_once`,
+        `send_nowait` writes to an idle socket itself. Raises ValueError without frames.
+        """
+        if not frames:
+            raise ValueError("there are no frames to join")
+        if len(frames) == 1:
+            return replace(frames[0], at_once=at_once)
+        kind = frames[0].kind if len({frame.kind for frame in frames}) == 1 else ""
+        parts = tuple([part for frame in frames for part in frame.parts or (frame,)])
+        return cls(b"", b"".join([frame.encoded for frame in frames]), kind, parts=parts, at_once=at_once)
 
 
 class WebSocketClosed(Exception):
@@ -116,6 +133,37 @@ class WebSocket:
         text: str | None = message.get("text")
         return text if text is not None else bytes(message["bytes"])
 
+    async def receive_unhandled(self, handle: Callable[[str | bytes], bool]) -> str | bytes:
+        """Give each message to `handle`, and return the first for which it returns False.
+
+        The native engine calls `handle` without waking this task. Raises what `handle` or `receive` raises.
+        """
+        stops: list[Exception | None] = []
+
+        def offer(message: str | bytes) -> bool:
+            try:
+                if not stops and not handle(message):
+                    stops.append(None)
+            except Exception as error:
+                stops.append(error)
+            return not stops
+
+        extension = self._extension or {}
+        extension["handle"] = offer
+        try:
+            while offer(message := await self.receive()):
+                pass
+        finally:
+            del extension["handle"]
+        if stops[0] is not None:
+            raise stops[0]
+        return message
+
+    def read_on_tick(self, is_allowed: Callable[[], bool]) -> None:
+        """While `is_allowed()`, a busy native engine may read this socket up to 50 ms late, together with others."""
+        if self._extension is not None:
+            self._extension["may_wait"] = is_allowed
+
     async def send(self, frame: WebSocketFrame | str | bytes) -> None:
         """Send a message; waits while the line is full, when that is the policy. After the end it does nothing.
 
@@ -138,7 +186,7 @@ class WebSocket:
         if not isinstance(frame, WebSocketFrame):
             frame = _framed(frame)
         if self._extension is not None:
-            return bool(self._extension["send_nowait"](frame.encoded, frame.kind))
+            return bool(self._extension["send_nowait"](frame.encoded, frame.kind, frame.at_once))
         return self._send_queue is not None and self._send_queue.send_nowait(frame)
 
     async def close(self, code: int = 1000, reason: str = "") -> None:
@@ -185,7 +233,7 @@ class _SendQueue(FrameLine):
         size = len(frame.encoded)
         if not self._is_open or (self._is_full(size) and not self._make_room(size)):
             return False
-        self._frames.append((frame.encoded, frame.kind, frame.payload))
+        self._frames.append((frame.encoded, frame.kind, frame.parts or (frame,)))
         self._bytes += size
         self._notify()
         return True
@@ -207,8 +255,9 @@ class _SendQueue(FrameLine):
                 await self._changed.wait()
                 continue
             frame = self._frames[0]
-            encoded, _, payload = frame
-            await self._send(_message(payload))
+            encoded, _, parts = frame
+            for part in parts:
+                await self._send(_message(part))
             if self._frames and self._frames[0] is frame:
                 self._frames.popleft()
                 self._bytes -= len(encoded)

@@ -24,8 +24,6 @@ _LAST_EVENT_ID = "last-event-id"
 _EVENT_STREAM = "text/event-stream"
 # Headers of the handshake that are no part of the request for the event stream.
 _HANDSHAKE = (b"accept", b"connection", b"sec-websocket-", b"upgrade")
-# A broadcast sends the same bytes to one socket after another.
-_frame_of = lru_cache(maxsize=1)(WebSocketFrame.binary)
 
 
 def event_sockets(app: ASGIApp) -> Mount:
@@ -79,6 +77,12 @@ class _Answer:
         except trio.WouldBlock:
             self._unsent += body
             return False
+
+
+@lru_cache(maxsize=1)
+def _frame_of(body: bytes) -> WebSocketFrame:
+    """A broadcast sends the same events to one socket after another. They leave at once, as over HTTP."""
+    return WebSocketFrame.joined([WebSocketFrame.binary(body)], at_once=True)
 
 
 def _as_get(scope: Scope) -> Scope:

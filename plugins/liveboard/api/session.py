@@ -47,6 +47,7 @@ VISITOR_SOCKETS_MIN: Final = 2000
 """A visitor may have this many sockets per worker, or two full rooms if that is more."""
 SITES_MAX: Final = 64
 """The most sites one client may write for: its own, plus earlier pages' sites with unsaved work."""
+_PRESENCE: Final = bytes([f.NUMBERS[f.Presence]])
 
 
 class WebSocketHandler:
@@ -312,23 +313,30 @@ class Session:
 
     async def _read(self) -> None:
         """Handle the client's messages until it disconnects."""
+        fanout = self.room.fanout
+        self._socket.read_on_tick(lambda: fanout.is_busy)
         while True:
             try:
-                data = await next_message(self._socket, self.settings.frame_bytes_max)
+                data = _checked(await self._socket.receive_unhandled(self._move), self.settings.frame_bytes_max)
             except WebSocketClosed:
                 return
-            self.room.presence.hear(self._present, trio.current_time())
             await self.rooms.slices.take(self._visitor)
             await self._take(read(data))
+
+    def _move(self, data: str | bytes) -> bool:
+        """Take a presence frame within the client's rate. All other messages need the session's task."""
+        room, now = self.room, trio.current_time()
+        room.presence.hear(self._present, now)
+        if isinstance(data, str) or data[:1] != _PRESENCE or not self._presence.try_take(1, now):
+            return False
+        room.presence.move(self._present, read(data))
+        room.moved()
+        return True
 
     async def _take(self, frame: Any) -> None:
         match frame:
             case f.Presence():
-                if self._presence.try_take(1, trio.current_time()):
-                    self.room.presence.move(self._present, frame)
-                    self.room.moved()
-                else:
-                    self.room.counts["presence_dropped"] += 1
+                self.room.counts["presence_dropped"] += 1
             case f.Offer(operations):
                 await self._offer([(data, None) for data in operations])
             case f.Restore(operations):
@@ -470,7 +478,10 @@ async def claim(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_r
 
 async def next_message(socket: WebSocket, bytes_max: int) -> bytes:
     """The next binary message. Raises `Goodbye` for text or oversized ones, `WebSocketClosed` on close."""
-    data = await socket.receive()
+    return _checked(await socket.receive(), bytes_max)
+
+
+def _checked(data: str | bytes, bytes_max: int) -> bytes:
     if isinstance(data, str):
         raise Goodbye(f.ByeReason.PROTOCOL, "frames are binary messages")
     if len(data) > bytes_max:

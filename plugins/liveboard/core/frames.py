@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from plugins.liveboard.core.codec import read_versions, write_versions
 from plugins.liveboard.core.errors import CodecError
-from plugins.liveboard.core.octets import Reader, Writer
+from plugins.liveboard.core.octets import Reader, Writer, varint_bytes
 from plugins.liveboard.core.operations import COLOR_MAX, HASH_BYTES, OPERATION_BYTES_MAX, SITE_BYTES
 
 PROTOCOL_VERSION: Final = 3
@@ -394,6 +394,6 @@ def committed_bytes(rev: int, operations: Iterable[tuple[bytes, bytes]]) -> byte
     writer.varint(len(operations))
     for receipt, operation in operations:
         data += receipt
-        writer.varint(len(operation))
+        data += varint_bytes(len(operation))
         data += operation
     return bytes(data)

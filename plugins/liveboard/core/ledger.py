@@ -56,6 +56,10 @@ class Ledger:
         """A copy of all operations, by revision."""
         return self._datas.copy()
 
+    def datas_between(self, first: int, last: int) -> list[bytes]:
+        """The operations of these revisions, as far as they exist."""
+        return self._datas[first - 1 : last]
+
     def leaf(self, rev: int) -> bytes:
         """The hash of the operation at `rev`."""
         return self._leaves[rev - 1]

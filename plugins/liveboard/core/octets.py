@@ -3,6 +3,8 @@
 `varint` is LEB128 of 0..2^53-1 in the fewest bytes; `signed` is a varint of the zigzag of a number (0, -1, 1, -2, …).
 """
 
+from functools import lru_cache
+
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.operations import INTEGER_MAX, check_integer
 
@@ -47,6 +49,14 @@ class Writer:
             self.block(value.encode())
         except UnicodeEncodeError:
             raise CodecError("a text holds half a surrogate pair") from None
+
+
+@lru_cache(maxsize=4096)
+def varint_bytes(value: int) -> bytes:
+    """The varint of a number that recurs, such as a length."""
+    writer = Writer()
+    writer.varint(value)
+    return bytes(writer.data)
 
 
 class Reader:

@@ -15,6 +15,8 @@ _ZIGZAG: Final = [-(coded + 1 >> 1) if coded & 1 else coded >> 1 for coded in ra
 _SHORT_MAX: Final = -min(_ZIGZAG)
 _BYTE_CLASSES: Final = b"0" + b"." * 127 + b"+" * 128
 """For `bytes.translate`: a varint goes on after "+", and ends with "0" or "."."""
+_SIGNED_BYTES: Final = bytes(number & 0xFF for number in _ZIGZAG[:256])
+_CONTINUED_BYTES: Final = bytes(range(0x80, 0x100))
 
 
 def write_points(writer: Writer, points: tuple[int, ...], pressures: tuple[int, ...] | None) -> None:
@@ -63,10 +65,16 @@ def skip_points(reader: Reader) -> None:
     """
     start = reader.at
     flags, count = _read_head(reader)
-    x, y = _read_signed_run(reader, 2)
-    classes = reader.data[reader.at : reader.end].translate(_BYTE_CLASSES)
+    x, y, *pressure = _read_signed_run(reader, 2 + flags)
+    rest = reader.data[reader.at : reader.end]
+    classes = rest.translate(_BYTE_CLASSES)
     are_short = b"++" not in classes and b"+0" not in classes and not classes.endswith(b"+")
-    are_all = not flags and len(classes) - classes.count(b"+") == 2 * (count - 1)
+    are_all = len(classes) - classes.count(b"+") == (2 + flags) * (count - 1)
+    if pressure and are_all:
+        # Every third number is a change of pressure. Its last byte is its value, unless it has two.
+        changes = memoryview(rest.translate(_SIGNED_BYTES, _CONTINUED_BYTES)[2::3]).cast("b")
+        pressures = list(accumulate(changes, initial=pressure[0]))
+        are_all = b"2" not in classes.replace(b"+.", b"2")[2::3] and min(pressures) >= 0 and max(pressures) <= 255
     # Step k is the sum of k changes.
     reach = _SHORT_MAX * count * (count - 1) // 2
     if are_short and are_all and max(abs(x), abs(y)) + reach <= COORDINATE_MAX:

@@ -2,7 +2,7 @@
 
 A subscriber sends the next frame while its socket has space: a cached frame if it is just behind, or a page of the log.
 For presence and the list of people it sends only the latest state. A slow client delays nobody and buffers at most
-`send_bytes_max`. It has a task only while its socket is full.
+`send_bytes_max`. It has a task only while its socket is full. All that are up to date get the same joined frames.
 """
 
 from collections import deque
@@ -19,6 +19,8 @@ from plugins.liveboard.time_slices import TimeSlices
 
 CONTROLS_MAX: Final = 512
 """Answers to one client that wait to be sent. It asked for each of them; one that asks on and does not read is cut."""
+AT_ONCE_MAX: Final = 128
+"""A larger room leaves its writes to the engine, which lets other work run between them."""
 
 
 class Goodbye(Exception):
@@ -39,6 +41,8 @@ class Socket(Protocol):
 
 
 Spawn = Callable[[Callable[[], Awaitable[Any]]], None]
+Position = tuple[int, dict[str, int]]
+"""A revision, and the numbers of the latest values."""
 
 
 @dataclass(slots=True)
@@ -91,6 +95,9 @@ class Fanout:
         self._frames_kept = frames_kept
         # The last revision that a shared frame covers, or that was saved while nobody was here.
         self._framed_rev = log.rev
+        # While it is set, commits wait for the room's next `wake_all`.
+        self.is_busy = False
+        self._told: Position = (log.rev, self.numbers())
 
     def committed(self, first: int, is_ours: bool) -> None:
         """The log has grown from revision `first` on, by clients of this host or not: build frames, wake everybody."""
@@ -103,11 +110,43 @@ class Fanout:
             first = next(iter(self._frames))
             del self._frames[first]
             self._old_frames.pop(first, None)
-        self.wake_all()
+        if not self.is_busy:
+            self.wake_all()
+
+    def numbers(self) -> dict[str, int]:
+        """How often each latest value was told."""
+        return {name: value.number for name, value in self.latest.items()}
 
     def wake_all(self) -> None:
+        before = self._told
+        after = self._told = (self.log.rev, self.numbers())
+        frames = self._frames_since(*before)
+        joined = WebSocketFrame.joined(frames, at_once=len(self.subscribers) <= AT_ONCE_MAX) if frames else None
+        served = 0
         for subscriber in self.subscribers:
-            subscriber.wake()
+            if joined is not None and subscriber.advance(before, joined, after):
+                served += 1
+            else:
+                subscriber.wake()
+        self.deliveries.operations += served * (after[0] - before[0])
+        self.deliveries.frames += served * len(frames)
+        self.deliveries.bytes += served * sum(len(frame.payload) for frame in frames)
+
+    def _frames_since(self, rev: int, numbers: dict[str, int]) -> list[WebSocketFrame]:
+        """All that is new since then. Nothing if a frame is gone, or the operations fill more than a chunk."""
+        frames, size = [], 0
+        while rev != self.log.rev:
+            if rev + 1 not in self._frames or size >= self.chunk_bytes:
+                return []
+            rev, frame = self._frames[rev + 1]
+            frames.append(frame)
+            size += len(frame.payload)
+        for name, value in self.latest.items():
+            if value.number > numbers[name] + 1:
+                return []
+            if value.number > numbers[name] and value.frame is not None:
+                frames.append(value.frame)
+        return frames
 
     def frame_after(self, rev: int, version: int) -> tuple[int, WebSocketFrame]:
         """The frame that follows revision `rev`, and its last revision."""
@@ -194,7 +233,7 @@ class Subscriber:
     def _start(self, rev: int, synced_rev: int, synced: Callable[[int], bytes]) -> None:
         self.rev = rev
         self._synced = (synced_rev, synced)
-        self._seen = {name: value.number for name, value in self.fanout.latest.items()}
+        self._seen = self.fanout.numbers()
         self._new_to = {name for name, number in self._seen.items() if number}
         self.wake()
 
@@ -222,6 +261,17 @@ class Subscriber:
             if self._writer is not None:
                 self._writer.cancel(reason="the session ends")
             self.on_end()
+
+    def advance(self, before: Position, news: WebSocketFrame, after: Position) -> bool:
+        """Send the news if they are exactly what the client lacks. After False, `wake` must serve it."""
+        if self._writer or self._is_over or self.version < PROTOCOL_VERSION or (self.rev, self._seen) != before:
+            return False
+        try:
+            if is_sent := self.socket.send_nowait(news):
+                self.rev, self._seen = after[0], after[1].copy()
+        except trio.WouldBlock:
+            return False
+        return is_sent
 
     def wake(self) -> None:
         """Send as much pending data as the socket accepts; a task sends the rest when there is room."""

@@ -44,6 +44,12 @@ LEAVES_HASHED: Final = 512
 """Operations whose hashes are taken into the tree at a time: half a millisecond."""
 COPY_FACTOR: Final = 3
 """A plugin's copy of a board is decoded, and takes about so many times the memory of the log."""
+BUSY_MOVERS: Final = 20
+"""A room is busy while so many move within one tick. It then reads, commits and sends on a tick."""
+BUSY_TICK_S_MAX: Final = 0.1
+"""No operation waits for a longer tick, as that of a very large room."""
+COMMIT_AT: Final = 0.8
+"""A busy room commits after this share of its tick, so that the operations leave at the tick's end."""
 REV, MOVES, WHO = b"r", b"p", b"w"
 """The kinds of message that hosts exchange about a room."""
 
@@ -285,7 +291,9 @@ class Room:
     async def _tell_moves(self) -> None:
         settings = self.settings
         while True:
-            await self._moved.wait()
+            if not self.fanout.is_busy:
+                await self._moved.wait()
+            began = trio.current_time()
             self._moved = trio.Event()
             here = self.presence.moved_here()
             elsewhere = self.presence.take_arrived()
@@ -294,8 +302,12 @@ class Room:
                 self._publish(self.id, MOVES, moves_bytes(parts))
             if parts or elsewhere:
                 self.fanout.latest["moves"].tell(moves_bytes(parts + elsewhere))
-                self.fanout.wake_all()
-            await trio.sleep(settings.presence_interval * self._interval_factor())
+            self.fanout.wake_all()
+            tick_s = settings.presence_interval * self._interval_factor()
+            self.fanout.is_busy = len(parts) + len(elsewhere) >= BUSY_MOVERS and tick_s <= BUSY_TICK_S_MAX
+            if self.fanout.is_busy:
+                self.committer.not_before = began + COMMIT_AT * tick_s
+            await trio.sleep_until(began + tick_s)
 
     async def _tell_people(self) -> None:
         """Broadcast participants and their reports on change; also send them to other hosts periodically."""
@@ -311,7 +323,7 @@ class Room:
             if presence.reports_changed:
                 latest["reports"].tell(encode_frame(Reports(tuple(presence.reports()))))
             presence.people_changed = presence.reports_changed = False
-            if has_changed:
+            if has_changed and not self.fanout.is_busy:
                 self.fanout.wake_all()
             if has_changed or now - told_at > settings.presence_ttl / 3:
                 told_at = now

@@ -11,7 +11,7 @@ from plugins.liveboard.core.operations import SITE_BYTES
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.core.stand_ins import for_version, version_of
 
-CHECKPOINT_OPERATIONS: Final = 256
+CHECKPOINT_OPERATIONS: Final = 16
 """Operations between stored digests. Computing any other digest takes fewer additions than this."""
 PAGE_OPERATIONS_MAX: Final = 2048
 
@@ -26,6 +26,8 @@ class BoardLog:
         # The revision at the last `replace`.
         self.pruned_at = 0
         self._receipts = hmac.new(secret, b"receipt\x00" + room.encode() + b"\x00", "sha256")
+        # By revision. Signing them anew would be most of the cost of a join.
+        self._given_receipts = bytearray()
         self._digests = [0]
         self._digest = 0
 
@@ -36,6 +38,7 @@ class BoardLog:
     def append(self, entry: Entry) -> None:
         """Take up the operation of the revision after `rev`."""
         self.board.append(entry)
+        self._given_receipts += self.receipt(entry.leaf)
         self._digest = digests.add_hash(self._digest, entry.leaf)
         if self.rev % CHECKPOINT_OPERATIONS == 0:
             self._digests.append(self._digest)
@@ -68,18 +71,22 @@ class BoardLog:
 
     def receipt_of(self, rev: int) -> bytes:
         """The receipt of a revision."""
-        return self.receipt(self.board.leaf(rev))
+        return bytes(self._given_receipts[(rev - 1) * RECEIPT_BYTES : rev * RECEIPT_BYTES])
 
     def is_receipt(self, receipt: bytes, leaf: bytes) -> bool:
         return hmac.compare_digest(receipt, self.receipt(leaf))
 
     def page(self, rev: int, bytes_max: int) -> tuple[bytes, int]:
         """A `Committed` frame of the operations from `rev` on, about `bytes_max` long, and its last revision."""
-        size, last, end = 0, rev - 1, min(self.rev, rev + PAGE_OPERATIONS_MAX)
-        while last < end and (size == 0 or size < bytes_max):
-            last += 1
-            size += len(self.data(last))
-        return self._frame(rev, range(rev, last + 1)), last
+        datas, size = [], 0
+        for data in self.board.datas_between(rev, rev + PAGE_OPERATIONS_MAX):
+            datas.append(data)
+            if (size := size + len(data)) >= bytes_max:
+                break
+        last = rev + len(datas) - 1
+        given = bytes(self._given_receipts[(rev - 1) * RECEIPT_BYTES : last * RECEIPT_BYTES])
+        receipts = [given[at : at + RECEIPT_BYTES] for at in range(0, len(given), RECEIPT_BYTES)]
+        return committed_bytes(rev, zip(receipts, datas, strict=True)), last
 
     def frame_for_version(self, rev: int, last: int, version: int) -> bytes | None:
         """The frame for a revision range for older clients; None if they can read the shared frame."""
@@ -91,10 +98,10 @@ class BoardLog:
         return (self._frame(0, page, version) for page in pages_of(self, revs, bytes_max))
 
     def _frame(self, rev: int, revs: Sequence[int], version: int = PROTOCOL_VERSION) -> bytes:
-        datas = [self.data(each) for each in revs]
+        datas = list(map(self.board.data, revs))
         if version < PROTOCOL_VERSION:
             datas = [for_version(data, self.board.leaf(each), version) for data, each in zip(datas, revs, strict=True)]
-        return committed_bytes(rev, [(self.receipt_of(each), data) for data, each in zip(datas, revs, strict=True)])
+        return committed_bytes(rev, zip(map(self.receipt_of, revs), datas, strict=True))
 
 
 def pages_of(log: BoardLog, revs: Iterable[int], bytes_max: int) -> Iterator[list[int]]:

@@ -5,6 +5,7 @@ revision. If another host was faster, it fetches the new operations and checks t
 operation only after the commit. If the database's answer is lost, the task looks up the outcome.
 """
 
+import math
 from collections import deque
 from collections.abc import Callable, Sequence, Set
 from dataclasses import dataclass, field, replace
@@ -79,6 +80,8 @@ class Committer:
     failing_since: float | None = None
     # Gets saved operations before the log does.
     on_arriving: Callable[[Sequence[bytes]], None] = field(default=lambda datas: None, kw_only=True)
+    # A busy room sets this time, to commit once per tick.
+    not_before: float = field(default=-math.inf, kw_only=True)
     _saving: Sequence[Offered] = ()
     _wanted: trio.Event = field(default_factory=trio.Event)
     _room_made: trio.Event = field(default_factory=trio.Event)
@@ -159,6 +162,8 @@ class Committer:
 
     async def _gather(self) -> None:
         """Let the rest of a burst join the batch, for at most one interval. Each commit costs a write per client."""
+        if len(self.waiting) < self._batch_max and trio.current_time() < self.not_before:
+            await trio.sleep_until(self.not_before)
         until = trio.current_time() + self.settings.commit_interval * self.interval_factor()
         count = 0
         while count + _BURST_OPERATIONS <= len(self.waiting) < self._batch_max and trio.current_time() < until:

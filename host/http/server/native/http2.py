@@ -53,6 +53,7 @@ class Http2Session:
         self._receiver: FrameReceiver
         self._nursery: trio.Nursery
         self._reading = trio.CancelScope()
+        self._unread = b""
         self._resets = self._reset_at_s = 0.0
         self._linger_s_max = self._limits.keep_alive_s
         self._serves_grpc = connection.server_state.serves_grpc
@@ -120,26 +121,41 @@ class Http2Session:
         self._writer.write_out()
 
     async def _read(self, opening: bytes) -> None:
-        while data := opening or await self._wire.receive():
-            opening = b""
-            for start in range(0, len(data), _SLICE_BYTES):
-                if start:
-                    await trio.lowlevel.checkpoint()
-                try:
-                    self._receiver.receive(data[start : start + _SLICE_BYTES])
-                except Http2ConnectionError as error:
-                    log.debug("HTTP/2 connection ended", code=error.code.name, reason=str(error))
-                    self._writer.go_away(self._streams.highest, error.code, str(error))
-                    self._end()
-                    return
-            if self._receiver.goaway_code:
-                # A client closes the connection after its own error (RFC 9113 §5.4.1).
-                self._end()
-                return
-            self._writer.write_out()
-            self._end_when_done()
-            if self._wire.unsent and sum(map(len, self._wire.unsent)) > _UNSENT_BYTES_MAX:
-                await self._wire.flush()
+        self._unread = opening
+        try:
+            while not self._receiver.goaway_code:
+                if self._unread:
+                    self._take(self._unread)
+                    if self._unread:
+                        await trio.lowlevel.checkpoint()
+                elif self._wire.unsent and sum(map(len, self._wire.unsent)) > _UNSENT_BYTES_MAX:
+                    await self._wire.flush()
+                elif not (self._may_wait() and await self._wire.pass_on(self._take)):
+                    self._unread = await self._wire.receive()
+                    if not self._unread:
+                        return
+        except Http2ConnectionError as error:
+            log.debug("HTTP/2 connection ended", code=error.code.name, reason=str(error))
+            self._writer.go_away(self._streams.highest, error.code, str(error))
+        # A client closes the connection after its own error too (RFC 9113 §5.4.1).
+        self._end()
+
+    def _take(self, data: bytes) -> bool:
+        """Parse one slice, and keep the rest. Returns whether the connection's task may sleep on."""
+        self._unread = data[_SLICE_BYTES:]
+        self._receiver.receive(data[:_SLICE_BYTES])
+        if self._unread or self._receiver.goaway_code:
+            return False
+        self._writer.write_out()
+        self._end_when_done()
+        return not self._wire.unsent and self._may_wait()
+
+    def _may_wait(self) -> bool:
+        """Whether every stream is a WebSocket that may be read on the tick."""
+        for stream in self._streams.open.values():
+            if stream.taker is None:
+                return False
+        return bool(self._streams.open)
 
     def _begin(self, number: int, fields: Fields, is_end: bool) -> None:
         streams_max = self._limits.http2_streams_max

@@ -46,6 +46,7 @@ class StreamWire:
         self._missing_bytes = body_bytes
         self._has_peer_ended = False
         self._news: trio.Event | None = None
+        self.taker: Callable[[bytes], bool] | None = None
         streams.open[number] = self
 
     # The client's side, told by the session.
@@ -65,7 +66,8 @@ class StreamWire:
             if self._missing_bytes < 0 or (is_end and self._missing_bytes):
                 raise MalformedRequest("the body has another length than its Content-Length says")
         self._received += data
-        self._tell()
+        if self.taker is None or not self.taker(self._take_received()):
+            self._tell()
         if is_end:
             self.take_end()
         elif padding_bytes := window_bytes - len(data):
@@ -115,6 +117,20 @@ class StreamWire:
                 return b""
             self._news = trio.Event()
             await self._news.wait()
+        return self._take_received()
+
+    async def pass_on(self, take: Callable[[bytes], bool]) -> bool:
+        """As `Wire.pass_on`, but the connection's reader calls `take`, which must not raise."""
+        if self._received or self._has_peer_ended or self.is_lost:
+            return False
+        self.taker, self._news = take, trio.Event()
+        try:
+            await self._news.wait()
+        finally:
+            self.taker = None
+        return True
+
+    def _take_received(self) -> bytes:
         data = bytes(self._received)
         self._drop_received()
         if not (self._has_peer_ended or self.is_lost):
@@ -224,5 +240,6 @@ class StreamWire:
             self._writer.give_back(self._writer.receive_window, 0, size)
 
     def _tell(self) -> None:
+        self.taker = None
         if self._news is not None:
             self._news.set()

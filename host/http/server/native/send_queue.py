@@ -33,7 +33,7 @@ class SendQueue(FrameLine):
         self._nursery: trio.Nursery
         self._is_scheduled = False
         self._has_writer = False
-        self._has_room = trio.Event()
+        self._has_room: trio.Event | None = None
         self._sends = 0
 
     def open(self, policy: WebSocketPolicy, nursery: trio.Nursery) -> None:
@@ -48,7 +48,8 @@ class SendQueue(FrameLine):
         self.is_open = False
         # A closed queue cannot overflow, and the callback would keep the WebSocket in a reference cycle.
         self._close_full = lambda: None
-        self._has_room.set()
+        if self._has_room is not None:
+            self._has_room.set()
 
     def end(self) -> None:
         """Say that nothing more comes once the line is empty."""
@@ -61,12 +62,19 @@ class SendQueue(FrameLine):
         self._bytes += len(frame)
         self._schedule_write()
 
-    def send_nowait(self, frame: bytes, kind: str = "") -> bool:
+    def send_nowait(self, frame: bytes, kind: str = "", at_once: bool = False) -> bool:
         """Put a frame in line; whether it was. What happens when the line is full is the mount's policy.
+
+        `at_once` writes it now if nothing waits before it.
 
         Raises:
             trio.WouldBlock: the line is full, and the policy is to wait.
         """
+        if at_once and self.is_open and not self._frames and not self._wire.unsent:
+            self._wire.send_now(frame)
+            if self._wire.unsent:
+                self._start_writer()
+            return True
         size = len(frame)
         # This runs once per message and client, so the usual case calls no other method.
         if not self.is_open or (
@@ -76,7 +84,8 @@ class SendQueue(FrameLine):
         self._frames.append((frame, kind))
         self._bytes += size
         if not self._is_scheduled:
-            self._schedule_write()
+            self._is_scheduled = True
+            self._server_state.flush_soon(self.write_out)
         return True
 
     async def send(self, frame: bytes, kind: str = "") -> None:
@@ -85,15 +94,10 @@ class SendQueue(FrameLine):
         A cancellation leaves the frame in line when it was put there, and otherwise unsent: never a part of it.
         """
         while self.is_open and self._is_full(len(frame)) and self._policy.when_full == "wait":
-            if self._has_room.is_set():
+            if self._has_room is None or self._has_room.is_set():
                 self._has_room = trio.Event()
             await self._has_room.wait()
-        if self.is_open and not self._frames and not self._wire.unsent:
-            # There is nothing to send it with.
-            self._wire.send_now(frame)
-            self._start_writer()
-        else:
-            self.send_nowait(frame, kind)
+        self.send_nowait(frame, kind, at_once=True)
         self._sends += 1
         if not self.is_open or self._wire.unsent or self._sends % _SENDS_PER_TURN == 0:
             await trio.lowlevel.checkpoint()
@@ -106,10 +110,11 @@ class SendQueue(FrameLine):
             data = line.popleft()[0] if len(line) == 1 else b"".join(self._next_frames())
             self._bytes -= len(data)
             wire.send_now(data)
-        if self._bytes <= self._high_water_bytes // 2:
+        if self._has_room is not None and self._bytes <= self._high_water_bytes // 2:
             self._has_room.set()
-        self._start_writer()
-        if self.has_ended and not line and not wire.unsent:
+        if wire.unsent:
+            self._start_writer()
+        elif self.has_ended and not line:
             wire.send_eof()
 
     async def flush(self) -> None:

@@ -60,8 +60,9 @@ class ServerState:
 
     def flush_soon(self, write_out: Callable[[], None]) -> None:
         """Have the flusher call this in its next turn, to write out what waits for a WebSocket."""
+        if not self._unwritten:
+            self._news.set()
         self._unwritten.append(write_out)
-        self._news.set()
 
     async def run_flusher(self) -> None:
         """Write out WebSockets' lines, for ever: one turn takes all that was sent to all of them meanwhile."""

@@ -83,6 +83,15 @@ class TlsWire(Wire):
                 return b""
         return data
 
+    async def pass_on(self, take: Callable[[bytes], bool]) -> bool:
+        def decrypt(encrypted: bytes) -> bool:
+            self._incoming.write(encrypted)
+            data = self._decrypted()
+            self._is_stopped |= self._has_peer_said_end
+            return (not data or take(data)) and not self._is_stopped
+
+        return not (self._incoming.pending or self._has_said_end) and await super().pass_on(decrypt)
+
     def send_eof(self) -> None:
         self.say_end()
         super().send_eof()

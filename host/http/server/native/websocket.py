@@ -6,7 +6,8 @@ The app runs in its carrier's task; one task beside it reads, since pings and cl
 import math
 from collections import deque
 from collections.abc import Iterator
-from typing import Literal
+from functools import partial
+from typing import Any, Literal
 
 import structlog
 import trio
@@ -28,6 +29,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 # How long an app may work on after it could read that its peer is gone.
 LEAVE_S = 2.0
+_MESSAGES_PER_TURN = 32
 _DEFLATE = ServerPerMessageDeflateFactory(
     server_max_window_bits=12, client_max_window_bits=12, compress_settings={"memLevel": 5}
 )
@@ -38,7 +40,7 @@ class WebSocket:
     """A WebSocket from its handshake to its end. `run` is its carrier's task; `receive` and `send` are ASGI's.
 
     The extension `quartet.websocket` of its scope holds `send_nowait` and `send`, which take the bytes of frames that
-    `host.api.WebSocketFrame` built.
+    `host.api.WebSocketFrame` built. `host.api.WebSocket` adds `handle` and `may_wait`, which the reader calls.
     """
 
     def __init__(self, carrier: Carrier, scope: Scope, request: Request, rest: bytes) -> None:
@@ -50,6 +52,8 @@ class WebSocket:
         self._state: Literal["handshake", "open", "closing", "closed"] = "handshake"
         self._policy = _DEFAULT_POLICY
         self._send_queue = SendQueue(carrier.server_state, carrier.wire, self._overflow)
+        self._extension: dict[str, Any] = {"send_nowait": self._send_queue.send_nowait, "send": self._send_queue.send}
+        self._failure: Exception | None = None
         self._deflate: PerMessageDeflate | None = None
         self._denial: RequestResponseCycle | None = None
         self._nursery: trio.Nursery
@@ -73,10 +77,10 @@ class WebSocket:
         del scope["method"]
         scope["scheme"] = "wss" if scope["scheme"] == "https" else "ws"
         scope["subprotocols"] = [name.decode("latin-1") for name in self._request.values(b"sec-websocket-protocol")]
-        sends = {"send_nowait": self._send_queue.send_nowait, "send": self._send_queue.send}
-        scope["extensions"] = {"websocket.http.response": {}, "quartet.websocket": sends}
+        scope["extensions"] = {"websocket.http.response": {}, "quartet.websocket": self._extension}
         async with trio.open_nursery() as self._nursery:
             is_done = await run_guarded(self._carrier.server_state.app, scope, self.receive, self.send)
+            self._extension.pop("may_wait", None)
             await self._finish(frames.NORMAL if is_done else frames.CRASHED)
             self._send_queue.has_ended = True
             self._nursery.cancel_scope.cancel(reason="the WebSocket has ended")
@@ -133,9 +137,10 @@ class WebSocket:
                 self._news = trio.Event()
             await self._news.wait()
         message = self._inbox.popleft()
-        if self._room is not None and not self._inbox:
+        if not self._inbox:
             self._inbox_bytes = 0
-            self._room.set()
+            if self._room is not None:
+                self._room.set()
         return message
 
     async def send(self, message: Message) -> None:
@@ -209,19 +214,22 @@ class WebSocket:
     # The peer's side.
 
     async def _read(self, reader: frames.MessageReader) -> None:
+        wire = self._carrier.wire
         try:
             reader.feed(self._rest)
             while True:
-                while (event := reader.next()) is not None:
-                    self._take(*event)
+                while not self._parse(reader):
                     if self._state == "closed":
                         return
-                    if (
-                        len(self._inbox) >= self._limits.receive_queue_messages
-                        or self._inbox_bytes >= self._limits.websocket_message_bytes_max
-                    ):
+                    if self._is_inbox_full():
                         await self._wait_for_app()
-                data = await self._carrier.wire.receive()
+                    else:
+                        await trio.lowlevel.checkpoint()
+                if self._may_wait() and await wire.pass_on(partial(self._parse_now, reader)):
+                    if self._failure is not None:
+                        raise self._failure
+                    continue
+                data = await wire.receive()
                 self._pong_by = math.inf
                 if not data:
                     self._lost()
@@ -234,6 +242,35 @@ class WebSocket:
             self._send_queue.send_control(frames.encode_close(error.code, str(error)))
             self._end(error.code, str(error))
 
+    def _parse(self, reader: frames.MessageReader) -> bool:
+        """Take as many messages as fit into one turn and the inbox. Returns whether more bytes are needed."""
+        for _ in range(_MESSAGES_PER_TURN):
+            if self._state == "closed" or (self._inbox and self._is_inbox_full()):
+                break
+            if (event := reader.next()) is None:
+                return True
+            self._take(*event)
+        return False
+
+    def _parse_now(self, reader: frames.MessageReader, data: bytes) -> bool:
+        """Parse in the task that read the bytes. Returns whether this socket's reader may sleep on."""
+        self._pong_by = math.inf
+        reader.feed(data)
+        try:
+            return self._parse(reader) and self._may_wait()
+        except Exception as error:
+            self._failure = error
+            return False
+
+    def _may_wait(self) -> bool:
+        return "may_wait" in self._extension and bool(self._extension["may_wait"]())
+
+    def _is_inbox_full(self) -> bool:
+        return self._state == "open" and (
+            len(self._inbox) >= self._limits.receive_queue_messages
+            or self._inbox_bytes >= self._limits.websocket_message_bytes_max
+        )
+
     async def _wait_for_app(self) -> None:
         """Wait until the app has consumed all messages. The peer waits too, as its pongs would go unread."""
         if self._inbox and self._state == "open":
@@ -244,7 +281,9 @@ class WebSocket:
 
     def _take(self, opcode: int, payload: str | bytes) -> None:
         if opcode in (frames.TEXT, frames.BINARY):
-            if self._state == "open":
+            # No message may overtake another. `_news` stays set until the app has all and waits again.
+            handle = None if self._news.is_set() else self._extension.get("handle")
+            if self._state == "open" and not (handle and handle(payload)):
                 key = "text" if opcode == frames.TEXT else "bytes"
                 self._inbox.append({"type": "websocket.receive", key: payload})
                 self._inbox_bytes += len(payload)

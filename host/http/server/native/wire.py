@@ -7,6 +7,7 @@ import struct
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 
 import trio
 
@@ -75,6 +76,28 @@ class Wire(WatchedSocket):
                 return b""
             if data is not None:
                 return data
+
+    async def pass_on(self, take: Callable[[bytes], bool]) -> bool:
+        """Let the watch give arriving bytes to `take`, under load on its tick, at most until `take` returns False.
+
+        Returns False at once if the caller must `receive` instead. Raises what `take` raises.
+        """
+        if not self.is_watched or self.may_have_bytes or self._is_stopped:
+            return False
+        self.on_news = partial(self._pass_now, take)
+        await self.wait_for_news()
+        return True
+
+    def _pass_now(self, take: Callable[[bytes], bool], now_s: float) -> bool:
+        try:
+            data = self.receive_now()
+        except OSError:
+            self.lose()
+            return False
+        if data == b"":
+            # `receive` reports the end.
+            self.may_have_bytes = True
+        return (not data or take(data)) and not self.may_have_bytes
 
     def stop_receiving(self) -> None:
         """Make `receive` return EOF once it has no data left; a blocked call returns EOF immediately."""

@@ -158,6 +158,16 @@ def test_skipped_points_are_checked_like_read_points() -> None:
         assert verdict(data, with_points=False) == verdict(data, with_points=True)
 
 
+def test_skipped_pressures_are_checked_like_read_ones() -> None:
+    changes = (-256, -65, -64, -1, 0, 1, 63, 64, 255)
+    for first, second, third, step in product((-1, 0, 64, 192, 255, 256), changes, changes, (0, 1, 200)):
+        writer = Writer()
+        for number in (first, step, 1, second, -1, step, third):
+            writer.signed(number)
+        data = stroke_bytes(1, 3, 0, 0, bytes(writer.data))
+        assert verdict(data, with_points=False) == verdict(data, with_points=True)
+
+
 @pytest.mark.parametrize("count", [1, 2, 3, 500, 600])
 def test_skipped_points_may_reach_the_edge_and_no_further(count: int) -> None:
     start, fastest = 8192 * sum(range(count)) - o.COORDINATE_MAX, b"\xff\x7f" * 2 * (count - 1)

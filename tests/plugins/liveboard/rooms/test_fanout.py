@@ -24,13 +24,15 @@ class Socket:
         self.gate = trio.Event()
         self.gate.set()
         self.is_closed = False
+        self.writes = 0
 
     def send_nowait(self, frame: WebSocketFrame) -> bool:
         if self.is_closed:
             return False
         if not self.gate.is_set():
             raise trio.WouldBlock
-        self.sent.append(frame)
+        self.writes += 1
+        self.sent += frame.parts or [frame]
         return True
 
     async def send(self, frame: WebSocketFrame) -> None:
@@ -114,6 +116,26 @@ async def test_frames_are_shared_when_subscribers_wake_in_the_middle_of_a_commit
     for _, socket in joined:
         assert socket.operations() == [entry.data for entry in ENTRIES[:100]]
     assert fanout.deliveries.pages == 0
+
+
+async def test_a_busy_room_sends_strokes_and_cursors_in_one_write_to_those_who_lack_both(fanout, room) -> None:
+    (_, usual), (pinging, ahead), (_, slow) = room.join(), room.join(), room.join()
+    fanout.is_busy, usual.writes, slow.gate = True, 0, trio.Event()
+    for tick, start in enumerate((0, 4)):
+        save(fanout, start, start + 2)
+        pinging.control(f.encode_frame(f.Pong(1)))
+        save(fanout, start + 2, start + 4)
+        assert usual.writes == tick
+        fanout.latest["moves"].tell(moves_bytes([]))
+        fanout.wake_all()
+        assert usual.writes == tick + 1
+    slow.gate.set()
+    await trio.testing.wait_all_tasks_blocked()
+    for socket in (usual, ahead, slow):
+        assert socket.operations() == [entry.data for entry in ENTRIES[:8]]
+        assert isinstance(socket.frames[-1], f.Moves)
+    assert fanout.deliveries.operations == 24
+    assert fanout.deliveries.bytes == sum(len(frame.payload) for each in (usual, ahead, slow) for frame in each.sent)
 
 
 async def test_joiner_gets_board_then_synced_then_what_was_saved_meanwhile(fanout, room) -> None:
@@ -240,6 +262,7 @@ def test_log_knows_every_digest_and_every_receipt() -> None:
     fill(log, ENTRIES)
     for rev in (0, 1, 255, 256, 257, 511, 600):
         assert log.digest_at(rev) == OperationSet(ENTRIES[:rev]).digest
+    assert [log.receipt_of(rev) for rev in range(1, 601)] == [log.receipt(entry.leaf) for entry in ENTRIES]
     receipt = log.receipt(ENTRIES[0].leaf)
     assert log.is_receipt(receipt, ENTRIES[0].leaf)
     assert not log.is_receipt(receipt, ENTRIES[1].leaf)

@@ -20,11 +20,15 @@ from tests.plugins.liveboard.open_rooms import host, open_host, row_count
 __all__ = ["host"]
 
 
-async def test_strokes_of_several_come_out_equal_everywhere(host) -> None:
-    people = [Client(f"person {number}") for number in range(4)]
+async def test_strokes_of_several_come_out_equal_everywhere(host, monkeypatch) -> None:
+    monkeypatch.setattr("plugins.liveboard.rooms.room.BUSY_MOVERS", 1)
+    people = [Client(f"person {number}", version) for number, version in enumerate((1, 2, 3, 3))]
     async with contextlib.AsyncExitStack() as stack:
         for person in people:
             await stack.enter_async_context(person.connected(host.url, "studio"))
+        # This move makes the room busy. The strokes wait for its next tick, although nobody moves again.
+        await people[0].send(f.Presence(b"here", b""))
+        await people[3].expect(f.Moves)
         async with trio.open_nursery() as nursery:
             for at, person in enumerate(people):
                 nursery.start_soon(person.draw, *[stroke(at * 100 + x) for x in range(25)])
