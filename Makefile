@@ -143,10 +143,11 @@ bench bench-quick: setup $(VENV)/.benchmarks
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd
 	@$(BIN)/python -m benchmarks $(if $(filter bench-quick,$@),--headlines)
 
-## bench-peers: install the other gateways under .cache/peers and measure beside them; a later `make bench` does so too
+## bench-peers: install the rivals under .cache/peers and measure beside them; a later `make bench` does so too
 bench-peers: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals
-	@$(BIN)/python -m benchmarks --only gateway_requests
+	@$(BIN)/python -m benchmarks.liveboard_yjs
+	@$(BIN)/python -m benchmarks --only gateway_requests liveboard
 
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready

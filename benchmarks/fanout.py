@@ -1,11 +1,12 @@
-"""Deliveries a second of a WebSocket relay: one client sends, all others get it; the native engine against Node's ws.
+"""Processor time of a WebSocket relay: one client sends, all others get it; the native engine against Node's ws.
 
     python -m benchmarks.fanout [--seconds N] [--rounds N]
 
-Messages of 200 bytes, 100 and 1,000 clients. Each relay runs alone on one core, the clients on the other; the sender
-keeps a bounded number of messages ahead of the average receiver. Deliveries are counted by their bytes. The relays take
-turns; `release` is the native engine of the last release. Node's ws is installed by npm into `benchmarks/.peers`
-(ignored by git); without Node the JSON says so. Prints one line for each turn, then one JSON object.
+Messages have 200 bytes, and go to 100 and to 1,000 clients. Each relay has one core, and the clients have the other.
+In `burst`, the sender stays up to 256 messages ahead of the average receiver. Our relay joins what has gathered, as
+Liveboard does on a tick. In `single`, it waits until everybody has each message, so each delivery is one write, as for
+a seat map. Deliveries are counted by their bytes. The relays take turns; `release` is the relay of the last release.
+npm installs Node's ws into `benchmarks/.peers`; without Node the JSON says so. Prints a line per turn, then JSON.
 """
 
 import argparse
@@ -19,19 +20,22 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
+from itertools import product
 from pathlib import Path
 from typing import Any
 
 from benchmarks import release
 from benchmarks.http_lane import on_core, pin, wait_until_served
 from benchmarks.rounds import Rounds
+from benchmarks.servers import tree_cpu_seconds
 
 CLIENTS = (100, 1000)
 MESSAGE_BYTES = 200
 DELIVERY_BYTES = MESSAGE_BYTES + 4
-# Messages that the sender may be ahead of the average receiver.
-WINDOW = 256
+# Messages that the sender sends at once, and that it may be ahead of the average receiver before it does.
+LOADS = {"burst": (64, 256), "single": (1, 0)}
+JOINED_MAX = 1024
 PEERS = Path(__file__).with_name(".peers")
 WS_VERSION = "8.18.3"
 _HANDSHAKE = (
@@ -46,30 +50,46 @@ def serve_native() -> None:
     """A relay as a plugin would write it."""
     import trio
 
-    from host.api import WebSocket, WebSocketFrame
+    from host.api import WebSocket, WebSocketClosed, WebSocketFrame, WebSocketPolicy
     from host.http.server.engine import bind, engine_named
     from host.http.server.limits import Limits
 
     sockets: set[WebSocket] = set()
 
     async def relay(scope: Any, receive: Any, send: Any) -> None:
-        async with WebSocket(scope, receive, send) as socket:
+        # A client that reads too slowly is closed, so that nobody waits for it.
+        scope["quartet.websocket"] = WebSocketPolicy(when_full="close")
+        frames: list[WebSocketFrame] = []
+
+        def gather(message: str | bytes) -> bool:
+            assert isinstance(message, bytes)
+            frames.append(WebSocketFrame.binary(message))
+            if len(frames) == 1:
+                nursery.start_soon(broadcast)
+            return True
+
+        async def broadcast() -> None:
+            count = 1
+            while count < len(frames) < JOINED_MAX:
+                count = len(frames)
+                # More bytes pass the engine's watch and the socket's reader, and Trio runs these in random order.
+                for _ in range(3):
+                    await trio.lowlevel.checkpoint()
+            joined = WebSocketFrame.joined(frames, at_once=True)
+            frames.clear()
+            for other in sockets:
+                if other is not socket:
+                    other.send_nowait(joined)
+
+        async with WebSocket(scope, receive, send) as socket, trio.open_nursery() as nursery:
             sockets.add(socket)
             try:
-                async for message in socket:
-                    assert isinstance(message, bytes)
-                    frame = WebSocketFrame.binary(message)
-                    for other in list(sockets):
-                        if other is not socket:
-                            try:
-                                other.send_nowait(frame)
-                            except trio.WouldBlock:
-                                await other.send(frame)
+                with suppress(WebSocketClosed):
+                    await socket.receive_unhandled(gather)
             finally:
                 sockets.discard(socket)
 
     async def run() -> None:
-        pin(0)
         listeners = bind("127.0.0.1", 0)
         print(listeners[0].getsockname()[1], flush=True)
         await engine_named("native").serve(relay, listeners, Limits(), drain=trio.Event())
@@ -77,20 +97,26 @@ def serve_native() -> None:
     trio.run(run)
 
 
+def served(name: str) -> AbstractContextManager[tuple[int, int]]:
+    """The port and process of a relay."""
+    if name == "node_ws":
+        return listening(["node", str(Path(__file__).with_name("fanout_node.mjs")), str(PEERS)])
+    command = [sys.executable, "-m", "benchmarks.fanout", "--serve"]
+    return listening(command, release.checkout() if name == "release" else None)
+
+
 @contextmanager
-def served(name: str) -> Iterator[int]:
-    """A relay in a process of its own; its port."""
-    if name in ("native", "release"):
-        command = [sys.executable, "-m", "benchmarks.fanout", "--serve"]
-    else:
-        command = [*on_core(0), "node", str(Path(__file__).with_name("fanout_node.mjs")), str(PEERS)]
-    checkout = release.checkout() if name == "release" else None
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=checkout) as process:
+def listening(command: list[str], folder: Path | None = None) -> Iterator[tuple[int, int]]:
+    """Run a server that prints its port, on the first core. Gives the port and the process."""
+    with subprocess.Popen([*on_core(0), *command], stdout=subprocess.PIPE, text=True, cwd=folder) as process:
         assert process.stdout is not None
         try:
             port = int(process.stdout.readline())
             wait_until_served(port)
-            yield port
+            yield port, process.pid
+            # Hocuspocus stores its boards before it ends.
+            process.terminate()
+            process.wait(30)
         finally:
             process.kill()
 
@@ -107,8 +133,9 @@ def connect(port: int) -> socket.socket:
     return sock
 
 
-def measure(port: int, clients: int, seconds: float) -> float:
-    """Deliveries a second to all clients but the sender."""
+def measure(port: int, pid: int, load: str, clients: int, seconds: float) -> dict[str, float]:
+    """The rate and the relay's processor time of deliveries to all clients but the sender."""
+    at_once, window = LOADS[load]
     sender = connect(port)
     receivers = {sock.fileno(): sock for sock in (connect(port) for _ in range(clients - 1))}
     poll = select.epoll()
@@ -116,9 +143,10 @@ def measure(port: int, clients: int, seconds: float) -> float:
         poll.register(number, select.EPOLLIN)
     poll.register(sender, select.EPOLLOUT)
     buffer = bytearray(1 << 20)
-    outgoing = memoryview(_MESSAGE * 64)
+    outgoing = memoryview(_MESSAGE * at_once)
     sent_bytes = received_bytes = 0
     per_message_bytes = DELIVERY_BYTES * len(receivers)
+    before_s = tree_cpu_seconds(pid)
     start = now = time.perf_counter()
     is_sending = True
     while True:
@@ -132,21 +160,21 @@ def measure(port: int, clients: int, seconds: float) -> float:
             assert now < start + seconds + 30, "deliveries are missing"
         ahead = sent_bytes / len(_MESSAGE) - received_bytes / per_message_bytes
         part = sent_bytes % len(_MESSAGE)
-        wants_out = (is_sending and ahead < WINDOW) or bool(part)
+        wants_out = (is_sending and ahead <= window) or bool(part)
         poll.modify(sender, select.EPOLLOUT if wants_out else 0)
         for number, _ in poll.poll(0.1):
             if number != sender.fileno():
                 received_bytes += receivers[number].recv_into(buffer)
                 continue
             part = sent_bytes % len(_MESSAGE)
-            count = 64 if is_sending else 1
+            count = at_once if is_sending else 1
             sent_bytes += sender.send(outgoing[part : count * len(_MESSAGE)])
-    elapsed_s = now - start
+    elapsed_s, used_s = now - start, tree_cpu_seconds(pid) - before_s
     deliveries = received_bytes / DELIVERY_BYTES
     for sock in (sender, *receivers.values()):
         sock.close()
     poll.close()
-    return deliveries / elapsed_s
+    return {"deliveries_per_s": deliveries / elapsed_s, "cpu_us": used_s / deliveries * 1e6}
 
 
 def install_ws() -> str:
@@ -165,8 +193,8 @@ def install_ws() -> str:
 def main() -> None:
     """Run the comparison and print it."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=float, default=1, help="how long each turn sends")
-    parser.add_argument("--rounds", type=int, default=21)
+    parser.add_argument("--seconds", type=float, default=0.5, help="how long each turn sends")
+    parser.add_argument("--rounds", type=int, default=15)
     parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.serve:
@@ -176,20 +204,17 @@ def main() -> None:
     missing = install_ws()
     relays = ["native", "release", *([] if missing else ["node_ws"])]
     rounds = Rounds()
-    ratios = {}
-    for clients in CLIENTS:
-        for name in rounds.turns(relays, options.rounds):
-            with served(name) as port:
-                rate = measure(port, clients, options.seconds)
-            rounds.add(f"{name}_deliveries_per_s.{clients}", rate)
-            print(f"{name:>7} to {clients:>4} clients: {rate:9.0f} deliveries/s", flush=True)
-        if not missing:
-            ratios[clients] = rounds.ratio(f"native_deliveries_per_s.{clients}", f"node_ws_deliveries_per_s.{clients}")
+    with ExitStack() as stack:
+        running = {name: stack.enter_context(served(name)) for name in relays}
+        for load, clients in product(LOADS, CLIENTS):
+            for name in rounds.turns(relays, options.rounds):
+                found = measure(*running[name], load, clients, options.seconds)
+                rounds.add_all(f"{load}.{clients}.{name}.", found)
+                print(f"{load} to {clients} clients, {name}: {found['cpu_us']:.3f} µs per delivery", flush=True)
     document: dict[str, Any] = {
         "benchmark": "fanout",
         "clients": CLIENTS,
         "message_bytes": MESSAGE_BYTES,
-        "ratio": ratios or None,
         "node_ws": missing or WS_VERSION,
         "rounds": options.rounds,
         "seconds": options.seconds,

@@ -14,6 +14,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
+from plugins.liveboard.core.digests import add_hash, digest_bytes, leaf_hash
+
 COMMITTED, SYNCED, MOVES = 130, 131, 135
 STAMP: Final = 12
 """Bytes of a site and its number, by which an operation is known."""
@@ -71,20 +73,20 @@ class Screen:
 
 
 class Crowd:
-    """All screens of one room. `on_operation` is called by the first of them for each operation's site and number."""
+    """All screens of one room."""
 
     def __init__(self) -> None:
         self.screens: dict[int, Screen] = {}
         self.bytes = 0
-        self.frames = 0
-        self.deliveries = 0
         self.sent_at: dict[bytes, float] = {}
         self.latencies_s: list[float] = []
         self.presence_latencies_s: list[float] = []
-        self.on_all: Callable[[int], None] = lambda count: None
         self.lowest = 0
+        self._since = 0.0
         self._at: Counter[int] = Counter()
         self._stamps: deque[bytes] = deque()
+        self._unhashed: list[bytes] = []
+        self._hashed = self._digest = 0
         self._first: Screen | None = None
         self._moves: dict[bytes, tuple[list[float], int]] = {}
         self._poll = select.epoll()
@@ -138,9 +140,18 @@ class Crowd:
 
     def start_measuring(self) -> None:
         """Count from here."""
-        self.bytes = self.frames = self.deliveries = 0
+        self.bytes = 0
+        self._since = time.perf_counter()
         self.latencies_s.clear()
         self.presence_latencies_s.clear()
+
+    def report(self) -> tuple[int, bytes]:
+        """The first screen's revision and digest."""
+        for operation in self._unhashed:
+            self._digest = add_hash(self._digest, leaf_hash(operation))
+        self._hashed += len(self._unhashed)
+        self._unhashed.clear()
+        return self._hashed, digest_bytes(self._digest)
 
     def close(self) -> None:
         """End all connections."""
@@ -161,9 +172,9 @@ class Crowd:
         if not size:
             raise SystemExit("the server has closed a connection")
         self.bytes += size
-        data = bytes(self._view[:size])
-        if screen.held:
-            data = screen.held + data
+        self._parse(screen, screen.held + self._view[:size])
+
+    def _parse(self, screen: Screen, data: bytes) -> None:
         at, end = 0, len(data)
         while end - at >= 2:
             length, start = data[at + 1], at + 2
@@ -181,13 +192,11 @@ class Crowd:
 
     def _take(self, screen: Screen, data: bytes, start: int, end: int) -> None:
         kind = data[start]
-        self.frames += 1
         if kind == COMMITTED:
             rev, at = varint(data, start + 1)
             count, at = varint(data, at)
             if screen is self._first:
                 self._note_operations(data, at, count)
-            self.deliveries += count
             self._came_to(screen, rev + count - 1)
         elif kind == SYNCED:
             screen.is_synced = True
@@ -198,6 +207,7 @@ class Crowd:
         for _ in range(count):
             length, at = varint(data, at + 16)
             self._stamps.append(data[at + 1 : at + 1 + STAMP])
+            self._unhashed.append(data[at : at + length])
             at += length
 
     def _came_to(self, screen: Screen, rev: int) -> None:
@@ -214,7 +224,6 @@ class Crowd:
             sent_at = self.sent_at.pop(self._stamps.popleft(), None)
             if sent_at is not None:
                 self.latencies_s.append(now - sent_at)
-        self.on_all(lowest - self.lowest)
         self.lowest = lowest
 
     def _moved(self, screen: Screen, data: bytes, start: int, end: int) -> None:
@@ -229,7 +238,7 @@ class Crowd:
             return
         now = time.perf_counter()
         del self._moves[key]
-        self.presence_latencies_s += [now - sent_at for sent_at in times]
+        self.presence_latencies_s += [now - sent_at for sent_at in times if sent_at >= self._since]
 
     def _times_in(self, data: bytes, start: int, end: int) -> list[float]:
         """When the states in a frame were sent: that is what they say."""

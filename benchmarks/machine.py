@@ -57,6 +57,7 @@ def versions() -> dict[str, str]:
     found |= {name: _said_by(name) for name in PROGRAMS}
     found |= {"etcd": _said_by(str(ETCD))}
     found |= {"ws": _npm(PEERS / "node_modules" / "ws")}
+    found |= {"Hocuspocus": _npm(FOLDER / "hocuspocus" / "node_modules" / "@hocuspocus" / "server")}
     found |= {"Portkey": _npm(FOLDER / "portkey" / "node_modules" / "@portkey-ai" / "gateway")}
     found |= {"LiteLLM": _in_venv(FOLDER / "litellm", "litellm")}
     found |= {"smg": _in_venv(FOLDER / "smg", "smg")}

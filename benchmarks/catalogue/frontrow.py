@@ -76,28 +76,8 @@ FRONTROW: Final = (
         "frontrow",
         "An arena, sold out at once",
         "20,000 seats, 100,000 buyers with three tries each, all in flight, through holds and claims.",
-        (
-            Measure(
-                "time for 100,000 buyers",
-                "seconds",
-                "s",
-                is_less_better=True,
-                beside=(
-                    Beside(
-                        "as many raw Redis commands",
-                        "redis_floor_s",
-                        is_floor=True,
-                        phrase="their Redis commands alone take {}",
-                    ),
-                ),
-                phrase="Selling 20,000 seats to 100,000 buyers takes {}",
-            ),
-            Measure("attempts", "attempts_per_s", "per second", beside=(release("release.attempts_per_s"),)),
-            Measure(
-                "memory at its peak", "peak_rss_mb", "MB", is_less_better=True, beside=(release("release.peak_rss_mb"),)
-            ),
-            count("seats sold twice", "oversold", 0),
-        ),
+        (count("seats sold twice", "oversold", 0),),
+        arguments=("--rounds", "1"),
         quick=("--rounds", "1", "--buyers", "5000", "--seats", "1000"),
         limit_s=800,
     ),

@@ -1,63 +1,103 @@
 """The benchmarks of Liveboard."""
 
+from dataclasses import replace
 from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, release
+
+_PER_SECOND: Final = "ms per second"
+
+
+def _figure(label: str, path: str, phrase: str, *rivals: Beside, unit: str = "ms") -> Measure:
+    """A cost beside its rivals and the release. `path` has `{}` for the contestant, and a rival's path is its name."""
+    others = (*rivals, replace(release("release"), phrase="the last release needs {}"))
+    beside = tuple(replace(each, path=path.format(each.path)) for each in others)
+    return Measure(label, path.format("ours"), unit, is_less_better=True, beside=beside, phrase=phrase)
+
+
+_NODE: Final = Beside(
+    "Node's ws, storing nothing", "node", times=2.5, phrase="a Node relay that stores nothing takes {}"
+)
+_YJS: Final = Beside("Hocuspocus", "yjs", phrase="Hocuspocus (Yjs) takes {}")
+_YJS_TICK: Final = Beside("Hocuspocus, merging for 33 ms", "yjs_tick", phrase="Hocuspocus (Yjs), tuned, takes {}")
+_PEOPLE: Final = "For 100 people who move and draw, its processor time is {}"
 
 LIVEBOARD: Final = (
     Entry(
         "liveboard",
         "liveboard",
         "One board, many screens",
-        "Operations committed to Postgres and sent to every screen. Node's ws relays them with the same batching, but "
-        "checks and stores nothing.",
+        "Each person sends 30 moves and one pen stroke per second. Liveboard checks each stroke and commits it to "
+        "Postgres before anybody sees it. A busy room works on a tick, which trades delay for processor time. "
+        "Node's ws only relays, and sends every move at once. That fills its core, so this ratio depends on the "
+        "machine. Hocuspocus (`make bench-peers`) stores Yjs documents in the same Postgres, up to ten seconds after "
+        "a change; that work is not counted. It runs with its defaults, and tuned to our tick. Unlike Liveboard, it "
+        "merges any nested data and rich text, works with many editors, and serves several documents on one socket.",
         (
-            *(
-                Measure(
-                    f"durable deliveries, {clients} clients",
-                    f"clients.{number}.deliveries_per_s",
-                    "per second",
-                    beside=(
-                        Beside(
-                            "Node's ws, storing nothing",
-                            f"clients.{number}.node_deliveries_per_s",
-                            times=1,
-                            phrase="a Node relay that stores nothing makes {}",
-                        ),
-                        release(f"clients.{number}.release.deliveries_per_s"),
-                    ),
-                    phrase=f"In a flood of strokes, it makes {{}} deliveries per second to {clients} screens",
-                    is_goal=number == "1000",
-                )
-                for clients, number in (("100", "100"), ("1,000", "1000"))
+            replace(
+                _figure("processor time, 100 people", "busy.{}.cpu_ms", _PEOPLE, _NODE, _YJS_TICK, unit=_PER_SECOND),
+                is_headline=True,
+                is_goal=True,
+            ),
+            _figure(
+                "the same with Postgres and Redis",
+                "busy.{}.with_storage_cpu_ms",
+                f"{_PEOPLE} with its storage",
+                replace(_YJS, times=2),
+                _YJS_TICK,
+                unit=_PER_SECOND,
             ),
             Measure(
-                "p99 from drawing to the last of 100 screens",
-                "clients.100.p99_ms",
+                "p99 of a cursor, 100 people",
+                "busy.ours.cursor_p99_ms",
                 "ms",
                 is_less_better=True,
-                beside=(release("clients.100.release.p99_ms"),),
-                is_headline=True,
-                phrase="Saves a stroke and sends it to 100 screens in {} (p99). No other whiteboard was measured",
+                beside=(
+                    replace(release("busy.release.cursor_p99_ms"), times=1 / 1.5, phrase="the last release needs {}"),
+                ),
+                phrase="Among 100 people, a cursor reaches the last screen in {} (p99)",
             ),
             *(
-                Measure(
-                    label,
-                    f"clients.{number}.{name}",
-                    unit,
-                    is_less_better=True,
-                    beside=(release(f"clients.{number}.release.{name}"),),
+                _figure(
+                    f"p99 of {thing}, {people}",
+                    f"{part}.{{}}.{name}_p99_ms",
+                    f"Among {people}, {thing} reaches the last screen in {{}} (p99)",
                 )
-                for label, number, name, unit in (
-                    ("p99 of a cursor, 100 at 30 Hz", 100, "presence_p99_ms", "ms"),
-                    ("joining a board of 10,000 strokes", 100, "join_ms", "ms"),
-                    ("memory of an idle client, of 1,000", 1000, "idle_kb_per_client", "kB"),
+                for part, people, name, thing in (
+                    ("busy", "100 people", "stroke", "a saved stroke"),
+                    ("small", "5 people", "cursor", "a cursor"),
+                    ("small", "5 people", "stroke", "a saved stroke"),
+                    ("lecture", "1,000 people", "stroke", "a saved stroke"),
                 )
             ),
+            _figure(
+                "processor time, 100 of 1,000 people draw",
+                "lecture.{}.cpu_ms",
+                "For a room of 1,000 people, its processor time is {}",
+                unit=_PER_SECOND,
+            ),
+            _figure(
+                "memory of an idle client, of 1,000",
+                "lecture.{}.idle_kb_per_client",
+                "An idle client takes {}",
+                unit="kB",
+            ),
+            _figure(
+                "processor time to open a stored board of 10,000 strokes",
+                "join.{}.first.with_storage_cpu_ms",
+                "Opening a stored board of 10,000 strokes takes {} of processor time",
+                _YJS,
+            ),
+            _figure(
+                "processor time to join that board",
+                "join.{}.next.with_storage_cpu_ms",
+                "Joining a board of 10,000 strokes takes {} of processor time",
+                replace(_YJS, times=2),
+            ),
         ),
-        quick=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
-        limit_s=1200,
-        brief=("--rounds", "1", "--seconds", "1", "--clients", "100,1000"),
+        quick=("--rounds", "1", "--seconds", "1"),
+        limit_s=900,
+        brief=("--rounds", "2", "--parts", "busy"),
     ),
     Entry(
         "liveboard_canvas",
