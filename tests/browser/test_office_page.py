@@ -64,11 +64,23 @@ def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_p
     expect(page.get_by_text("On sale", exact=True)).to_be_visible()
 
     page.get_by_role("link", name="Sell").click()
+    page.get_by_role("button", name="Sell", exact=True).click()
+    expect(page.get_by_role("alert")).to_have_text("Choose at least one place.")
+    places, buyer = (page.locator(each).bounding_box() for each in (".sell-places", ".sell-buyer"))
+    assert places["width"] > buyer["width"], "a refusal must not push the seats into the narrow column"
     page.locator("label.seat").nth(middle).click()
     expect(page.locator("#sell-total")).to_have_text("12.50 EUR")
     page.get_by_role("button", name="Sell", exact=True).click()
     expect(page.get_by_text("Sold. Take 12.50 EUR.")).to_be_visible()
     expect(page.get_by_role("cell", name="Main A 1")).to_be_visible()
+
+    page.get_by_role("link", name="Next sale").click()
+    expect(page.locator("#sell-count")).to_have_text("Places: 0")
+    page.locator("[name=seat]:enabled").first.click()
+    page.locator("[name=seat]:enabled").nth(11).click(modifiers=["Shift"])
+    expect(page.locator("#sell-total")).to_have_text("150.00 EUR")
+    page.get_by_label("Pay later").check()
+    expect(page.get_by_label("Reserved until")).to_be_visible()
 
     page.goto(details)
     page.get_by_role("link", name="Prices").click()

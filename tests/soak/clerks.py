@@ -3,6 +3,7 @@
 import re
 from random import Random
 from typing import Any
+from urllib.parse import urlencode
 
 from tests.soak.house import House
 from tests.soak.visitors import Tally, Visitor
@@ -12,6 +13,7 @@ CLERKS = 5
 ACCOUNT = {"name": "Clerk", "password": "a password of the soak"}
 _TOKEN = re.compile(r'name="form_token" value="([^"]+)"')
 _ORDER = re.compile(r"/orders/([0-9a-f-]{36})")
+_DIFFERENCE = re.compile(r'name="difference" value="(-?\d+)"')
 VOUCHERS = {"THIRD": (33, 6), "FREE": (100, 3)}
 """The percentage and the limit of uses of each code."""
 CODES = ("", "", "", *VOUCHERS)
@@ -90,4 +92,28 @@ class Clerk(Visitor):
     async def _send(self, path: str, form: dict[str, Any]) -> None:
         answer = await self.http.post(OFFICE + path, data=form | {"form_token": self._token})
         if self.tally.check("clerks", answer, DONE, REFUSED):
-            self.tally.note(f"office {path.rpartition('/')[2]}: {answer.status_code}")
+            self.tally.note(f"office {path.partition('?')[0].rpartition('/')[2]}: {answer.status_code}")
+
+
+class GroupClerk(Clerk):
+    """Also reserves places, takes their payment, and exchanges tickets to another date. Needs 0.1.4."""
+
+    async def visit(self) -> None:
+        await super().visit()
+        event_id, seats, area = self.lot.choice(self._events)
+        if not (orders := _ORDER.findall((await self.http.get(f"{OFFICE}/orders")).text)):
+            return
+        order = (await self.http.get(f"/api/frontrow/orders/{self.lot.choice(orders)}")).json()
+        tickets = order.get("seats", [])[:2] or [1]
+        places = self.lot.choice(({"seat": self.lot.sample(list(seats), len(tickets))}, {f"area-{area}": len(tickets)}))
+        if order.get("method") == "reserved":
+            await self._send(f"/orders/{order['id']}/reservation/payment", {"method": "cash", "amount": order["price"]})
+        elif order.get("state") == "confirmed":
+            query = urlencode({"ticket": tickets, "to": event_id, "quote": "yes"} | places, doseq=True)
+            path = f"/orders/{order['id']}/exchange?{query}"
+            if found := _DIFFERENCE.search((await self.http.get(OFFICE + path)).text):
+                method = self.lot.choice(("waived", "cash" if int(found[1]) > 0 else "refunded"))
+                await self._send(path, {"difference": found[1], "method": method})
+        else:
+            reservation = {"method": "reserved", "name": "Class 4b", "until": "2999-01-01T10:00", "language": "en"}
+            await self._send(f"/performances/{event_id}/sell", places | reservation)

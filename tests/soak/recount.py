@@ -11,28 +11,30 @@ import psycopg
 import trio
 
 SIMULATED_PAYMENTS = "TABLE frontrow.simulated_payments"
+OWNERS = """SELECT * FROM frontrow.orders
+    WHERE state = 'confirmed' OR state = 'unpaid' AND method = 'reserved' AND pay_by > now()"""
 # Each names what is wrong by rows, and finds none where all is well.
 STATEMENTS = {
     "a seat is in two paid orders": """
-        SELECT seat, array_agg(id::text) FROM frontrow.orders, unnest(seats) AS seat
-         WHERE state = 'confirmed' GROUP BY seat HAVING count(*) > 1""",
+        SELECT seat, array_agg(id::text) FROM owners, unnest(seats) AS seat
+         GROUP BY seat HAVING count(*) > 1""",
     "an area has sold more places than it has": """
         SELECT area.id, area.capacity, sum(bought.quantity) FROM frontrow.areas AS area
-          JOIN frontrow.orders AS bought ON bought.area_id = area.id AND bought.state = 'confirmed'
+          JOIN owners AS bought ON bought.area_id = area.id
          GROUP BY area.id HAVING sum(bought.quantity) > area.capacity""",
     "an area counts other places than were bought": """
         SELECT area.id, area.sold FROM frontrow.areas AS area
-         WHERE sold <> (SELECT coalesce(sum(quantity), 0) FROM frontrow.orders
-                         WHERE area_id = area.id AND state = 'confirmed')""",
+         WHERE sold <> (SELECT coalesce(sum(quantity), 0) FROM owners
+                         WHERE area_id = area.id)""",
     "a paid order does not own its seat": """
         SELECT paid.id::text, seat.id
-          FROM frontrow.orders AS paid JOIN frontrow.seats AS seat ON seat.id = ANY(paid.seats)
-         WHERE paid.state = 'confirmed' AND seat.booking_id IS DISTINCT FROM paid.id""",
+          FROM owners AS paid JOIN frontrow.seats AS seat ON seat.id = ANY(paid.seats)
+         WHERE seat.booking_id IS DISTINCT FROM paid.id""",
     "a seat is taken by nobody's order": """
         SELECT seat.id, seat.booking_id::text FROM frontrow.seats AS seat
           JOIN frontrow.events AS event ON event.id = seat.event_id AND event.currency IS NOT NULL
          WHERE booking_id IS NOT NULL AND NOT EXISTS (
-               SELECT FROM frontrow.orders AS paid WHERE paid.id = seat.booking_id AND paid.state = 'confirmed')""",
+               SELECT FROM owners AS paid WHERE paid.id = seat.booking_id)""",
     "a buyer has more than one may have": """
         SELECT event.id, buyer, sum(cardinality(seats) + quantity) FROM frontrow.orders AS paid
           JOIN frontrow.events AS event ON event.id = paid.event_id
@@ -46,10 +48,22 @@ STATEMENTS = {
         SELECT paid.id::text, paid.state, paid.price, payment.captured, payment.refunded
           FROM frontrow.orders AS paid LEFT JOIN payments AS payment ON payment.order_id = paid.id
          WHERE coalesce(payment.captured - payment.refunded,
-                        CASE WHEN paid.method IN ('cash', 'terminal', 'free') THEN paid.captured - paid.refunded END, 0)
+                        CASE WHEN starts_with(paid.payment_id, 'desk_') THEN paid.captured END, 0)
                - (SELECT coalesce(sum(amount), 0) FROM frontrow.refunds
-                   WHERE order_id = paid.id AND state = 'to_hand_back')
+                   WHERE order_id = paid.id AND by_hand AND state IN ('to_hand_back', 'done'))
                <> CASE WHEN paid.state = 'confirmed' THEN paid.price ELSE 0 END""",
+    "an exchange has left the buyer both tickets, or neither": """
+        SELECT made.id::text FROM frontrow.exchanges JOIN frontrow.orders AS made ON made.id = order_id
+          JOIN frontrow.orders AS source ON source.id = source_id
+         WHERE strpos(made.steps, 'confirmed@') = 0
+            OR source.state = 'confirmed' AND source.area_id IS NOT NULL
+               AND NOT tickets <@ source.nths_given_back::bigint[]
+            OR EXISTS (SELECT FROM frontrow.booking_seats WHERE booking_id = source_id AND seat_id = ANY(tickets)
+                          AND released_at IS NULL AND sold_at < made.created_at)""",
+    "exchanges have made or lost money": """
+        SELECT sum(amount) FROM (SELECT carried FROM frontrow.exchanges UNION ALL
+                                 SELECT -amount FROM frontrow.refunds WHERE moved_to <> '' AND state = 'done'
+                                ) AS moved (amount) HAVING sum(amount) <> 0""",
     "an order reports other refunds than are done": """
         SELECT id::text, state, refunded FROM frontrow.orders AS paid WHERE refunded <> (
                SELECT coalesce(sum(amount), 0) FROM frontrow.refunds WHERE order_id = paid.id AND state = 'done')""",
@@ -67,6 +81,7 @@ STATEMENTS = {
     "an order has not ended": """
         SELECT id::text, state, reason FROM frontrow.orders AS paid
          WHERE state NOT IN ('confirmed', 'voided', 'refunded', 'expired', 'cancelled')
+           AND id NOT IN (SELECT id FROM owners)
            AND NOT (state = 'refunding'
                     AND EXISTS (SELECT FROM frontrow.refunds WHERE order_id = paid.id AND state = 'to_hand_back'))""",
 }
@@ -80,7 +95,7 @@ def recount(conninfo: str) -> list[str]:
 
 def findings(connection: psycopg.Connection, payments: str = SIMULATED_PAYMENTS) -> list[str]:
     """The same on a connection. `payments` selects the provider's `order_id`, `state`, `captured` and `refunded`."""
-    prefix = f"WITH payments AS ({payments}) "
+    prefix = f"WITH payments AS ({payments}), owners AS ({OWNERS}) "
     found = {text: connection.execute(prefix + sql).fetchall() for text, sql in STATEMENTS.items()}
     return [f"{text}: {len(rows)}, such as {rows[0]}" for text, rows in found.items() if rows]
 

@@ -24,7 +24,7 @@ from typing import Any
 import httpx
 import trio
 
-from tests.soak.clerks import CLERKS, CODES, Clerk, open_office
+from tests.soak.clerks import CLERKS, CODES, GroupClerk, open_office
 from tests.soak.house import SECTIONS, House
 from tests.soak.recount import recount_once_ended
 from tests.soak.visitors import AWAY, Tally, Visitor
@@ -183,7 +183,7 @@ async def sell(folder: Path, seconds: float, seed: int) -> dict[str, Any]:
             for _ in range(CLIENTS):
                 nursery.start_soon(Customer(house, tally, Random(lot.random()), events).run)
             for _ in range(CLERKS):
-                nursery.start_soon(Clerk(house, tally, Random(lot.random()), offered, token).run)
+                nursery.start_soon(GroupClerk(house, tally, Random(lot.random()), offered, token).run)
             house.let_in()
             await trio.sleep(seconds / 2)
             pid = await trio.to_thread.run_sync(house.redis)

@@ -2,7 +2,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from plugins.frontrow.core.tokens import SEATS_MAX, BadToken, Hold, decode, encode, nonce_for
+from plugins.frontrow.core.tokens import GROUP_MAX, SEATS_MAX, BadToken, Hold, decode, encode, nonce_for
 
 SECRET = b"s" * 32
 seat_sets = st.sets(st.integers(1, 2**63 - 1), min_size=1, max_size=SEATS_MAX).map(lambda seats: tuple(sorted(seats)))
@@ -38,7 +38,7 @@ def test_token_of_another_installation_is_refused():
         decode(encode(Hold(1, (2,), "00" * 16), b"other secret"), SECRET)
 
 
-@pytest.mark.parametrize("seats", [(), (2, 1), (1, 1), tuple(range(1, SEATS_MAX + 2))])
+@pytest.mark.parametrize("seats", [(), (2, 1), (1, 1), tuple(range(1, GROUP_MAX + 2))])
 def test_hold_out_of_lock_order_or_size_is_a_mistake_of_the_program(seats):
     with pytest.raises(AssertionError):
         Hold(1, seats, "00" * 16)

@@ -12,6 +12,7 @@ from tests.plugins.frontrow.life import (
     door_steps,
     edit_steps,
     office_steps,
+    party_steps,
     programme_steps,
     race_steps,
 )
@@ -31,7 +32,7 @@ from tests.plugins.frontrow.life.page_checks import (
 from tests.plugins.frontrow.life.steps import STEPS, plan_trouble
 from tests.plugins.frontrow.life.theatre import SKIPPED_MAX_S, Conditions, StepEnded, Theatre
 
-STEP_MODULES = (edit_steps, bank_steps, buyer_steps, door_steps, office_steps, programme_steps, race_steps)
+STEP_MODULES = (edit_steps, bank_steps, buyer_steps, door_steps, office_steps, party_steps, programme_steps, race_steps)
 """Importing them fills `STEPS`."""
 POLL_S = 0.1
 SKIPS = ((1.0, 0), (2.0, 6), (4.0, 60), (float("inf"), 600))

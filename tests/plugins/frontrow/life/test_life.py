@@ -13,7 +13,16 @@ from tests.plugins.frontrow.life.machine import live
 from tests.plugins.frontrow.life.provider import intents_of
 from tests.plugins.frontrow.life.run import PATIENCE_S, open_theatre
 from tests.plugins.frontrow.life.theatre import Conditions
-from tests.plugins.frontrow.life.tours import CHANGES, EDITS, EVERY_CALL, LATE_MONEY, OPENING_NIGHT, RACES, take_tour
+from tests.plugins.frontrow.life.tours import (
+    CHANGES,
+    EDITS,
+    EVERY_CALL,
+    LATE_MONEY,
+    OPENING_NIGHT,
+    PARTY,
+    RACES,
+    take_tour,
+)
 
 SEED = 1
 
@@ -41,6 +50,7 @@ def theatre(shared_theatre, request):
         pytest.param(CHANGES, id="changes", marks=pytest.mark.slow),
         pytest.param(EDITS, id="edits", marks=pytest.mark.slow),
         pytest.param(LATE_MONEY, id="late money", marks=pytest.mark.slow),
+        pytest.param(PARTY, id="party", marks=pytest.mark.slow),
         pytest.param(RACES, id="races", marks=pytest.mark.slow),
     ],
 )

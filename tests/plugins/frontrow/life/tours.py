@@ -104,6 +104,8 @@ EDITS: Tour = (
     ("change_a_detail", {"field": "name"}, CALM),
     ("move", {"hours": 2}, CALM),
 )
+_REQUESTS = {"another_date": 2, "reserve": 1, "invoice": 0, "miss_the_deadline": 0, "lose_a_dispute": 0}
+PARTY: Tour = (("serve_a_party", {"currency": 4, "buys": True, "requests": list(_REQUESTS.items())}, AT_ONCE),)
 EVERY_CALL: Tour = (
     ("publish", {"currency": 4}, CALM),
     ("buy", {"count": 3}, AT_ONCE),
@@ -115,7 +117,7 @@ EVERY_CALL: Tour = (
     ("pay_unnoticed", {"then": "cancel"}, CALM),
 )
 """A short way through the methods of a payment plugin."""
-TOURS = (OPENING_NIGHT, CHANGES, EDITS, LATE_MONEY, RACES)
+TOURS = (OPENING_NIGHT, CHANGES, EDITS, LATE_MONEY, RACES, PARTY)
 
 
 def take_tour(theatre: Theatre, tour: Tour) -> None:

@@ -60,6 +60,7 @@ BREAKERS = {
     "buyers_within_limits": "UPDATE frontrow.buyer_counts SET places = places + 1",
     "money_balances": "UPDATE frontrow.orders SET refunded = 1 WHERE state = 'confirmed'",
     "refunded_has_happened": "UPDATE frontrow.refunds SET state = 'pending'",
+    "exchanges_add_up": "INSERT INTO frontrow.exchanges SELECT id, id, id, '{}', 1, 1 FROM frontrow.orders",
     "cancelled_keeps_nothing": """
         INSERT INTO frontrow.performances (event_id, cancelled_at)
         SELECT DISTINCT event_id, now() - interval '1 hour' FROM frontrow.orders""",
@@ -88,10 +89,9 @@ def test_every_invariant_is_broken_once():
     assert set(BREAKERS) == {statement.name for statement in SALE_INVARIANTS}
 
 
-@pytest.mark.parametrize("start", range(0, len(BREAKERS), 6))
-async def test_each_sees_what_breaks_it(shop, start):
+async def test_each_sees_what_breaks_it(shop):
     """One fault after the other in one database, each undone."""
-    for name, sql in list(BREAKERS.items())[start : start + 6]:
+    for name, sql in BREAKERS.items():
         async with shop.front_row.ctx.postgres.transaction() as connection:
             for statement in sql.split(";"):
                 await connection.execute(statement)

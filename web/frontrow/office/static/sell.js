@@ -37,7 +37,7 @@ function offerReductions(seat) {
   const select = /** @type {HTMLSelectElement} */ (label.querySelector("select"));
   label.querySelector("span")?.append(seat.dataset["name"] ?? "");
   select.name = `reduction-${seat.value}`;
-  choose(select, forAll?.value || seat.dataset["reduction"]);
+  choose(select, seat.defaultChecked ? seat.dataset["reduction"] : forAll?.value);
   document.querySelector("#sell-reductions")?.append(label);
   choices.set(seat, select);
 }

@@ -55,9 +55,28 @@ async def test_sale_that_loses_its_seat_owes_nothing(organiser, shop, monkeypatc
     assert await shop.value("SELECT state || ' ' || captured FROM frontrow.orders") == "voided 0"
 
 
-async def test_free_tickets_cost_nothing(organiser, shop):
+async def test_each_refusal_names_its_cause(organiser, shop):
     await sell(organiser, shop, 0, method="free")
     assert "There is nothing to pay." in organiser.text
+    await shop.hold(1)
+    await shop.hold(area=shop.area, quantity=3)
+    area = f"area-{shop.area}"
+    for places, fields, cause in (
+        ((0, 2), {}, "Already sold or reserved: Main A 1."),
+        ((1, 2), {}, "Somebody is buying Main A 2 right now."),
+        ((), {area: 3}, "Somebody is buying some of these places"),
+        ((), {area: 26}, "Places left in this area: 5."),
+        ((), {area: 201}, "A whole number from 0 to 200."),
+        ((2,), {"area-0": 1}, "no such place"),
+        ((2,), {"seen_price": 4000}, "The price has changed"),
+        ((2,), {"method": "free", "voucher": "THIRD"}, "Remove the voucher code."),
+        ((2,), {"note": "By bus"}, "Only a reservation has"),
+        ((0,), {"keep": "back"}, "Already sold or reserved: Main A 1."),
+    ):
+        await sell(organiser, shop, *places, **fields)
+        assert cause in organiser.text
+        assert "at least one" not in organiser.text
+    assert await shop.value("SELECT count(*) FROM frontrow.orders") == 1
     assert await holds_all(shop)
 
 

@@ -67,6 +67,13 @@ async def test_exchanged_seat_keeps_its_name_reduction_tax_and_admission(organis
     # The order had this seat before, for the child.
     await change(organiser, order, exchange="yes", **{f"new-{seats[5]}": "A 1", f"new-{seats[9]}": ""})
     assert (await postgres.fetch_all(TICKETS, [order["id"]]))[0] == (seats[0], 0, "Lou", "", False)
+    assert "already has one" in await change(organiser, order, exchange="yes", **{f"new-{seats[9]}": "A 1"})
+    # Kim takes Lou's seat, and Lou moves on by one. Then they swap.
+    for lou, kim, names in ((1, 0, {9: "A 1", 0: "A 2"}), (0, 1, {0: "A 2", 1: "A 1"})):
+        await change(organiser, order, exchange="yes", **{f"new-{seats[old]}": new for old, new in names.items()})
+        tickets = [(seats[kim], 0, "Kim", "Child", True), (seats[lou], 0, "Lou", "", False)]
+        assert await postgres.fetch_all(TICKETS, [order["id"]]) == sorted(tickets)
+    assert (await shop.owner(9), (await shop.ledger(order)).refunded) == (None, 1400)
     assert await holds_all(shop)
 
 

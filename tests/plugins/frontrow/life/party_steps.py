@@ -1,0 +1,208 @@
+"""A party buys or reserves, and then keeps coming back to the desk. In a run with kills, many requests meet one."""
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import datetime
+from urllib.parse import urlencode
+
+from hypothesis import strategies as st
+
+from tests.plugins.frontrow.life import programme_steps
+from tests.plugins.frontrow.life.browser import OFFICE
+from tests.plugins.frontrow.life.buyer_steps import choose_places, place_order
+from tests.plugins.frontrow.life.model import MINUTE_S, Order, Performance, Place
+from tests.plugins.frontrow.life.party import Party, check_party_mails, check_party_money, check_party_views
+from tests.plugins.frontrow.life.provider import intents_of
+from tests.plugins.frontrow.life.steps import PICK, REFUNDING, step
+from tests.plugins.frontrow.life.theatre import StepEnded, Theatre, pick_from
+
+CLASS_SIZE = 26
+KILL_MS_MAX = 120
+"""About as long as the host works on a form."""
+
+
+def reserve(theatre: Theatre, party: Party, pick: int) -> None:
+    date = pick_from([each for each in party.dates if not each.is_cancelled], pick)
+    places = choose_places(date, 0, CLASS_SIZE if pick % 2 else 11, stands=bool(pick % 2))
+    typed = _fields(date, places) | {"method": "reserved", "name": "Class 4b", "email": party.email}
+    typed["until"] = _in_minutes(theatre, 48 * 60)
+    order_id = _make_order(theatre, party, f"{OFFICE}/performances/{date.id}/sell", "[name=until]", typed)
+    party.add(Order(order_id, date, party.email, "cash", places, int(sum(each.price for each in places)), "open"))
+    party.mails["Your reservation"] += 1
+    if order_id not in theatre.browser.get(f"{OFFICE}/").text:
+        raise theatre.fail("the office does not see a reservation before its deadline", order_id)
+
+
+def invoice(theatre: Theatre, party: Party, pick: int) -> None:
+    _change(theatre, pick_from(party.orders_that_are("open"), pick), "[name=terms]", bill_to="A school", terms="IBAN 1")
+    party.mails["Your reservation"] += 1
+
+
+def pay(theatre: Theatre, party: Party, pick: int) -> None:
+    order = pick_from(party.orders_that_are("open"), pick)
+    _change(theatre, order, "[name=amount]")
+    order.sell()
+    party.at_desk += order.price
+    party.mails["Your tickets"] += 1
+
+
+def miss_the_deadline(theatre: Theatre, party: Party, pick: int) -> None:
+    order = pick_from(party.orders_that_are("open"), pick)
+    _change(theatre, order, "[name=until]", until=_in_minutes(theatre, 5))
+    theatre.clock.advance(7 * MINUTE_S)
+    order.end()
+    party.mails["Your reservation has ended"] += 1
+
+
+def another_date(theatre: Theatre, party: Party, pick: int) -> None:
+    """Odd picks move all tickets. From 4 on they get cheaper places, and with 2 and 7 the difference is waived."""
+    order = pick_from(party.orders_that_are("sold"), 0)
+    date = pick_from([each for each in party.dates if each is not order.performance and not each.is_cancelled], 0)
+    old, unit = order.places[: None if pick % 2 else 2], date.currency.unit
+    new = choose_places(date, 3 * (pick >= 4), len(old), pick == 6 or len(date.free_seats()) < len(old))
+    query = {"ticket": [each.nth or each.place_id for each in old], "to": date.id, "quote": "yes"} | _fields(date, new)
+    path = f"{OFFICE}/orders/{order.id}/exchange?{urlencode(query, doseq=True)}"
+    difference = int(theatre.form(path, "[name=difference]", "exchange to another date").values["difference"])
+    paid, price, slack = sum(each.price for each in old), sum(each.price for each in new), 2 * unit + len(order.places)
+    if abs(price - paid - difference) > slack:
+        raise theatre.fail("an exchange asks for a wrong difference", f"{difference}, not {price - paid}")
+    is_waived = pick in (2, 7)
+    new_id = _make_order(theatre, party, path, "[name=difference]", {"method": "waived"} if is_waived else {})
+    party.add(made := Order(new_id, date, party.email, "cash", new, round(paid if is_waived else price), "sold"))
+    made.slack = slack
+    party.at_desk += 0 if is_waived else max(difference, 0)
+    party.mails.update(["Your tickets", "Your order has changed"])
+    keys = {each.key for each in old}
+    party.exchanged += [(order.performance.id, code) for code, key in order.tickets.items() if key in keys]
+    order.places = order.places[len(old) :]
+    order.reprice(is_exact=False)
+    if not order.places:
+        order.end()
+
+
+def shift(theatre: Theatre, party: Party, pick: int) -> None:
+    """The first guest takes the second one's seat, and the second one a free seat."""
+    order = pick_from([each for each in party.orders_that_are("sold", "open") if len(each.seats) > 1], pick)
+    date, pair = order.performance, order.places[:2]
+    free = [seat for seat in date.free_seats() if (seat, 0) not in order.tickets.values()]
+    seats = pair[1].place_id, pick_from(free, pick)
+    if any(date.price_of(seat, "") < each.price for each, seat in zip(pair, seats, strict=True)):
+        raise StepEnded
+    typed = {f"new-{each.place_id}": date.seats[seat][0] for each, seat in zip(pair, seats, strict=True)}
+    _change(theatre, order, "[name=exchange]", exchange="yes", **typed)
+    pair[0].place_id, pair[1].place_id = seats
+
+
+def give_one_back(theatre: Theatre, party: Party, pick: int) -> None:
+    order = pick_from([each for each in party.orders_that_are("sold", "open") if len(each.places) > 1], pick)
+    place = order.places[-1]
+    _change(theatre, order, "[name=reason]", **{"nth": place.nth} if place.nth else {"seat": place.place_id})
+    order.places.remove(place)
+    order.reprice(is_exact=False)
+
+
+def end(theatre: Theatre, party: Party, pick: int) -> None:
+    order = pick_from(party.orders_that_are("sold", "open"), pick)
+    _change(theatre, order, "form[action$='/refund']")
+    order.end()
+
+
+def cancel(theatre: Theatre, party: Party, pick: int) -> None:
+    programme_steps.cancel(theatre, pick_from(party.orders_that_are("sold", "open"), pick).performance)
+    party.mails["Cancelled"] += 1
+
+
+def lose_a_dispute(theatre: Theatre, party: Party, pick: int) -> None:
+    """All tickets end, if the online payment alone has paid for them."""
+    first = pick_from([each for each in party.orders if each.sessions and not party.at_desk], pick)
+    if (money := theatre.money(first)).charged_back or money.pending or not money.left:
+        raise StepEnded
+    (intent,) = (each for each in intents_of(theatre.stripe, first) if each["amount_received"])
+    theatre.stripe.dispute(intent["id"], intent["amount_received"])
+    theatre.stripe.close_dispute("lost", intent["id"])
+    for order in party.orders_that_are("sold"):
+        order.end()
+
+
+_RARE = (reserve, invoice, pay, miss_the_deadline, shift, give_one_back, end, cancel, lose_a_dispute)
+REQUESTS = {each.__name__: each for each in (another_date, *_RARE)}
+_NAMES = st.sampled_from([*REQUESTS, *["another_date"] * 4, "pay"])
+
+
+@step(
+    REFUNDING,
+    is_polled=False,
+    currency=st.sampled_from([0, 3, 4, 5]),
+    buys=st.booleans(),
+    requests=st.lists(st.tuples(_NAMES, PICK), min_size=3, max_size=8),
+)
+def serve_a_party(theatre: Theatre, currency: int, buys: bool, requests: list[tuple[str, int]]) -> None:
+    """The party's performances are hidden from the other steps, whose model has one payment per order."""
+    others, theatre.performances = theatre.performances, []
+    try:
+        for days in (20, 21):
+            programme_steps.publish(theatre, currency, days, has_sale_end=False)
+        party = Party(theatre.performances, f"party-{next(theatre.numbers)}@example.org")
+        if buys:
+            party.orders.append(order := place_order(theatre, 3, 3, False, "card"))
+            theatre.stripe.pay(order.sessions[-1])
+            order.sell()
+            party.email = order.email
+            _settle(theatre, party)
+        for name, pick in requests if buys else [("reserve", len(requests)), *requests]:
+            theatre.tell(f"the party: {name} {pick}")
+            with suppress(StepEnded):
+                REQUESTS[name](theatre, party, pick)
+                theatre.counts[f"party {name}"] += 1
+            _settle(theatre, party)
+    finally:
+        theatre.performances = others
+
+
+def _settle(theatre: Theatre, party: Party) -> None:
+    began = time.monotonic()
+    for check in (check_party_money, check_party_views, check_party_mails):
+        while True:
+            theatre.webhooks.deliver(theatre.conditions.webhooks)
+            if not (faults := [each for each in check(theatre, party) if theatre.findings.is_new(each)]):
+                break
+            if (waited_s := time.monotonic() - began) > theatre.patience_s:
+                raise theatre.fail(faults[0].kind, faults[0].detail)
+            # Retries and leases come due.
+            theatre.clock.advance(2 if waited_s > 2 else 0)
+            time.sleep(0.1)
+
+
+def _change(theatre: Theatre, order: Order, selector: str, **typed: object) -> None:
+    before = theatre.shown(order)
+    _send(theatre, f"{OFFICE}/orders/{order.id}", selector, typed, lambda: theatre.shown(order) != before)
+
+
+def _make_order(theatre: Theatre, party: Party, path: str, selector: str, typed: dict) -> str:
+    def new_order() -> str:
+        rows = theatre.browser.page(f"{OFFICE}/orders?words={party.email}").select("a[href*='orders/']")
+        made = {row["href"][-36:] for row in rows if row.select_one(".state").text in ("Paid", "Reserved")}
+        return min(made - {each.id for each in party.orders}, default="")
+
+    return _send(theatre, path, selector, typed, new_order).partition("?")[0][-36:]
+
+
+def _send(theatre: Theatre, path: str, selector: str, typed: dict, has_acted: Callable[[], object]) -> str:
+    form, servers, number = theatre.form(path, selector, "serve a party"), theatre.servers, next(theatre.numbers)
+    is_killed = theatre.conditions.kill or (servers.kills and number % 2)
+    killed = is_killed and servers.kill_soon(number * 37 % KILL_MS_MAX / 1000, number % (servers.workers + 1))
+    try:
+        # A killed worker leaves its holds behind.
+        return theatre.submit(form, "serve a party", None, servers.kills > 0, has_acted, **typed)
+    finally:
+        if killed:
+            killed.result()
+
+
+def _fields(date: Performance, places: list[Place]) -> dict:
+    return {f"area-{date.area}": len(places)} if places[0].nth else {"seat": [each.place_id for each in places]}
+
+
+def _in_minutes(theatre: Theatre, minutes: int) -> str:
+    return f"{datetime.fromtimestamp(theatre.clock.now() + minutes * MINUTE_S, programme_steps.ZONE):%Y-%m-%dT%H:%M}"
