@@ -15,7 +15,6 @@ from plugins.gateway.core.usage import Usage, reported_by_openai
 
 NO_IDS: Final = (None, "", "null")
 """What providers write for a tool call without an id."""
-_NULL_USAGES: Final = (b'"usage":null', b'"usage": null')
 _NOT_MERGED: Final = frozenset({"role", "index", "type"})
 
 
@@ -117,7 +116,7 @@ def call_id_of(answer_id: str, index: int) -> str:
 
 def with_null_usage(data: bytes) -> bytes:
     """A frame for a client that asked for the usage: all chunks before that of the usage say `"usage": null`."""
-    if any(mark in data for mark in _NULL_USAGES) or not data.endswith(b"}\n\n"):
+    if b'"usage":null' in data or b'"usage": null' in data or not data.endswith(b"}\n\n"):
         return data
     return data[:-3] + b',"usage":null}\n\n'
 

@@ -16,9 +16,9 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.chat_forms import NO_IDS, call_id_of, flatten_content
-from plugins.gateway.core.chunk_shape import ChunkShape
+from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of
-from plugins.gateway.core.reading import Malformed, ReaderState, Seed, UpstreamError, parse_object, raise_if_error
+from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, parse_object, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import served_as, usage_of_openai
 
@@ -40,10 +40,10 @@ class _Choice:
         self.current_call: Any = None
 
 
-class ChatReader(ReaderState):
+class ChatReader(ShapeReader):
     """Reads chunks in OpenAI's format, more or less."""
 
-    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_seed", "_shape")
+    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_seed")
 
     def __init__(self, seed: Seed) -> None:
         super().__init__(DONE)
@@ -52,7 +52,6 @@ class ChatReader(ReaderState):
         self._created = 0
         self._model = ""
         self._choices: dict[int, _Choice] = {}
-        self._shape = ChunkShape()
         # Why the provider broke the answer off. The error waits for the usage, which may come in a later chunk.
         self._broken_by: UpstreamError | None = None
 
@@ -60,6 +59,7 @@ class ChatReader(ReaderState):
         if self.is_done:
             return []
         if data.startswith(b"[DONE]"):
+            self._shape.forget()
             return self.finish()
         framed = frame(data)
         if (frames := self.quick(framed)) is not None:
@@ -70,23 +70,8 @@ class ChatReader(ReaderState):
             return []
         if is_changed or b"\n" in data:
             return [frame(to_json(chunk))]
-        self.learn(chunk["choices"], framed)
-        return [framed]
-
-    def text_known(self, framed: bytes) -> str | None:
-        """The text of one frame that differs from the one before in that alone: it is read then, and regular as it is.
-        None for anything else, with nothing done."""
-        text = self._shape.text_of(framed)
-        if text is not None:
-            self.output_bytes += len(text)
-        return text
-
-    def quick(self, framed: bytes) -> list[bytes] | None:
-        """Like `text_known`, but return the frames for the client."""
-        text = self._shape.text_of(framed)
-        if text is None:
-            return None
-        self.output_bytes += len(text)
+        if said := only_text_in(chunk["choices"]):
+            self._shape.learn(framed, *said)
         return [framed]
 
     def regulate(self, chunk: dict[str, Any]) -> tuple[bool, bool]:
@@ -140,13 +125,6 @@ class ChatReader(ReaderState):
         if not self._choices or not all(choice.finish_reason for choice in self._choices.values()):
             raise Malformed("its stream ended without a finish_reason")
         return self.finish()
-
-    def learn(self, choices: list[dict[str, Any]], framed: bytes) -> None:
-        """Remember the shape of a chunk that went out as it came, where the next of that shape needs no look inside."""
-        if len(choices) == 1 and choices[0]["finish_reason"] is None and choices[0]["delta"].keys() == {"content"}:
-            text = choices[0]["delta"]["content"]
-            if text:
-                self._shape.learn(framed, text)
 
     def finish(self) -> list[bytes]:
         """The frames still needed for a well-formed stream once the upstream reports that it is done."""
@@ -344,6 +322,19 @@ class ChatReader(ReaderState):
         elif state.current_call is None or (name and state.calls.get(state.current_call)):
             state.current_call = ("n", len(state.calls))
         return state.current_call
+
+
+def only_text_in(choices: list[dict[str, Any]]) -> tuple[str, str] | None:
+    """The text and its member, if these regular choices only continue one text or the arguments of one call."""
+    if len(choices) != 1 or choices[0]["finish_reason"] is not None:
+        return None
+    said = [(value, name) for name, value in choices[0]["delta"].items() if value]
+    match said:
+        case [(str(text), name)] if name in _TEXTS:
+            return text, name
+        case [([{"function": {"arguments": str(text)}} as call], "tool_calls")] if "id" not in call:
+            return text, "arguments"
+    return None
 
 
 def _error_in(of_groq: dict[str, Any], choices: Any) -> UpstreamError | None:

@@ -1,75 +1,124 @@
-"""Recognises, without parsing, a chunk that differs from the previous one only in its text.
+"""Recognises, without parsing, chunks that differ from the previous one only in their text.
 
-Nearly all chunks are like that. Comparing the bytes around the text costs a tenth of parsing and checking the chunk.
+Nearly all chunks are like that, in every API. Comparing the bytes around the text costs far less than parsing and
+checking the chunk.
 """
 
 import re
+from collections.abc import Callable
+from functools import cache, lru_cache
 from typing import Final
 
+from pydantic_core import from_json
+
+from plugins.gateway.core.reading import ReaderState
+
 LESSONS_MAX: Final = 8
-"""Stop learning after this many unused shapes in a row. Some providers end each chunk with a random member."""
-_LEADS: Final = (b'"content":"', b'"content": "')
-_PLAIN: Final = re.compile(rb'[^"\\\x00-\x1f]+')
-"""Text that needs no escaping in JSON."""
-_PADDING: Final = re.compile(rb'"obfuscation": ?"([^"\\\x00-\x1f]*)"')
-"""OpenAI's random padding member. It hides the text's length from eavesdroppers and is never read."""
-_PADDED: Final = re.compile(rb'[^"\\\x00-\x1f]*')
+"""Stop learning after this many unused shapes in a row. Some providers put a count or a time into each chunk."""
+_GAPS: Final = {
+    "text": rb'"(?:[^"\\]++|\\.)++"',
+    "padding": rb'"[0-9A-Za-z]*+"',
+    "number": rb"(?:0|[1-9][0-9]{0,17})",
+    "spaces": rb" *+\} *+\n\n",
+}
+"""What may differ between two chunks. Providers add padding or spaces to hide the text's length from eavesdroppers."""
+
+_Match = Callable[[bytes, int], re.Match[bytes] | None]
 
 
 class ChunkShape:
-    """The bytes around the text of the newest chunk that was regular. Chunks are whole frames: `data: {...}` and an
-    empty line.
-    """
+    """The bytes around the text of the newest delta. Chunks are whole frames, up to their empty line."""
 
-    __slots__ = ("_lessons", "_middle", "_prefix", "_suffix")
+    __slots__ = ("_fixed", "_groups", "_lessons", "_match")
 
     def __init__(self) -> None:
-        self._prefix = self._suffix = b""
-        # From the text to the padding, where there is one.
-        self._middle: bytes | None = None
+        self._match: _Match | None = None
+        self._groups: tuple[int, ...] = ()
+        self._fixed: tuple[bytes, ...] = ()
         self._lessons = LESSONS_MAX
+
+    def split(self, data: bytes) -> tuple[list[bytes], list[str]] | None:
+        """The chunks in `data` and their texts. None unless it holds only whole chunks of the known shape."""
+        match = self._match
+        if match is None:
+            return None
+        chunks, texts, at = [], [], 0
+        while (found := match(data, at)) and found.group(*self._groups) == self._fixed:
+            try:
+                texts.append(from_json(found["text"]))
+            except ValueError:
+                # The reader has to say what is wrong with it.
+                return None
+            chunks.append(found[0])
+            if (at := found.end()) == len(data):
+                self._lessons = LESSONS_MAX
+                return chunks, texts
+        return None
 
     def text_of(self, chunk: bytes) -> str | None:
         """The text of a chunk of the known shape, None for any other."""
-        prefix, middle = self._prefix, self._middle
-        if not prefix or not chunk.startswith(prefix):
-            return None
-        plain = _PLAIN.match(chunk, len(prefix))
-        if plain is None:
-            return None
-        end = plain.end()
-        if middle is not None:
-            if not chunk.startswith(middle, end):
-                return None
-            end = _PADDED.match(chunk, end + len(middle)).end()  # type: ignore[union-attr]  # it matches nothing, too
-        if chunk[end:] != self._suffix:
-            return None
-        try:
-            text = plain[0].decode()
-        except UnicodeDecodeError:
-            # The parser has to say what is wrong with it.
-            return None
-        self._lessons = LESSONS_MAX
-        return text
+        known = self.split(chunk)
+        return None if known is None else "".join(known[1])
 
     def forget(self) -> None:
         """Discard the learned shape, which a different kind of chunk may have invalidated."""
-        self._prefix = b""
+        self._match = None
 
-    def learn(self, chunk: bytes, text: str) -> None:
-        """`chunk` is regular, its content is `text`, and it changed nothing but how much has been said."""
-        if not self._lessons:
+    def learn(self, chunk: bytes, text: str, member: str = "content") -> None:
+        """`chunk` holds valid JSON with `text` in `member`, and another like it would only add its own text."""
+        if not self._lessons or not text:
             return
         self._lessons -= 1
-        plain = text.encode("utf-8", "replace")
-        for lead in _LEADS:
-            if chunk.count(whole := lead + plain + b'"') == 1:
-                at = chunk.index(whole) + len(lead)
-                rest = chunk[at + len(plain) :]
-                padding = _PADDING.search(rest)
-                if padding is not None:
-                    self._middle, rest = rest[: padding.start(1)], rest[padding.end(1) :]
-                else:
-                    self._middle = None
-                self._prefix, self._suffix = chunk[:at], rest
-                return
+        fixed, layout, texts, at = [], [], [], 0
+        for found in _gaps_of(member).finditer(chunk):
+            gap = str(found.lastgroup)
+            fixed.append(chunk[at : found.start(gap)])
+            layout.append((len(fixed[-1]), gap))
+            at = found.end()
+            if gap == "text":
+                texts.append(from_json(found[gap]))
+        if texts != [text] or len(layout) >= len(_GAPS):
+            return
+        rest = chunk[at:]
+        has_end = rest.endswith(b"\n\n") and (bare := rest[:-2].rstrip(b" ")).endswith(b"}")
+        fixed.append(bare[:-1].rstrip(b" ") if has_end else rest)
+        self._fixed = tuple(fixed)
+        self._match, self._groups = _pattern_of((*layout, (len(fixed[-1]), "spaces" if has_end else "")))
+
+
+class ShapeReader(ReaderState):
+    """The base of readers that pass deltas of a known shape on as they came."""
+
+    __slots__ = ("_shape",)
+
+    def __init__(self, trailer: bytes = b"") -> None:
+        super().__init__(trailer)
+        self._shape = ChunkShape()
+
+    def quick(self, framed: bytes) -> list[bytes] | None:
+        """Read chunks of the known shape, and return their frames. For anything else, do nothing and return None."""
+        known = self._shape.split(framed)
+        if known is None:
+            return None
+        for text in known[1]:
+            self.output_bytes += len(text)
+        return known[0]
+
+
+@cache
+def _gaps_of(member: str) -> re.Pattern[bytes]:
+    """Finds the values that may differ. In valid JSON, a quote without a backslash is never inside a string."""
+    names = {"text": member.encode(), "padding": b"(?:obfuscation|p)", "number": b"sequence_number"}
+    values = (b'%b": ?(?P<%b>%b)' % (name, gap.encode(), _GAPS[gap]) for gap, name in names.items())
+    return re.compile(rb'"(?<!\\")(?:%b)(?=[ ,}])' % b"|".join(values))
+
+
+@lru_cache(maxsize=256)
+def _pattern_of(layout: tuple[tuple[int, str], ...]) -> tuple[_Match, tuple[int, ...]]:
+    """Matches fixed parts of these lengths, each with its gap, and returns the groups of the fixed parts.
+
+    Their bytes hold the answer's id. They stay out of the pattern, so that it is not compiled again for each answer.
+    """
+    gaps = _GAPS | {"text": b"(?P<text>%b)" % _GAPS["text"], "": b""}
+    pattern = re.compile(b"".join(b"(.{%d})%b" % (length, gaps[gap]) for length, gap in layout), re.DOTALL)
+    return pattern.match, tuple(each for each in range(1, pattern.groups + 1) if each != pattern.groupindex["text"])

@@ -10,7 +10,7 @@ import httpx
 import trio
 
 from host.api import Reply, clock_of
-from plugins.gateway.core.chat_stream import ChatReader
+from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.relayed import NoDecoder
 from plugins.gateway.core.errors import Failure, failure_of_answer, failure_of_clock, failure_of_connection
 from plugins.gateway.core.eventstream import EventStreamDecoder
@@ -51,7 +51,7 @@ class UpstreamResponse:
     _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
     _parts: AsyncIterator[bytes] | None = None
     _quick: Callable[[bytes], list[bytes] | None] | None = None
-    """Recognises a read that is one event of a known shape. It is None while the decoder holds part of an event."""
+    """Recognises a read of events with a known shape. It is None while the decoder holds part of an event."""
     _frames_now: FramesNow | None = None
     _held: list[bytes] = field(default_factory=list)
 
@@ -143,8 +143,8 @@ class UpstreamResponse:
             if self.reader.is_done:
                 self._held = frames
                 return False
-            if not frames:
-                return True
+        if not frames:
+            return True
         if held := self._frames_now(frames):
             self._held = held
         return not held
@@ -158,13 +158,14 @@ class UpstreamResponse:
         except StopAsyncIteration:
             events = self._decoder.end()
             return self._frames_of(events) if events else None
-        return (self._quick and self._quick(data)) or self._decode(data)
+        frames = self._quick and self._quick(data)
+        return self._decode(data) if frames is None else frames
 
     def _decode(self, data: bytes) -> list[bytes]:
         reader, decoder = self.reader, self._decoder
         assert decoder is not None
         events = decoder.feed(data)
-        if isinstance(decoder, EventDecoder) and isinstance(reader, ChatReader | TranslatedReader):
+        if isinstance(decoder, EventDecoder) and isinstance(reader, ShapeReader | TranslatedReader):
             self._quick = reader.quick if decoder.is_between_events else None
         return self._frames_of(events)
 

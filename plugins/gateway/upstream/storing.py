@@ -113,8 +113,11 @@ class _StoringSink(_PassingSink):
 
     def frames_now(self, frames: list[bytes]) -> list[bytes]:
         """Pass on the frames that are neither stored nor amended. See `FramesNow`."""
-        if self._frames_now is None or self._suffix or any(each.startswith(_WITH_RESPONSE) for each in frames):
+        if self._frames_now is None or self._suffix:
             return frames
+        for each in frames:
+            if each.startswith(_WITH_RESPONSE):
+                return frames
         return self._frames_now(frames)
 
     async def _choose_suffix(self, response: Any) -> None:

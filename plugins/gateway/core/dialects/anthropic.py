@@ -5,6 +5,7 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.accepted import is_claude
+from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.dialects.plain_messages import for_older_claude
@@ -12,7 +13,6 @@ from plugins.gateway.core.reading import (
     Malformed,
     Outgoing,
     Reader,
-    ReaderState,
     Seed,
     UpstreamError,
     Whole,
@@ -22,6 +22,7 @@ from plugins.gateway.core.sse import frame
 from plugins.gateway.core.usage import ADVISOR, Usage, nested, usage_of_anthropic
 
 VERSION: Final = (b"anthropic-version", b"2023-06-01")
+_TEXTS: Final = ("text", "partial_json", "thinking")
 _FINAL: Final = ("end_turn", "stop_sequence", "tool_use", "max_tokens", "model_context_window_exceeded")
 """The stop reasons of answers that may be cached. The client sees every other reason by its name."""
 _MODEL_OF_BLOCK: Final = {"advisor_tool_result": ADVISOR, "compaction": ""}
@@ -62,7 +63,7 @@ class MessagesCodec:
         return MessagesReader()
 
 
-class MessagesReader(ReaderState):
+class MessagesReader(ShapeReader):
     """Reads the events of a message up to message_stop."""
 
     def __init__(self) -> None:
@@ -72,11 +73,15 @@ class MessagesReader(ReaderState):
     def feed(self, name: str, data: bytes) -> list[bytes]:
         if self.is_done:
             return []
+        if frames := self.quick(frame(data, name.encode())):
+            return frames
+        self._shape.forget()
         event = parse_object(data)
         kind = event.get("type") or name
         if not isinstance(kind, str):
             raise Malformed("an event has no type")
         raise_if_message_error(event)
+        framed = frame(data if b"\n" not in data else to_json(event), kind.encode())
         if kind in ("message_start", "message_delta"):
             self._usage |= usage_in(event)
             self.usage = usage_of_anthropic(self._usage)
@@ -86,14 +91,15 @@ class MessagesReader(ReaderState):
         elif kind == "content_block_delta":
             self.has_started = True
             delta = event.get("delta")
-            if isinstance(delta, dict):
-                self.output_bytes += len(delta.get("text") or delta.get("partial_json") or delta.get("thinking") or "")
+            if isinstance(delta, dict) and (member := next(filter(delta.get, _TEXTS), None)):
+                self.output_bytes += len(delta[member])
+                self._shape.learn(framed, delta[member], member)
         elif self.usage and (model := _MODEL_OF_BLOCK.get(str(nested(event, "content_block", "type")))) is not None:
             part = Usage(self.usage.input_tokens, PART_TOKENS, model=model)
             self.usage = self.usage._replace(parts=(*self.usage.parts, part), is_estimated=True)
         elif kind == "message_stop":
             self.has_started = self.is_done = True
-        return [frame(data if b"\n" not in data else to_json(event), kind.encode())]
+        return [framed]
 
     def end(self) -> list[bytes]:
         if not self.is_done:

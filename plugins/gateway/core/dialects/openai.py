@@ -11,6 +11,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.chat_forms import regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader
+from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.foreign_history import for_responses
 from plugins.gateway.core.embeddings import encode_embeddings
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, MODEL_ERROR, broken_off, finish_reason_of
@@ -194,12 +195,15 @@ class ResponsesCodec:
         return ResponsesReader()
 
 
-class ResponsesReader(ReaderState):
+class ResponsesReader(ShapeReader):
     """Reads the events of a response up to the one that ends it."""
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
         if self.is_done or data.startswith(b"[DONE]"):
             return []
+        if frames := self.quick(frame(data, name.encode())):
+            return frames
+        self._shape.forget()
         event = parse_object(data)
         kind = event.get("type") or name
         if not isinstance(kind, str):
@@ -213,11 +217,13 @@ class ResponsesReader(ReaderState):
                 raise_if_failed(response | {"status": "failed"} if kind == "response.failed" else response)
             self.is_done = True
             self.is_final = kind == "response.completed" and response.get("status", "completed") == "completed"
+        framed = frame(data if b"\n" not in data else to_json(event), kind.encode())
         if kind.endswith(".delta") or kind in _ENDS:
-            delta = event.get("delta")
-            self.output_bytes += len(delta) if isinstance(delta, str) else 0
             self.has_started = True
-        return [frame(data if b"\n" not in data else to_json(event), kind.encode())]
+            if isinstance(delta := event.get("delta"), str) and not self.is_done:
+                self.output_bytes += len(delta)
+                self._shape.learn(framed, delta, "delta")
+        return [framed]
 
     def end(self) -> list[bytes]:
         if not self.is_done:

@@ -4,6 +4,7 @@ A reader passes the provider's answer to an `AnswerWriter`, piece by piece. `Col
 the other writers produce the events of a stream.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal, Protocol
 
@@ -146,6 +147,16 @@ class Collector:
         self.has_started = True
 
 
+Delta = tuple[str, str, Callable[[str], None]]
+"""An event that only continues a text: the text, its member in the event, and the function that writes more of it."""
+
+
+def write_delta(holder: dict[str, Any], member: str, write: Callable[[str], None]) -> Delta:
+    """Write the text of an event that holds nothing else."""
+    write(holder[member])
+    return holder[member], member, write
+
+
 class AnswerReader(Protocol):
     """Reads an upstream's answer and says it to a writer: `whole`, or the events of a stream by `feed` and then `end`.
 
@@ -159,5 +170,5 @@ class AnswerReader(Protocol):
     """What the provider has reported so far."""
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None: ...
-    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None: ...
+    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> Delta | None: ...
     def end(self, writer: AnswerWriter) -> None: ...

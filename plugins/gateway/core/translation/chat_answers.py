@@ -1,13 +1,13 @@
 """Answers of Chat Completions, read for other APIs: whatever the provider's quirks, they are made regular first."""
 
+from functools import partial
 from typing import Any, Final
 
 from plugins.gateway.core.chat_forms import call_id_of, regulate_whole
-from plugins.gateway.core.chat_stream import ChatReader
+from plugins.gateway.core.chat_stream import ChatReader, only_text_in
 from plugins.gateway.core.finish_reasons import broken_off
 from plugins.gateway.core.reading import Malformed, Seed, parse_object
-from plugins.gateway.core.sse import frame
-from plugins.gateway.core.translation.answer import AnswerWriter, Citation, Stop
+from plugins.gateway.core.translation.answer import AnswerWriter, Citation, Delta, Stop
 from plugins.gateway.core.translation.signatures import thoughts_in
 from plugins.gateway.core.usage import Usage, reported_by_openai
 
@@ -44,22 +44,18 @@ class ChatAnswers:
         writer.finish(self._stop_of(choices[0].get("finish_reason")), None, self.usage)
         self.is_done = True
 
-    def quick(self, framed: bytes) -> str | None:
-        """The text of a chunk that differs from the one before in its text alone; None for any other."""
-        return self._chunks.text_known(framed)
-
-    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
+    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> Delta | None:
         if data.startswith(b"[DONE]"):
             self._chunks.finish()
             self._finish(writer)
-            return
+            return None
         chunk = parse_object(data)
         try:
-            is_changed, is_kept = self._chunks.regulate(chunk)
+            _, is_kept = self._chunks.regulate(chunk)
         finally:
             self.usage = self._chunks.usage
         if not is_kept:
-            return
+            return None
         if not self._has_begun:
             self._has_begun = True
             writer.begin(chunk["id"], chunk["model"])
@@ -67,8 +63,12 @@ class ChatAnswers:
             if choice["index"] == 0:
                 self._say(choice["delta"], writer)
                 self._reason = choice["finish_reason"]
-        if not is_changed:
-            self._chunks.learn(chunk["choices"], frame(data))
+        said, choice = only_text_in(chunk["choices"]), chunk["choices"][0]
+        if said is None or choice["index"] != 0:
+            return None
+        if said[1] == "arguments":
+            return *said, partial(writer.arguments, self._calls[choice["delta"]["tool_calls"][0]["index"]])
+        return *said, {"content": writer.text, "refusal": writer.refusal}.get(said[1], writer.thought)
 
     def end(self, writer: AnswerWriter) -> None:
         self._chunks.end()

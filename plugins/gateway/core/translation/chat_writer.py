@@ -95,7 +95,7 @@ class ChatWriter:
         self._custom = custom_tools(seed.body)
         self._frames: list[bytes] = []
         self._head: dict[str, Any] = {}
-        self._quick = b""
+        self._frame_head = b"data: {"
         self._thoughts: list[Thought] = []
         self._letters = self._cited = 0
         self._inputs: dict[int, str] = {}
@@ -106,14 +106,6 @@ class ChatWriter:
         frames, self._frames = self._frames, []
         return frames
 
-    def quick(self, text: str) -> bytes:
-        """The frame of a text that needs no escapes in JSON."""
-        self._count(text)
-        self._letters += len(text)
-        if not self._quick:
-            self._quick = self._chunk({"content": "\0"}).partition(b"\\u0000")[0]
-        return b'%b%b"},"logprobs":null,"finish_reason":null}]}\n\n' % (self._quick, text.encode())
-
     def begin(self, answer_id: str, model: str) -> None:
         seed = self._seed
         self._head = {
@@ -122,6 +114,7 @@ class ChatWriter:
             "created": seed.created,
             "model": model or seed.model,
         }
+        self._frame_head = b"data: %b," % to_json(self._head)[:-1]
         self._say({"role": "assistant", "content": ""})
 
     def text(self, text: str) -> None:
@@ -179,16 +172,13 @@ class ChatWriter:
         self.is_filtered = stop == "filter"
         for number, arguments in self._inputs.items():
             self._say({"tool_calls": [{"index": number, "custom": {"input": input_of(arguments)}}]})
-        self._frames.append(self._chunk({}, STOPS_OF_CHAT[stop]))
+        self._say({}, to_json(STOPS_OF_CHAT[stop]))
         if usage is not None:
             self.usage_frame = frame(to_json(self._head | {"choices": [], "usage": usage.as_chat()}))
 
-    def _say(self, delta: dict[str, Any]) -> None:
-        self._frames.append(self._chunk(delta))
-
-    def _chunk(self, delta: dict[str, Any], finish_reason: str | None = None) -> bytes:
-        choice = {"index": 0, "delta": delta, "logprobs": None, "finish_reason": finish_reason}
-        return frame(to_json(self._head | {"choices": [choice]}))
+    def _say(self, delta: dict[str, Any], finish_reason: bytes = b"null") -> None:
+        form = b'%b"choices":[{"index":0,"delta":%b,"logprobs":null,"finish_reason":%b}]}\n\n'
+        self._frames.append(form % (self._frame_head, to_json(delta), finish_reason))
 
     def _count(self, text: str) -> None:
         self.output_bytes += len(text)

@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 from pydantic_core import to_json
 
+from plugins.gateway.core.chunk_shape import ChunkShape
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import Outgoing, Reader, Seed, UpstreamError, Whole, parse_object
@@ -124,13 +125,14 @@ def _lost_hints(api: Api, conversation: Conversation, model: str) -> Iterator[st
 class TranslatedReader:
     """Reads a stream of one API as the events of another."""
 
-    __slots__ = ("_listener", "_quick", "_source", "_writer")
+    __slots__ = ("_listener", "_shape", "_source", "_write", "_writer")
 
     def __init__(self, source: AnswerReader, writer: _Writer, aliases: Mapping[str, str] | None = None) -> None:
         self._source = source
         self._writer = writer
         self._listener = AliasWriter(writer, aliases) if aliases else writer
-        self._quick: Callable[[bytes], str | None] | None = None if aliases else getattr(source, "quick", None)
+        self._shape = ChunkShape()
+        self._write: Callable[[str], None] = self._listener.text
 
     @property
     def has_started(self) -> bool:
@@ -161,16 +163,24 @@ class TranslatedReader:
         return self._writer.trailer
 
     def quick(self, framed: bytes) -> list[bytes] | None:
-        """The frames of an event that differs from the one before in its text alone; None for any other."""
-        text = self._quick(framed) if self._quick is not None else None
-        return None if text is None else [self._writer.quick(text)]
+        """See `ShapeReader.quick`."""
+        known = self._shape.split(framed)
+        if known is None:
+            return None
+        for text in known[1]:
+            self._write(text)
+        return self._writer.take()
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
         if self._source.is_done:
             return []
-        if self._quick is not None and (frames := self.quick(frame(data, name.encode()))) is not None:
+        framed = frame(data, name.encode())
+        if (frames := self.quick(framed)) is not None:
             return frames
-        self._source.feed(name, data, self._listener)
+        self._shape.forget()
+        if (delta := self._source.feed(name, data, self._listener)) and b"\n" not in data:
+            text, member, self._write = delta
+            self._shape.learn(framed, text, member)
         return self._writer.take()
 
     def end(self) -> list[bytes]:

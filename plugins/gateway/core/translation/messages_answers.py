@@ -1,5 +1,6 @@
 """Answers of Anthropic's Messages, read for other APIs."""
 
+from functools import partial
 from typing import Any, Final
 
 from pydantic_core import to_json
@@ -7,7 +8,7 @@ from pydantic_core import to_json
 from plugins.gateway.core.dialects.anthropic import check_message, raise_if_message_error, usage_in
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, parse_object
-from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
+from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Delta, Stop, write_delta
 from plugins.gateway.core.translation.signatures import thought_of_block
 from plugins.gateway.core.usage import Usage, usage_of_anthropic
 
@@ -60,13 +61,13 @@ class MessagesAnswers:
         self._read_stop(document)
         self._finish(writer)
 
-    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
+    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> Delta | None:
         event = parse_object(data)
         raise_if_message_error(event)
         kind = event.get("type") or name
         if kind == "content_block_delta":
-            self._continue(event["index"], event["delta"], writer)
-        elif kind == "message_start":
+            return self._continue(event["index"], event["delta"], writer)
+        if kind == "message_start":
             message = event.get("message") or {}
             self._read_usage(event)
             writer.begin(message.get("id") or "", message.get("model") or "")
@@ -79,6 +80,7 @@ class MessagesAnswers:
             self._read_stop(event.get("delta") or {})
         elif kind == "message_stop":
             self._finish(writer)
+        return None
 
     def end(self, writer: AnswerWriter) -> None:
         if not self.is_done:
@@ -111,21 +113,22 @@ class MessagesAnswers:
         elif kind not in ("text", *_OF_SEARCHES):
             raise untranslatable(kind)
 
-    def _continue(self, index: Any, delta: dict[str, Any], writer: AnswerWriter) -> None:
+    def _continue(self, index: Any, delta: dict[str, Any], writer: AnswerWriter) -> Delta | None:
         kind = delta.get("type")
         if kind == "text_delta":
-            writer.text(delta["text"])
-        elif kind == "input_json_delta" and index in self._calls and delta.get("partial_json"):
+            return write_delta(delta, "text", writer.text)
+        if kind == "input_json_delta" and index in self._calls and delta.get("partial_json"):
             number, _ = self._calls[index]
             self._calls[index] = number, True
-            writer.arguments(number, delta["partial_json"])
-        elif kind == "thinking_delta" and delta.get("thinking"):
-            writer.thought(delta["thinking"])
-        elif kind == "signature_delta":
+            return write_delta(delta, "partial_json", partial(writer.arguments, number))
+        if kind == "thinking_delta" and delta.get("thinking"):
+            return write_delta(delta, "thinking", writer.thought)
+        if kind == "signature_delta":
             block = self._thoughts.setdefault(index, {"type": "thinking"})
             block["signature"] = (block.get("signature") or "") + delta["signature"]
         elif kind == "citations_delta":
             writer.citation(_citation(delta["citation"], None))
+        return None
 
     def _finish_block(self, index: Any, writer: AnswerWriter) -> None:
         thought = self._thoughts.pop(index, None)

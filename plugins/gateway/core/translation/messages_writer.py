@@ -100,22 +100,11 @@ class MessagesWriter:
         self._open = ""
         self._blocks = -1
         self._calls: list[int] = []
-        self._quick = b""
 
     def take(self) -> list[bytes]:
         """The frames since the last call."""
         frames, self._frames = self._frames, []
         return frames
-
-    def quick(self, text: str) -> bytes:
-        """The frame of a text that needs no escapes in JSON."""
-        if self._open != "text":
-            self._begin("text", {"type": "text", "text": ""})
-        self._count(text)
-        made = self._quick % text.encode()
-        if self._frames:
-            made = b"".join([*self.take(), made])
-        return made
 
     def begin(self, answer_id: str, model: str) -> None:
         self._event({"type": "message_start", "message": _message(self._seed, model)})
@@ -170,13 +159,6 @@ class MessagesWriter:
         self._blocks += 1
         self._open = kind
         self._event({"type": "content_block_start", "index": self._blocks, "content_block": block})
-        if kind == "text":
-            event = {
-                "type": "content_block_delta",
-                "index": self._blocks,
-                "delta": {"type": "text_delta", "text": "%b"},
-            }
-            self._quick = frame(to_json(event), b"content_block_delta")
 
     def _end(self) -> None:
         if self._open:
@@ -184,7 +166,8 @@ class MessagesWriter:
             self._event({"type": "content_block_stop", "index": self._blocks})
 
     def _delta(self, block: int, delta: dict[str, Any]) -> None:
-        self._event({"type": "content_block_delta", "index": block, "delta": delta})
+        form = b'event: content_block_delta\ndata: {"type":"content_block_delta","index":%d,"delta":%b}\n\n'
+        self._frames.append(form % (block, to_json(delta)))
 
     def _event(self, event: dict[str, Any]) -> None:
         self._frames.append(frame(to_json(event), event["type"].encode()))

@@ -1,5 +1,6 @@
 """Answers of Responses, read for other APIs."""
 
+from functools import partial
 from typing import Any, Final
 
 from pydantic_core import to_json
@@ -7,7 +8,7 @@ from pydantic_core import to_json
 from plugins.gateway.core.dialects.openai import raise_if_failed
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, parse_object, raise_if_error
-from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
+from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Delta, Stop, write_delta
 from plugins.gateway.core.translation.conversation import CUSTOM_INPUT, Thought
 from plugins.gateway.core.usage import Usage, reported_by_openai
 
@@ -45,19 +46,19 @@ class ResponsesAnswers:
                 self._calls[item["call_id"]] = 0, True
         self._finish(document, writer)
 
-    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> None:
+    def feed(self, name: str, data: bytes, writer: AnswerWriter) -> Delta | None:
         event = parse_object(data)
         kind = event.get("type") or name
         if kind == "response.output_text.delta":
-            writer.text(event["delta"])
-        elif kind == "response.function_call_arguments.delta":
+            return write_delta(event, "delta", writer.text)
+        if kind == "response.function_call_arguments.delta":
             number, _ = self._calls[event["item_id"]]
             self._calls[event["item_id"]] = number, True
-            writer.arguments(number, event["delta"])
-        elif kind in _THOUGHTS:
+            return write_delta(event, "delta", partial(writer.arguments, number))
+        if kind in _THOUGHTS:
             self._has_thought = True
-            writer.thought(event["delta"])
-        elif kind == "response.refusal.delta":
+            return write_delta(event, "delta", writer.thought)
+        if kind == "response.refusal.delta":
             writer.refusal(event["delta"])
         elif kind == "response.output_text.annotation.added":
             writer.citation(_citation(event["annotation"]))
@@ -74,6 +75,7 @@ class ResponsesAnswers:
             self._finish({"status": kind.removeprefix("response.")} | event["response"], writer)
         elif kind == "error":
             raise_if_error({"error": event.get("error") or event})
+        return None
 
     def end(self, writer: AnswerWriter) -> None:
         if not self.is_done:

@@ -144,25 +144,13 @@ class ResponsesWriter(Collector):
         self._at: dict[str, Any] = {}
         self._calls_at: list[dict[str, Any]] = []
         self._pieces: list[str] = []
-        self._quick: tuple[bytes, bytes] = (b"", b"")
+        # The bytes of the open text's deltas, before and after their number.
+        self._around_number = (b"", b"")
 
     def take(self) -> list[bytes]:
         """The frames since the last call."""
         frames, self._frames = self._frames, []
         return frames
-
-    def quick(self, text: str) -> bytes:
-        """The frame of a text that needs no escapes in JSON."""
-        if not self._is_said(is_refusal=False):
-            self.text("")
-        self._count(text)
-        self._pieces.append(text)
-        head, tail = self._quick
-        made = b'%b%d%b%b"}\n\n' % (head, self._number, tail, text.encode())
-        self._number += 1
-        if self._frames:
-            made = b"".join([*self.take(), made])
-        return made
 
     def begin(self, answer_id: str, model: str) -> None:
         super().begin(answer_id, model)
@@ -177,12 +165,13 @@ class ResponsesWriter(Collector):
             self._open({"content": []})
             part = _content(Said("", is_refusal))
             self._event("response.content_part.added", **self._at, content_index=0, part=part)
-            self._prepare()
+            self._prepare(is_refusal=is_refusal)
         self._count(text)
         self._pieces.append(text)
-        kind, more = _KINDS[is_refusal]
         if text:
-            self._event(f"response.{kind}.delta", **self._at, content_index=0, **more, delta=text)
+            head, tail = self._around_number
+            self._frames.append(b"%b%d%b%b}\n\n" % (head, self._number, tail, to_json(text)))
+            self._number += 1
 
     def thought(self, text: str) -> None:
         last = self.parts[-1] if self.parts else None
@@ -284,12 +273,13 @@ class ResponsesWriter(Collector):
         item = _cut(item) if self.stop in _INCOMPLETE else item
         self._event("response.output_item.done", output_index=place["output_index"], item=item)
 
-    def _prepare(self) -> None:
+    def _prepare(self, *, is_refusal: bool) -> None:
         """Write most of the event of a text once for all of them."""
-        kind = "response.output_text.delta"
-        tail = {**self._at, "content_index": 0, "logprobs": [], "delta": ""}
+        name, more = _KINDS[is_refusal]
+        kind = f"response.{name}.delta"
+        tail = {**self._at, "content_index": 0, **more, "delta": ""}
         head = b'event: %b\ndata: {"type":"%b","sequence_number":' % (kind.encode(), kind.encode())
-        self._quick = head, b"," + to_json(tail)[1:-2]
+        self._around_number = head, b"," + to_json(tail)[1:-3]
 
     def _event(self, kind: str, **members: Any) -> None:
         event = {"type": kind, "sequence_number": self._number, **members}
