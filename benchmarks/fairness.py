@@ -1,8 +1,8 @@
-"""How long `/livez` waits while visitors ask for large things, beside an idle host on the same machine.
+"""How long `/livez` waits while visitors ask for large things, beside an idle host and the last release.
 
     python -m benchmarks.fairness [--rounds N] [--boards N] [--operations N] [--seats N] [--clients N] [--strokes N]
 
-Two hosts are asked for `/livez` every 100 ms by a process of its own. One is idle: its longest wait is what the machine
+Two hosts are asked for `/livez` every 4 ms by a process of its own. One is idle: its longest wait is what the machine
 does to anybody. The other serves FrontRow and Liveboard, and meets, one after another:
 
 - `open`: large boards, which were in the database, opened at once; each is sent to a screen.
@@ -16,7 +16,7 @@ does to anybody. The other serves FrontRow and Liveboard, and meets, one after a
 `longest_ms` is the longest wait of the busy host and `idle_longest_ms` that of the idle one, over all of it and for
 each step; `more_ms` is the difference. `rss_mb` is the busy host's memory with the boards open, and after they closed.
 One stall of the machine decides a longest wait, so each round has new hosts, and the medians count. `steps` and
-`rss_mb` are those of the last round. Prints a line for each step, then one JSON object.
+`rss_mb` are those of our last round. Prints a line for each step, then one JSON object.
 """
 
 import argparse
@@ -39,13 +39,14 @@ from typing import Any, Final
 import httpx
 import psycopg
 
+from benchmarks import release
 from benchmarks.liveboard import Writer, offer, rss_kb
 from benchmarks.liveboard_load import Crowd, Screen, handshake
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
 from host.testing import HostProcess, host_process
 
-ASK_EVERY_S: Final = 0.1
+ASK_EVERY_S: Final = 0.004
 READERS: Final = 8
 OFFERED_AT_ONCE: Final = 500
 ROW_SEATS: Final = 50
@@ -223,7 +224,7 @@ def _until(is_so: Callable[[], bool]) -> None:
     while not is_so():
         if time.monotonic() > deadline:
             raise SystemExit("what was waited for did not come")
-        time.sleep(ASK_EVERY_S)
+        time.sleep(0.1)
 
 
 def longest_ms(waits: Waits, began: float, ended: float) -> float:
@@ -232,16 +233,17 @@ def longest_ms(waits: Waits, began: float, ended: float) -> float:
     return round(max(found, default=0.0) * 1e3, 1)
 
 
-def measure(urls: dict[str, Any], arguments: argparse.Namespace, folder: Path) -> dict[str, Any]:
+def measure(urls: dict[str, Any], arguments: argparse.Namespace, folder: Path, *, is_release: bool) -> dict[str, Any]:
     """Ask both hosts while one of them meets all steps."""
     steps = Steps()
     idle_folder, busy_folder = folder / "idle", folder / "busy"
     idle_folder.mkdir()
     busy_folder.mkdir()
     where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"]}
+    start = release.host_process if is_release else host_process
     with (
         host_process({}, **where, data_dir=idle_folder) as idle,
-        host_process(SETTINGS, **where, data_dir=busy_folder, sets=PATIENCE) as busy,
+        start(SETTINGS, **where, data_dir=busy_folder, sets=PATIENCE) as busy,
     ):
         names = fill_boards(urls["postgres_url"], arguments.boards, arguments.operations)
         ports = [int(host.url.rpartition(":")[2]) for host in (busy, idle)]
@@ -282,12 +284,12 @@ def main() -> None:
     arguments = parser.parse_args()
     rounds = Rounds()
     found: dict[str, Any] = {}
-    for _ in range(arguments.rounds):
+    for prefix in rounds.turns(("", "release."), arguments.rounds):
         with servers() as urls, tempfile.TemporaryDirectory() as folder:
-            found = measure(urls, arguments, Path(folder))
+            found[prefix] = measure(urls, arguments, Path(folder), is_release=bool(prefix))
         for name in ("longest_ms", "idle_longest_ms", "more_ms"):
-            rounds.add(name, found[name])
-    print(json.dumps(rounds.output(found)))
+            rounds.add(prefix + name, found[prefix][name])
+    print(json.dumps(rounds.output(found[""])))
 
 
 if __name__ == "__main__":

@@ -16,9 +16,7 @@ Prints a line for each system, then one JSON object; of rates the best round cou
 - `ttft_overhead_p50_us`: likewise until the first event of a stream;
 - `hit_p50_us`: one hit at a time, connection and all;
 - `streams_per_s`: streams of 50 chunks at once, 32 at once;
-- `paced`: 500 streams of 50 chunks a second each, all at once. `on_time` of them were whole and had no chunk that came
-  later than the next one was sent; `delay_..._ms` is a chunk's way from the upstream's socket to the client's;
-- `..._cpu_us`: what one request (of `paced`: one chunk) costs the process; a busy machine disturbs it less than rates;
+- `..._cpu_us`: what one request costs the process; a busy machine disturbs it less than rates;
 - `translated`, `translated_stream`: the median processor time of requests that are translated to another API, and the
   `ratio` of the dearest translation to a passed request; `ratio_floor`: `pass_rps` divided by that of the floor `call`;
 - `rss_mb`: after all that but the misses, with which the cache fills; `cold_start_s`: from the start of the process to
@@ -47,11 +45,10 @@ import trio
 from benchmarks import gateway_floors, http_peer
 from benchmarks.gateway_rivals import KEY, RIVALS, RivalMissing
 from benchmarks.http_lane import cpu_s, wait_until_served
-from benchmarks.http_load import LoadError, ask, connect, follow_streams, many_at_once, one_at_a_time, post
+from benchmarks.http_load import LoadError, ask, connect, many_at_once, one_at_a_time, post
 from benchmarks.rounds import Rounds
 
 AT_ONCE: Final = 32
-PACED_STREAMS: Final = 500
 WARM_UP_S: Final = 5.0
 """Node compiles what it has run some thousand times; everybody gets as much time for that."""
 ALONE: Final = 2000
@@ -91,7 +88,6 @@ api_key = {{ env = "BENCH_UPSTREAM_KEY" }}
 [plugins.gateway.prices]
 "messages/m" = {{ input = 1.0, output = 2.0 }}
 "bench/m" = {{ input = 1.0, output = 2.0 }}
-"bench/paced" = {{ input = 1.0, output = 2.0 }}
 [plugins.gateway.virtual_keys.bench]
 key = {{ env = "BENCH_KEY" }}
 requests_per_minute = 100_000_000
@@ -126,7 +122,7 @@ def chat(
 
 @contextmanager
 def gateway(
-    upstream_port: int, checkout: Path | None = None, *, use_redis: bool = False
+    upstream_port: int, checkout: Path | None = None, *, use_redis: bool = False, more_config: str = ""
 ) -> Iterator[tuple[int, int, float]]:
     """A host with the gateway alone: its port, its process, and the seconds that it took to its first answer."""
     with tempfile.TemporaryDirectory() as folder:
@@ -134,7 +130,7 @@ def gateway(
         plugins = Path(__file__).parents[1] / "plugins"
         others = [each.parent.name for each in plugins.glob("*/__init__.py") if each.parent.name != "gateway"]
         off = "\n".join(f"[plugins.{name}]\nenabled = false" for name in others)
-        config.write_text(CONFIG.format(data=folder, port=upstream_port) + off)
+        config.write_text(CONFIG.format(data=folder, port=upstream_port) + more_config + off)
         keys = os.environ | {"BENCH_KEY": KEY, "BENCH_SMALL_KEY": SMALL_KEY, "BENCH_UPSTREAM_KEY": "sk-upstream"}
         began = time.perf_counter()
         command = [sys.executable, "-m", "host.cli", "run", "--config", str(config)]
@@ -186,10 +182,9 @@ def rss_mb(pid: int) -> float:
 
 @dataclass(frozen=True, slots=True)
 class Model:
-    """What is asked: the name of the upstream's model, and of the one that takes its time; with which headers."""
+    """What is asked: the name of the upstream's model, and the headers."""
 
     name: str
-    paced: str
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -220,31 +215,6 @@ class Meter:
             costs.append(((cpu_s(self._pid) if self._pid else 0.0) - before) / count * 1e6)
         return round(max(rates)), round(min(costs))
 
-    def paced(self) -> dict[str, float]:
-        """Many slow streams at once."""
-        before = cpu_s(self._pid) if self._pid else 0.0
-        requests = [
-            chat(self._model.paced, f"paced {number}", self._model.headers, stream=True)
-            for number in range(PACED_STREAMS)
-        ]
-        # The last begins while the first still runs.
-        streams = follow_streams(self._port, requests, http_peer.CHUNKS * http_peer.INTERVAL_S * 0.9)
-        delays = sorted(delay for stream in streams for delay in stream.delays_ms) or [float("nan")]
-        late_ms = http_peer.INTERVAL_S * 1000
-        on_time = [
-            stream.is_whole and len(stream.delays_ms) == http_peer.CHUNKS and max(stream.delays_ms) <= late_ms
-            for stream in streams
-        ]
-        cost_us = (cpu_s(self._pid) - before) / len(delays) * 1e6 if self._pid else 0.0
-        return {
-            "streams": len(streams),
-            "whole": sum(stream.is_whole for stream in streams),
-            "on_time": sum(on_time),
-            "delay_p50_ms": round(median(delays), 2),
-            "delay_p99_ms": round(delays[int(len(delays) * 0.99)], 2),
-            "cpu_us": round(cost_us, 1),
-        }
-
     def passed(self, direct: "Direct") -> dict[str, Any]:
         """What is measured of every gateway."""
         for request, mark in ((self.whole, b'"hi"'), (self.stream, b"[DONE]")):
@@ -261,7 +231,6 @@ class Meter:
             "ttft_overhead_p50_us": round(median(firsts) - direct.first_us),
             "streams_per_s": streams_per_s,
             "stream_cpu_us": stream_cpu_us,
-            "paced": self.paced(),
         }
 
     def hits(self) -> dict[str, int]:
@@ -304,18 +273,17 @@ class Direct:
 
 def measure_floors(port: int, options: argparse.Namespace) -> tuple[Direct, dict[str, Any]]:
     """The upstream alone, and the smallest apps."""
-    meter = Meter(port, 0, Model("m", "paced"), options)
+    meter = Meter(port, 0, Model("m"), options)
     direct = Direct(median(meter.alone(meter.whole, b'"hi"')[1]), median(meter.alone(meter.stream, b"[DONE]")[0]))
     load_rps, _ = meter.rate(meter.whole, b'"hi"')
     floors: dict[str, Any] = {
         "direct_p50_us": round(direct.whole_us),
         "direct_first_p50_us": round(direct.first_us),
         "load_rps": load_rps,
-        "paced": meter.paced(),
     }
     for kind in gateway_floors.KINDS:
         with floor(kind, port) as (floor_port, pid):
-            meter = Meter(floor_port, pid, Model("m", "paced"), options)
+            meter = Meter(floor_port, pid, Model("m"), options)
             _, ends = meter.alone(meter.whole, b'"hi"')
             floors[f"{kind}_rps"], floors[f"{kind}_cpu_us"] = meter.rate(meter.whole, b'"hi"')
             floors[f"{kind}_p50_us"] = round(median(ends))
@@ -326,7 +294,7 @@ def measure_rivals(port: int, direct: Direct, pass_rps: int, options: argparse.N
     """LiteLLM and Portkey, or why they were not measured."""
     made: dict[str, Any] = {}
     for rival in RIVALS:
-        model = Model("m", "paced", rival.headers(port))
+        model = Model("m", rival.headers(port))
         try:
             with rival.running(port, chat("m", "first", model.headers)) as (rival_port, pid, cold_start_s):
                 figures = Meter(rival_port, pid, model, options).passed(direct)
@@ -354,7 +322,7 @@ def main() -> None:
         print(f"floors: {json.dumps(floors)}", flush=True)
         with gateway(port) as (gateway_port, pid, cold_start_s):
             idle_mb = rss_mb(pid)
-            meter = Meter(gateway_port, pid, Model("bench/m", "bench/paced"), options)
+            meter = Meter(gateway_port, pid, Model("bench/m"), options)
             figures = meter.passed(direct) | meter.hits()
             figures["ratio_floor"] = round(figures["pass_rps"] / floors["call_rps"], 2)
             figures["translated"] = meter.translated(stream=False)

@@ -1,116 +1,188 @@
-"""What the gateway spends on each chunk of many slow token streams.
+"""Token streams in a steady state, through the gateway, the last release and nginx in turns.
 
-    python -m benchmarks.gateway_streams [--rounds N] [--no-release]
+    python -m benchmarks.gateway_streams [--rounds N] [--seconds N] [--streams N] [--kinds KIND ...] [--loads LOAD ...]
+        [--no-release]
 
-The gateway has a virtual key with limits and a budget, prices, Postgres and Redis. Each stream has its own client
-connection and brings 50 chunks in one second. The last stream begins while the first still runs. The gateway, the last
-release, nginx and the floor take turns. The floor is one request to the smallest answering app, 32 at once.
-nginx only copies bytes, and so shows what the kernel takes of a chunk's cost.
+The gateway has a virtual key with limits and a budget, prices, Postgres and Redis. nginx only copies bytes. Each stream
+has 400 chunks, 50 in a second. The loads are:
 
-Prints one JSON object with the medians of the rounds. `full` has 500 streams, and `light` has 100. A relay that falls
-behind gets several chunks per read, and so looks cheaper per chunk. Slow machines keep up with `light` too.
+- `full`: as many streams as take 60 % of a core in nginx, which is measured first and printed as `streams`;
+- `light`: 100 streams, with TLS to the provider;
+- `one`: one stream of text.
 
-- `chunk_cpu_us`: the processor time of host, Postgres and Redis per chunk, with the start and end of each stream;
-- `on_time`: whole streams in which every chunk arrived before the upstream sent the next one;
-- `delay_p50_ms`, `delay_p99_ms`: a chunk's way from the upstream's socket to the client's;
-- `first_chunk_max_ms`: the longest wait from a request to its first chunk, of which the upstream takes 20 ms. It shows
-  a relay that keeps its streams on time by starting them late;
-- `broken`: the gateway's streams that lacked a chunk or their end, in all rounds.
+Prints a line for each turn, then one JSON object with the medians by relay, load and kind:
+
+- `chunk_cpu_us`: the processor time of host, Postgres and Redis per chunk, with the starts and ends of streams;
+- `first_token_ms`: the median wait from connecting to the first token, which the provider sends at once;
+- `delay_p50_ms`, `delay_p99_ms`: a chunk's way from the provider's socket to the client's.
+
+The kind `worst` repeats, for each figure, the kind in which the gateway is furthest behind nginx. `broken` counts the
+gateway's streams that lacked a chunk or their end.
 """
 
 import argparse
 import json
+import os
+import tempfile
 import time
 from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
-from statistics import median
-from typing import Final
+from typing import Any, Final
+
+import trustme
 
 from benchmarks import http_peer, release
-from benchmarks.gateway import AT_ONCE, PACED_STREAMS, chat, floor, gateway
-from benchmarks.gateway_requests import SETTLE_S
-from benchmarks.gateway_rivals import NGINX, NGINX_CONFIG, RivalMissing
-from benchmarks.http_load import Stream, follow_streams, many_at_once
-from benchmarks.rounds import Rounds
-from benchmarks.servers import tree_cpu_seconds
+from benchmarks.gateway import gateway
+from benchmarks.gateway_rivals import KEY, NGINX, NGINX_CONFIG, RivalMissing
+from benchmarks.http_load import post
+from benchmarks.rounds import Rounds, rounds_at
+from benchmarks.servers import process_cpu_seconds, tree
+from benchmarks.stream_load import steady_streams
 
-LOADS: Final = {"full": PACED_STREAMS, "light": 100}
-FLOOR_S: Final = 0.5
-"""The length of the floor's turn."""
+KINDS: Final = {
+    "text": ("chat/completions", "openai", "text"),
+    "tools": ("chat/completions", "openai", "tools"),
+    "messages": ("messages", "anthropic", "messages"),
+    "responses": ("responses", "openai", "responses"),
+    "translated": ("responses", "anthropic", "messages"),
+}
+"""The client's endpoint, the kind of provider, and the shape of its stream."""
+LOADS: Final = ("full", "light", "one")
+LIGHT_STREAMS: Final = 100
+NGINX_SHARE: Final = 0.6
+STREAMS_USUAL: Final = 500
+STREAMS_MAX: Final = 1500
+"""The gateway's default limit is 2,000 connections to providers."""
+_PROVIDER: Final = """
+[plugins.gateway.providers.{kind}-{scheme}]
+kind = "{kind}"
+base_url = "{scheme}://127.0.0.1:{port}/v1"
+api_key = {{ env = "BENCH_UPSTREAM_KEY" }}
+[plugins.gateway.prices."{kind}-{scheme}/m"]
+input = 1.0
+output = 2.0
+"""
+
+Relay = dict[str, tuple[int, int]]
+"""The port and the process of a relay, by the scheme of its provider."""
 
 
-def streaming_nginx(folder: Path, port: int, upstream_port: int) -> list[str]:
+def request(kind: str, scheme: str, chunks: int) -> bytes:
+    """A request for a stream with so many deltas."""
+    endpoint, provider, shape = KINDS[kind]
+    prompt = f"<{shape} {chunks}>"
+    body: dict[str, Any] = {"model": f"{provider}-{scheme}/m", "stream": True}
+    if endpoint == "responses":
+        body |= {"input": prompt, "store": False}
+    else:
+        body |= {"max_tokens": 1000, "messages": [{"role": "user", "content": prompt}]}
+    if kind == "tools":
+        tool = {"type": "function", "function": {"name": "write", "parameters": {"type": "object"}}}
+        body |= {"tools": [tool], "stream_options": {"include_usage": True}}
+    return post(f"/v1/{endpoint}", json.dumps(body).encode(), authorization=f"Bearer {KEY}")
+
+
+def streaming_nginx(scheme: str, folder: Path, port: int, upstream_port: int) -> list[str]:
     """The command of an nginx that passes each chunk on at once, and has room for all streams."""
     command = NGINX.command(folder, port, upstream_port)
-    config = NGINX_CONFIG.format(port=port, upstream_port=upstream_port)
-    config = config.replace("events {}", "events { worker_connections 2048; }")
+    config = NGINX_CONFIG.format(port=port, upstream_port=upstream_port).replace("http://", f"{scheme}://")
+    config = config.replace("events {}", "events { worker_connections 8192; multi_accept on; }")
     (folder / "nginx.conf").write_text(config.replace("access_log off;", "access_log off; proxy_buffering off;"))
     return command
 
 
-def follow(port: int, count: int) -> list[Stream]:
-    """Begin so many paced streams, and read them to their ends."""
-    requests = [chat("bench/paced", f"paced {number}", stream=True) for number in range(count)]
-    return follow_streams(port, requests, http_peer.CHUNKS * http_peer.INTERVAL_S * 0.9)
+def start_relays(stack: ExitStack, *, has_release: bool) -> dict[str, Relay]:
+    """Start the providers, and each relay in front of them."""
+    folder, authority = Path(stack.enter_context(tempfile.TemporaryDirectory())), trustme.CA()
+    authority.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(folder / "provider.pem")
+    authority.cert_pem.write_to_path(folder / "authority.pem")
+    os.environ["SSL_CERT_FILE"] = str(folder / "authority.pem")
+    ports = {
+        scheme: stack.enter_context(http_peer.served(program=("benchmarks.stream_peer", *arguments)))
+        for scheme, arguments in (("http", ()), ("https", (str(folder / "provider.pem"),)))
+    }
+    providers = "".join(
+        _PROVIDER.format(kind=kind, scheme=scheme, port=port)
+        for kind in ("openai", "anthropic")
+        for scheme, port in ports.items()
+    )
+    upstream_port = stack.enter_context(http_peer.served())
+    relays = {}
+    for name, checkout in {"ours": None, **({"release": release.checkout()} if has_release else {})}.items():
+        host = stack.enter_context(gateway(upstream_port, checkout, use_redis=True, more_config=providers))
+        relays[name] = dict.fromkeys(ports, host[:2])
+    try:
+        for scheme, port in ports.items():
+            nginx = replace(NGINX, command=partial(streaming_nginx, scheme)).running(port, request("text", scheme, 1))
+            relays["nginx"] = relays.get("nginx", {}) | {scheme: stack.enter_context(nginx)[:2]}
+    except RivalMissing as error:
+        print(f"not measured: {error}")
+    return relays
 
 
-def measure_streams(rounds: Rounds, path: str, port: int, pid: int, count: int) -> int:
-    """Add the figures of one turn below `path`, and return the number of broken streams."""
-    before_s = tree_cpu_seconds(pid)
-    streams = follow(port, count)
-    # The gateway writes its request log and settles its budgets a little later. That work counts too.
-    time.sleep(SETTLE_S)
-    spent_s = tree_cpu_seconds(pid) - before_s
-    delays = sorted(delay for stream in streams for delay in stream.delays_ms)
-    if not delays:
-        raise SystemExit(f"{path}: no chunk arrived")
-    whole = [stream for stream in streams if stream.is_whole and len(stream.delays_ms) == http_peer.CHUNKS]
-    rounds.add(f"{path}.chunk_cpu_us", spent_s / len(delays) * 1e6)
-    rounds.add(f"{path}.on_time", sum(max(stream.delays_ms) <= http_peer.INTERVAL_S * 1000 for stream in whole))
-    rounds.add(f"{path}.delay_p50_ms", median(delays))
-    rounds.add(f"{path}.delay_p99_ms", delays[int(len(delays) * 0.99)])
-    rounds.add(f"{path}.first_chunk_max_ms", max(stream.first_chunk_ms for stream in streams))
-    return count - len(whole)
+def turn(relay: Relay, kind: str, scheme: str, count: int, seconds: float) -> dict[str, float]:
+    """The figures of one load. It returns when the relay has cleared the streams away."""
+    port, pid = relay[scheme]
+    # A search for the processes during the load would hold up the clients.
+    cpu_seconds = partial(process_cpu_seconds, tree(pid))
+    figures = steady_streams(port, partial(request, kind, scheme), count, seconds, cpu_seconds)
+    before_s = 0.0
+    while (now_s := cpu_seconds()) - before_s > 0.02:
+        before_s = now_s
+        time.sleep(0.1)
+    return figures
 
 
-def floor_cpu_us(port: int, pid: int) -> float:
-    """The processor time of one request to the smallest answering app."""
-    before_s = tree_cpu_seconds(pid)
-    count, _ = many_at_once(port, chat("m", "hello"), AT_ONCE, FLOOR_S, b'"hi"')
-    return (tree_cpu_seconds(pid) - before_s) / count * 1e6
+def full_load(nginx: Relay, seconds: float) -> int:
+    """The number of streams that take `NGINX_SHARE` of a core in nginx. Its cost per chunk falls with the load."""
+    count = STREAMS_USUAL
+    for _ in range(3):
+        share = turn(nginx, "text", "http", count, seconds)["core_share"]
+        count = min(STREAMS_MAX, round(count * NGINX_SHARE / share))
+    return count
+
+
+def add_worst(rounds: Rounds, relays: list[str], load: str, kinds: list[str]) -> None:
+    """Record the kind `worst`. Without nginx, it is the kind with the gateway's highest figure."""
+    output = rounds.output()
+    for figure in ("first_token_ms", "delay_p50_ms", "delay_p99_ms", "chunk_cpu_us"):
+        paths = [f"{load}.{kind}.{figure}" for kind in kinds]
+        if "nginx" in relays:
+            worst = max(paths, key=lambda path: rounds.ratio(f"ours.{path}", f"nginx.{path}") or 0.0)
+        else:
+            worst = max(paths, key=lambda path: rounds.median(f"ours.{path}"))
+        for name in relays:
+            for value in rounds_at(output, f"{name}.{worst}"):
+                rounds.add(f"{name}.{load}.worst.{figure}", value)
 
 
 def main() -> None:
     """Parse the arguments, measure, and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=2.0, help="how long the steady state of a turn is measured")
+    parser.add_argument("--streams", type=int, help="the full load, instead of measuring it with nginx")
+    parser.add_argument("--kinds", nargs="+", choices=KINDS, default=list(KINDS))
+    parser.add_argument("--loads", nargs="+", choices=LOADS, default=LOADS)
     parser.add_argument("--no-release", action="store_true", help="leave out the last release")
     options = parser.parse_args()
-    rounds, broken = Rounds(), 0
+    rounds, broken = Rounds(), 0.0
     with ExitStack() as stack:
-        upstream_port = stack.enter_context(http_peer.served())
-        answering = stack.enter_context(floor("answer", upstream_port))
-        relays = {"ours": stack.enter_context(gateway(upstream_port, use_redis=True))[:2]}
-        if not options.no_release:
-            relays["release"] = stack.enter_context(gateway(upstream_port, release.checkout(), use_redis=True))[:2]
-        try:
-            nginx = replace(NGINX, command=streaming_nginx).running(upstream_port, chat("m", "first"))
-            relays["nginx"] = stack.enter_context(nginx)[:2]
-        except RivalMissing as error:
-            print(f"not measured: {error}")
-        for port, _ in relays.values():
-            follow(port, PACED_STREAMS)
-        floor_cpu_us(*answering)
-        time.sleep(SETTLE_S)
-        for name in rounds.turns(["floor", *relays], options.rounds):
-            if name == "floor":
-                rounds.add("floor.request_cpu_us", floor_cpu_us(*answering))
-                continue
-            for load, count in LOADS.items():
-                lost = measure_streams(rounds, f"{name}.{load}", *relays[name], count)
-                broken += lost if name == "ours" else 0
-    print(json.dumps(rounds.output({"benchmark": "gateway_streams", "broken": broken})))
+        relays = start_relays(stack, has_release=not options.no_release)
+        full = options.streams or (full_load(relays["nginx"], options.seconds) if "nginx" in relays else STREAMS_USUAL)
+        for load in options.loads:
+            scheme, count = {"full": ("http", full), "light": ("https", LIGHT_STREAMS), "one": ("http", 1)}[load]
+            for kind in ["text"] if load == "one" else options.kinds:
+                for name in rounds.turns(relays, options.rounds):
+                    figures = turn(relays[name], kind, scheme, count, options.seconds)
+                    print(load, kind, name, {key: round(value, 2) for key, value in figures.items()}, flush=True)
+                    broken += figures.pop("broken") * (name == "ours")
+                    rounds.add_all(f"{name}.{load}.{kind}.", figures)
+            if load != "one":
+                add_worst(rounds, list(relays), load, options.kinds)
+    print(json.dumps(rounds.output({"benchmark": "gateway_streams", "streams": full, "broken": broken})))
 
 
 if __name__ == "__main__":

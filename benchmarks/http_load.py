@@ -5,17 +5,14 @@ two cores it is not what is measured; `benchmarks.gateway` prints what it reache
 """
 
 import itertools
-import re
 import select
 import socket
 import time
-from dataclasses import dataclass, field
 from typing import Final
 
 READ_BYTES: Final = 262_144
 WAIT_S: Final = 30.0
 """A server that says nothing for so long has failed."""
-_STAMP: Final = re.compile(rb'"content":\s?"(\d{6,})"')
 
 
 class LoadError(Exception):
@@ -130,58 +127,6 @@ def many_at_once(
         sock.close()
     poll.close()
     return count, now - began
-
-
-@dataclass(slots=True)
-class Stream:
-    """One stream that is followed: whether it came to its end, and how long each of its chunks was on its way."""
-
-    sock: socket.socket
-    is_whole: bool = False
-    delays_ms: list[float] = field(default_factory=list)
-    began_ns: int = field(default_factory=time.monotonic_ns)
-    first_chunk_ms: float = 0.0
-    _rest: bytes = b""
-
-    def read(self) -> bool:
-        """Take what has come; whether that was the last."""
-        data = self.sock.recv(READ_BYTES)
-        now_ns = time.monotonic_ns()
-        text = self._rest + data
-        self._rest = text[text.rfind(b"\n\n") + 2 :]
-        self.delays_ms += [
-            (now_ns - int(sent_ns)) / 1e6 for sent_ns in _STAMP.findall(text[: len(text) - len(self._rest)])
-        ]
-        if not self.first_chunk_ms and self.delays_ms:
-            self.first_chunk_ms = (now_ns - self.began_ns) / 1e6
-        self.is_whole = self.is_whole or b"data: [DONE]" in text
-        return not data or text.endswith(b"\r\n0\r\n\r\n")
-
-
-def follow_streams(port: int, requests: list[bytes], seconds: float) -> list[Stream]:
-    """Begin these streams, evenly over `seconds`, and follow them to their ends.
-
-    Their chunks have for content the nanosecond of the monotonic clock at which they were sent.
-    """
-    poll = select.epoll()
-    streams: dict[int, Stream] = {}
-    left = len(requests)
-    began = heard = time.monotonic()
-    while left and (now := time.monotonic()) - heard < WAIT_S:
-        while len(streams) < len(requests) and now - began >= len(streams) * seconds / len(requests):
-            stream = Stream(connect(port))
-            stream.sock.send(requests[len(streams)])
-            poll.register(stream.sock, select.EPOLLIN)
-            streams[stream.sock.fileno()] = stream
-        for number, _ in poll.poll(0.001 if len(streams) < len(requests) else 1.0):
-            heard = now
-            if streams[number].read():
-                poll.unregister(number)
-                left -= 1
-    for stream in streams.values():
-        stream.sock.close()
-    poll.close()
-    return list(streams.values())
 
 
 def _check(answer: bytes, mark: bytes) -> None:

@@ -3,23 +3,18 @@
     python -m benchmarks.http_peer
 
 Prints its port on one line and serves until its standard input closes. A body with `"stream":true` is answered with
-`CHUNKS` chunks: all at once, or, when the model's name holds "paced", `INTERVAL_S` apart; the content of such a chunk
-is the nanosecond of the monotonic clock at which it was sent, which any process of this machine can compare with its
-own. `/v1/messages` answers in Anthropic's format. Private to the benchmarks: it checks nothing.
+`CHUNKS` chunks at once. `/v1/messages` answers in Anthropic's format. Private to the benchmarks: it checks nothing.
 """
 
 import select
 import socket
 import subprocess
 import sys
-import time
-from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Final
 
 CHUNKS: Final = 50
-INTERVAL_S: Final = 0.02
 _HEAD: Final = b'{"id":"c","object":"chat.completion.chunk","created":1,"model":"bench","choices":[{"index":0,"delta":'
 BODY: Final = (
     b'{"id":"x","object":"chat.completion","created":1,"model":"bench","choices":[{"index":0,"message":{"role":'
@@ -71,29 +66,26 @@ _MESSAGE_STREAM: Final = (
 
 
 class _Server:
-    """Every connection in one loop. `paced` has the streams in the order in which their next chunks are due."""
+    """Every connection in one loop."""
 
     def __init__(self, listener: socket.socket) -> None:
         self._listener = listener
         self._epoll = select.epoll()
         self._connections: dict[int, socket.socket] = {}
         self._unread: dict[int, bytes] = {}
-        self._paced: deque[tuple[float, socket.socket, int]] = deque()
 
     def run(self) -> None:
         """Serve until standard input closes."""
         self._epoll.register(self._listener, select.EPOLLIN)
         self._epoll.register(sys.stdin, select.EPOLLIN)
         while True:
-            wait_s = max(0.0, self._paced[0][0] - time.monotonic()) if self._paced else -1
-            for number, _ in self._epoll.poll(wait_s):
+            for number, _ in self._epoll.poll():
                 if number in self._connections:
                     self._read(number)
                 elif number == self._listener.fileno():
                     self._accept()
                 else:
                     return
-            self._send_due()
 
     def _accept(self) -> None:
         with suppress(BlockingIOError):
@@ -125,29 +117,14 @@ class _Server:
         is_stream = data.find(b'"stream":true', head) >= 0 or data.find(b'"stream": true', head) >= 0
         if data.startswith(b"POST /v1/messages"):
             sock.send(_MESSAGE_STREAM if is_stream else _MESSAGE_ANSWER)
-        elif not is_stream:
-            sock.send(_ANSWER)
-        elif data.find(b"paced", head) < 0:
-            sock.send(_STREAM)
         else:
-            sock.send(_FIRST)
-            self._paced.append((time.monotonic() + INTERVAL_S, sock, CHUNKS))
-
-    def _send_due(self) -> None:
-        now = time.monotonic()
-        while self._paced and self._paced[0][0] <= now:
-            due, sock, left = self._paced.popleft()
-            # Who has left needs no more of it.
-            with suppress(OSError):
-                sock.send(_token(b"%d" % time.monotonic_ns()) if left else _LAST)
-                if left:
-                    self._paced.append((due + INTERVAL_S, sock, left - 1))
+            sock.send(_STREAM if is_stream else _ANSWER)
 
 
 @contextmanager
-def served(*prefix: str) -> Iterator[int]:
-    """The port of this server in a process of its own. `prefix` goes before its command."""
-    command = [*prefix, sys.executable, "-m", "benchmarks.http_peer"]
+def served(*prefix: str, program: tuple[str, ...] = ("benchmarks.http_peer",)) -> Iterator[int]:
+    """The port of this server, or of a `program` like it, in a process of its own. `prefix` goes before its command."""
+    command = [*prefix, sys.executable, "-m", *program]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as peer:
         assert peer.stdout is not None
         assert peer.stdin is not None

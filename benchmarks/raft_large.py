@@ -4,8 +4,8 @@
 
 Three processes of `quartet raft node` begin with a backup that holds so many keys. One client overwrites keys at a
 steady rate, another reads one every few milliseconds at the leader, until each node has written so many snapshots of
-all keys. Before and after, the same is done with a thousand keys for `--floor-seconds`, to show the machine's noise.
-The large store cannot take turns, because it loads for minutes. Its one run is paired with each of the small ones.
+all keys. Then a store with a thousand keys gets equally many reads, since the longest of more reads is longer.
+The large store cannot take turns, because it loads for minutes. Its one run is paired with two of the small one.
 
 - `leader_changes`: elections won after the first.
 - `read_p50_ms`, `read_p99_ms`, `read_max_ms`: linearizable reads while snapshots are written.
@@ -97,6 +97,7 @@ class Load:
         self.terms: set[int] = set()
         self.snapshots: dict[int, set[int]] = {number: set() for number in group.running}
         self.reads_ms: list[float] = []
+        self.reads_max: int | None = None
         self.refused = 0
         self._looked = trio.Event()
         self._rng = random.Random(2)
@@ -166,9 +167,15 @@ class Load:
         while any(len(found) <= count for found in self.snapshots.values()):
             await self._looked.wait()
 
+    async def until_reads(self, count: int) -> None:
+        """Wait for so many reads, and keep no more."""
+        while len(self.reads_ms) < count:
+            await self._looked.wait()
+        self.reads_max = count
+
     def result(self) -> dict[str, Any]:
         """What was seen."""
-        ordered = sorted(self.reads_ms)
+        ordered = sorted(self.reads_ms[: self.reads_max])
         shares = {"p50": 0.5, "p99": 0.99, "max": 1.0}
         return {
             "reads": len(ordered),
@@ -179,17 +186,18 @@ class Load:
         }
 
 
-async def run(
-    group: LocalGroup, given: argparse.Namespace, keys: int, snapshots: int, seconds: float
-) -> dict[str, Any]:
-    """Load a group until it has written the snapshots, or the time is over."""
+async def run(group: LocalGroup, given: argparse.Namespace, keys: int, reads: int | None) -> dict[str, Any]:
+    """Load a group for so many reads, or else until it has written the snapshots or the time is over."""
     load = Load(group, keys, given.value_bytes)
     async with trio.open_nursery() as nursery:
         nursery.start_soon(load.watch)
         nursery.start_soon(load.read)
         nursery.start_soon(load.write, given.writes_per_s)
-        with trio.move_on_after(seconds):
-            await load.until_snapshots(snapshots)
+        if reads:
+            await load.until_reads(reads)
+        else:
+            with trio.move_on_after(given.seconds_max):
+                await load.until_snapshots(given.snapshots)
         nursery.cancel_scope.cancel()
     return load.result() | {"leader_rss_mb": rss_mb(group.pid(load.leader))}
 
@@ -212,7 +220,7 @@ def wait_for_all(group: LocalGroup) -> None:
     raise SystemExit("the nodes did not catch up with their leader")
 
 
-def measure(given: argparse.Namespace, keys: int, snapshots: int, seconds: float) -> dict[str, Any]:
+def measure(given: argparse.Namespace, keys: int, reads: int | None) -> dict[str, Any]:
     """Begin a group with a backup of `keys` keys, and load it."""
     options = ("--snapshot-every", str(given.snapshot_every))
     with tempfile.TemporaryDirectory(prefix="quartet-raft-") as name:
@@ -229,7 +237,7 @@ def measure(given: argparse.Namespace, keys: int, snapshots: int, seconds: float
             wait_for_all(group)
             start_s = round(time.monotonic() - started, 1)
             say(f"all nodes follow a leader after {start_s} s")
-            return trio.run(run, group, given, keys, snapshots, seconds) | {"start_s": start_s}
+            return trio.run(run, group, given, keys, reads) | {"start_s": start_s}
         finally:
             for number in group.running:
                 group.kill(number)
@@ -242,16 +250,15 @@ def main() -> None:
     parser.add_argument("--snapshots", type=int, default=3, help="that each node writes")
     parser.add_argument("--snapshot-every", type=int, default=5000, help="entries")
     parser.add_argument("--writes-per-s", type=float, default=500)
-    parser.add_argument("--floor-seconds", type=float, default=15, help="with a thousand keys")
     parser.add_argument("--seconds-max", type=float, default=180, help="for the snapshots")
     given = parser.parse_args()
-    small = measure(given, SMALL, 1 << 30, given.floor_seconds)
-    large = measure(given, given.keys, given.snapshots, given.seconds_max)
+    large = measure(given, given.keys, None)
     rounds = Rounds()
-    for floor in (small, measure(given, SMALL, 1 << 30, given.floor_seconds)):
+    for _ in range(2):
+        small = measure(given, SMALL, large["reads"])
         for path in ("read_p50_ms", "read_p99_ms", "read_max_ms"):
             rounds.add(path, large[path])
-            rounds.add(f"small.{path}", floor[path])
+            rounds.add(f"small.{path}", small[path])
     print(json.dumps(rounds.output({"keys": given.keys, "value_bytes": given.value_bytes} | large | {"small": small})))
 
 

@@ -39,6 +39,8 @@ _METHOD: Final = f"""## Method
 - Only figures that a user feels have a target. Two rules cover the others, and this report lists each figure that
   breaks one. A correctness count is a number such as the seats sold twice.
 - Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
+- Ratios to nginx depend on the machine and on how Python was built. An agent's request cost 12 times nginx's on one
+  machine, and 21 times on another with pyenv's Python.
 - In `latest.json`, the `ratio` of a cost to a floor is our cost divided by the floor's: the inverse of the ratio here.
 
 | command | what it does |

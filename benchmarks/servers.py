@@ -53,8 +53,13 @@ def tree(pid: int) -> list[int]:
 
 def tree_cpu_seconds(pid: int) -> float:
     """The processor time of a process and all its descendants, including those that have ended and were waited for."""
+    return process_cpu_seconds(tree(pid))
+
+
+def process_cpu_seconds(pids: list[int]) -> float:
+    """The processor time of these processes, and of their children that have ended and were waited for."""
     total = 0.0
-    for each in tree(pid):
+    for each in pids:
         with suppress(OSError):
             waited_for = _stat(each)[13:15]
             # This is the clock that clock_getcpuclockid names on Linux. It counts nanoseconds, and /proc only ticks.

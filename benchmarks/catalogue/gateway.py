@@ -5,6 +5,13 @@ from typing import Final
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 _RIVALS: Final = (("LiteLLM", "litellm"), ("Portkey", "portkey"))
+_STREAMS: Final = {
+    "text": "text",
+    "tools": "tool calls",
+    "messages": "Messages",
+    "responses": "Responses",
+    "translated": "Messages as Responses",
+}
 
 
 def _gateway(path: str) -> tuple[Beside, ...]:
@@ -32,6 +39,18 @@ def _cost(
         is_goal=is_goal,
         phrase=phrase,
     )
+
+
+def _stream(label: str, path: str, times: float | None = None) -> Measure:
+    """A figure of `gateway_streams`, with its target as a multiple of nginx's."""
+    nginx = Beside("nginx", f"nginx.{path}", is_floor=True, times=times, phrase="nginx, which only forwards: {}")
+    unit = "ms" if path.endswith("_ms") else "µs"
+    return _cost(label, path, nginx, unit=unit, is_goal=bool(times), phrase=f"{label[0].upper()}{label[1:]}: {{}}")
+
+
+def _streams(label: str, load: str, figure: str, times: float) -> tuple[Measure, ...]:
+    kinds = (_stream(f"{label} ({words})", f"{load}.{kind}.{figure}") for kind, words in _STREAMS.items())
+    return _stream(label, f"{load}.worst.{figure}", times), *kinds
 
 
 GATEWAY: Final = (
@@ -118,48 +137,21 @@ GATEWAY: Final = (
         "gateway_streams",
         "gateway",
         "Token streams",
-        "Streams of 50 chunks in one second, each on a new connection. Processor time of the whole process tree, with "
-        "each stream's start and end. Ours has a key with limits and a budget, Postgres and Redis. A relay that falls "
-        "behind reads several chunks at once and looks cheaper, so a load that all keep up with is measured too.",
+        "A steady state of streams with 400 chunks, 50 a second, from a simulated provider. The full load is as many "
+        "as take 60 % of a core in nginx. Ours has a key with limits and a budget, Postgres and Redis. Each target is "
+        "for the kind of stream that is furthest behind nginx. The delays under load are what the tick costs.",
         (
-            _cost(
-                "a relayed chunk, 500 streams",
-                "full.chunk_cpu_us",
-                Beside("a request to the smallest answering app", "floor.request_cpu_us", is_floor=True),
-                Beside("nginx", "nginx.full.chunk_cpu_us", is_floor=True),
-            ),
-            _cost(
-                "a relayed chunk, 100 streams",
-                "light.chunk_cpu_us",
-                Beside("nginx", "nginx.light.chunk_cpu_us", is_floor=True),
-            ),
-            *(
-                Measure(
-                    f"streams on time, of {streams}",
-                    f"ours.{load}.on_time",
-                    beside=(
-                        Beside("nginx", f"nginx.{load}.on_time", is_floor=True, times=1 if load == "full" else None),
-                        release(f"release.{load}.on_time"),
-                    ),
-                    is_goal=load == "full",
-                )
-                for load, streams in (("full", 500), ("light", 100))
-            ),
-            Measure(
-                "a chunk's delay with 500 streams, median",
-                "ours.full.delay_p50_ms",
-                "ms",
-                is_less_better=True,
-                beside=(
-                    Beside("nginx", "nginx.full.delay_p50_ms", is_floor=True),
-                    release("release.full.delay_p50_ms"),
-                ),
-            ),
+            Measure("streams of the full load", "streams"),
+            *_streams("first token at full load", "full", "first_token_ms", 10),
+            *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms", 6),
+            *_streams("processor time per chunk, 100 streams over TLS", "light", "chunk_cpu_us", 2.5),
+            _stream("a chunk's delay with 100 streams, median", "light.worst.delay_p50_ms"),
+            _stream("a chunk's delay with one stream, median", "one.text.delay_p50_ms"),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
-        quick=("--rounds", "1"),
-        limit_s=800,
-        brief=("--rounds", "3", "--no-release"),
+        quick=("--rounds", "1", "--seconds", "0.5", "--streams", "50"),
+        limit_s=2400,
+        brief=("--rounds", "3", "--no-release", "--kinds", "tools", "--loads", "full", "light"),
     ),
     Entry(
         "gateway",

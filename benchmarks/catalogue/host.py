@@ -15,6 +15,13 @@ HOST: Final = (
             Measure(
                 "memory of the host process", "rss_mb", "MB", is_less_better=True, beside=(release("release.rss_mb"),)
             ),
+            Measure(
+                "the slowest quartet PLUGIN --help",
+                "help_ms.plugin",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("quartet --help", "help_ms.host", is_floor=True, times=3),),
+            ),
         ),
         quick=("--rounds", "1"),
         limit_s=480,
@@ -41,14 +48,17 @@ HOST: Final = (
         "fairness",
         "host",
         "What one visitor's work costs the others",
-        "Ten large boards, a stadium and twenty busy clients; `/livez` is asked every 100 ms, on an idle host, too.",
+        "Ten large boards, a stadium and twenty busy clients; `/livez` is asked every 4 ms, on an idle host, too.",
         (
             Measure(
                 "longest wait",
                 "longest_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("an idle host", "idle_longest_ms", is_floor=True, times=3),),
+                beside=(
+                    Beside("an idle host", "idle_longest_ms", is_floor=True),
+                    Beside("Quartet", "release.longest_ms", times=2, is_release=True),
+                ),
                 is_goal=True,
             ),
             Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True),

@@ -111,7 +111,7 @@ RAFT: Final = (
         "raft",
         "Snapshots of a large store",
         "Three processes with a million keys of 1,000 bytes, under load while each writes snapshots of them all. "
-        "Its reads are paired with those of a small store just before it, and with those of one just after it.",
+        "Its reads are paired with equally many of a small store, in two runs just after it.",
         (
             count("leaders lost", "leader_changes", 0),
             Measure(
@@ -137,7 +137,7 @@ RAFT: Final = (
                 phrase="During a snapshot of a million keys, a read waits up to {}",
             ),
         ),
-        quick=("--keys", "5000", "--snapshots", "1", "--snapshot-every", "200", "--floor-seconds", "1"),
+        quick=("--keys", "5000", "--snapshots", "1", "--snapshot-every", "200"),
         limit_s=1200,
     ),
     Entry(
