@@ -23,7 +23,8 @@ def reservation_news(kind: Kind, order: Order, performance: Performance, languag
     """An open reservation as it is now. `kind` is "reserved", or "moved" after a change of the performance."""
     texts = texts_in(language)
     change = texts["mail_reserved_moved" if performance.starts_at else "mail_reserved_postponed"]
-    paragraphs = change if kind == "moved" else "", reserved_until(order, performance, language), places
+    opening = change if kind == "moved" else texts["mail_reserved"]
+    paragraphs = opening, reserved_until(order, performance, language), places
     return News(texts["mail_reserved_subject"].format(event=performance.name), paragraphs)
 
 
