@@ -150,22 +150,32 @@ HOST: Final = (
         "fanout",
         "host",
         "WebSocket fan-out",
-        "One client sends messages of 200 bytes to all others. Each relay has one core and batches its writes.",
+        "One client sends messages of 200 bytes to all others, and each relay has one core. Ours uses the calls of "
+        "Liveboard and the seat maps. It joins a burst once for all clients, as Node's does. A single message costs "
+        "one write per client, like a change of a seat map.",
         tuple(
             Measure(
-                f"deliveries to {clients} clients",
-                f"native_deliveries_per_s.{number}",
-                "per second",
+                f"processor time per delivery, {words} to {clients:,} clients",
+                f"{load}.{clients}.native.cpu_us",
+                "µs",
+                is_less_better=True,
                 beside=(
-                    Beside("Node's ws", f"node_ws_deliveries_per_s.{number}", phrase="Node's ws sends {}"),
-                    release(f"release_deliveries_per_s.{number}"),
+                    Beside("Node's ws", f"{load}.{clients}.node_ws.cpu_us", times=times, phrase="Node's ws takes {}"),
+                    release(f"{load}.{clients}.release.cpu_us"),
                 ),
-                phrase=f"Sends {{}} WebSocket messages per second to {clients} clients",
+                is_goal=times is not None,
+                phrase=f"Sending {words} to {clients:,} WebSockets takes {{}} per delivery",
             )
-            for clients, number in (("100", "100"), ("1,000", "1000"))
+            for load, words, clients, times in (
+                ("burst", "bursts", 100, 1 / 1.2),
+                ("burst", "bursts", 1000, None),
+                ("single", "single messages", 100, None),
+                ("single", "single messages", 1000, None),
+            )
         ),
         quick=("--rounds", "1"),
         limit_s=600,
+        brief=("--rounds", "3"),
     ),
     Entry(
         "http_client",

@@ -20,6 +20,7 @@ NOT_BENCHMARKS = {
     "gateway_rivals",
     "gateway_versions",
     "http_peer",
+    "liveboard_yjs",
     "http_servers",
     "raft_judge",
     "raft_peer",
