@@ -40,7 +40,7 @@ class BoardLog:
         self.board.append(entry)
         self._given_receipts += self.receipt(entry.leaf)
         self._digest = digests.add_hash(self._digest, entry.leaf)
-        if self.rev % CHECKPOINT_OPERATIONS == 0:
+        if len(self.board) % CHECKPOINT_OPERATIONS == 0:
             self._digests.append(self._digest)
 
     def data(self, rev: int) -> bytes:

@@ -9,7 +9,7 @@ import trio
 import trio.testing
 
 from host.api import WebSocket, WebSocketClosed, WebSocketFrame
-from host.descriptors import Receive, Scope, Send
+from host.descriptors import Message, Receive, Scope, Send
 from host.http import watched_socket
 from host.http.server.limits import MIB
 from tests.host.http.server.http2_peer import h2_connected, status_of
@@ -34,7 +34,14 @@ class Board:
         if scope["type"] == "http":
             await hello(scope, receive, send)
             return
-        async with WebSocket(scope, receive, send) as socket:
+
+        async def through_middleware() -> Message:
+            message = await receive()
+            await trio.lowlevel.checkpoint()
+            await trio.lowlevel.checkpoint()
+            return message
+
+        async with WebSocket(scope, through_middleware, send) as socket:
             socket.read_on_tick(lambda: self.is_busy)
             while socket.close_code is None:
                 try:
