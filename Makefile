@@ -147,7 +147,8 @@ bench bench-quick: setup $(VENV)/.benchmarks
 bench-peers: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals
 	@$(BIN)/python -m benchmarks.liveboard_yjs
-	@$(BIN)/python -m benchmarks --only gateway_requests liveboard
+	@$(BIN)/python -m benchmarks.pretix --install
+	@$(BIN)/python -m benchmarks --only gateway_requests liveboard pretix
 
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready

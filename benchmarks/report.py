@@ -47,7 +47,7 @@ _METHOD: Final = f"""## Method
 | --- | --- |
 | `make bench` | runs every benchmark, each in a process of its own |
 | `make bench-quick` | prints each system's headline and the main targets |
-| `make bench-peers` | installs LiteLLM and Portkey, and measures the gateway beside them |
+| `make bench-peers` | installs LiteLLM, Portkey, Hocuspocus and pretix, and measures beside them |
 | `python -m benchmarks --only NAME` | measures one benchmark again, keeps the others, and notes another machine |
 | `python -m benchmarks.NAME` | prints one benchmark's figures; the first lines of its module explain them |
 | `python -m benchmarks.gateway_versions FOLDER` | measures the gateway of this checkout and of another one, in turns |
