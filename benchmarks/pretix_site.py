@@ -24,6 +24,8 @@ HOME: Final = FOLDER / "pretix"
 API: Final = "/api/v1/organizers/theatre"
 
 _WEB: Final = "pretix.wsgi --name pretix --workers 5 --max-requests 1200 --max-requests-jitter 50 --log-level warning"
+_BACKLOG: Final = 2048
+"""This is gunicorn's default, which it does not apply to an inherited socket. A shorter queue drops connections."""
 _WORKER: Final = "-A pretix.celery_app worker -l warning"
 _CONFIG: Final = """
 [pretix]
@@ -93,7 +95,8 @@ def running(postgres_url: str, redis_url: str, folder: Path) -> Iterator[Site]:
     """A site on an empty database and a Redis at a unix socket. Raises `RivalMissing`."""
     if not is_installed():
         raise RivalMissing(f"pretix {VERSION} is not installed: run make bench-peers")
-    with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as no_mail, ExitStack() as stack:
+    listener = socket.create_server(("127.0.0.1", 0), backlog=_BACKLOG)
+    with listener, socket.socket() as no_mail, ExitStack() as stack:
         # The benchmark asks for no e-mail. A stray one is refused here, and reaches no mail server of this machine.
         no_mail.bind(("127.0.0.1", 0))
         port, token, database = listener.getsockname()[1], secrets.token_hex(32), conninfo_to_dict(postgres_url)
