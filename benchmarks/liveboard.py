@@ -45,8 +45,7 @@ ROOMS: Final = {"lecture": (1000, 100), "busy": (100, 100), "small": (5, 5)}
 HOSTS: Final = ("ours", "release")
 FLUSH_MS: Final = {"yjs": 0, "yjs_tick": 33}
 WARM_UP_S: Final = 0.5
-NEW_SERVER_ROUNDS_MAX: Final = 3
-"""The rounds of the parts that start a server for each turn."""
+LECTURE_ROUNDS_MAX: Final = 3
 STROKES_JOINED: Final = 10_000
 JOINS: Final = 10
 # A client that only watches sends no pings here.
@@ -165,12 +164,12 @@ def turns_of(
         for name in [name for name in urls if name in (*HOSTS, "yjs")]:
             with started(name, urls[name]) as server:
                 rooms[name] = filled_room(server)
-        for name in Rounds.turns(rooms, min(rounds, NEW_SERVER_ROUNDS_MAX)):
+        for name in Rounds.turns(rooms, rounds):
             with started(name, urls[name]) as server:
                 yield name, measure_joins(server, rooms[name])
     elif part == "lecture":
         # Only a new process shows the memory of its clients.
-        for name in Rounds.turns(HOSTS, min(rounds, NEW_SERVER_ROUNDS_MAX)):
+        for name in Rounds.turns(HOSTS, min(rounds, LECTURE_ROUNDS_MAX)):
             with started(name, urls[name]) as server:
                 yield name, measure_room(server, *ROOMS[part], seconds)
     else:
@@ -190,7 +189,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--parts", default="busy,small,lecture,join", help="what to measure, with commas between")
     parser.add_argument("--seconds", type=float, default=2, help="how long each turn lasts")
-    parser.add_argument("--rounds", type=int, default=7)
+    parser.add_argument("--rounds", type=int, default=6)
     options = parser.parse_args()
     if unknown := set(options.parts.split(",")) - {*ROOMS, "join"}:
         parser.error(f"there is no part named {min(unknown)}")
