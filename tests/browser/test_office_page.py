@@ -28,7 +28,7 @@ def enter(open_page: Open):
 
 
 def test_hall_is_drawn_and_a_performance_there_sells_its_first_seat(enter, tmp_path: Path) -> None:
-    page = enter("/plans/new")
+    page = enter("/plans/new", allowed=("422",))
     page.get_by_label("Name of the seat plan").fill("Kleines Haus")
     draw_rows(page, rows=3)
     page.get_by_text("Numbers", exact=True).click()

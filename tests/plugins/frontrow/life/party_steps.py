@@ -175,8 +175,11 @@ def _settle(theatre: Theatre, party: Party) -> None:
 
 
 def _change(theatre: Theatre, order: Order, selector: str, **typed: object) -> None:
-    before = theatre.shown(order)
-    _send(theatre, f"{OFFICE}/orders/{order.id}", selector, typed, lambda: theatre.shown(order) != before)
+    def look() -> dict:
+        return theatre.shown(order) | {"left_ms": 0}
+
+    before = look()
+    _send(theatre, f"{OFFICE}/orders/{order.id}", selector, typed, lambda: look() != before)
 
 
 def _make_order(theatre: Theatre, party: Party, path: str, selector: str, typed: dict) -> str:

@@ -197,7 +197,11 @@ def draw_hall(theatre: Theatre, currency: Currency) -> str:
 def _new_hall(theatre: Theatre, currency: Currency) -> Hall:
     seats = {f"{row} {number + 1}": category for row, category in ROWS.items() for number in range(SEATS_PER_ROW)}
     hall = Hall(f"Studio {next(theatre.numbers)}", seats)
-    hall.id = save_hall(theatre, hall, currency).json()["url"].rpartition("/")[2]
+    saved = save_hall(theatre, hall, currency)
+    if theatre.was_cut and not saved.is_success:
+        # The first try may have taken the name.
+        raise StepEnded
+    hall.id = saved.json()["url"].rpartition("/")[2]
     return hall
 
 
