@@ -41,7 +41,7 @@ from plugins.frontrow.texts import (
 from plugins.frontrow.tickets.desk_news import reserved_until
 from plugins.frontrow.tickets.qr import svg_path
 from plugins.frontrow.tickets.routes import find_order
-from plugins.frontrow.tickets.tickets import place_names
+from plugins.frontrow.tickets.tickets import place_names, seat_names
 
 if TYPE_CHECKING:
     from plugins.frontrow.service import FrontRow, Plugin
@@ -326,4 +326,4 @@ def places_of(event: SeatMap, order: Order, lines: list[Line], language: Languag
         found = [shown(f"{line.quantity} × {label}", tier, line) for line in lines]
         return found or [shown(f"{order.quantity} × {label}", tier, None)]
     paid = {each.seat_id: each for each in lines}
-    return [shown(*place_names(event, seat, language), paid.get(seat)) for seat in order.seats]
+    return [shown(*seat_names(event, seat, language), paid.get(seat)) for seat in order.seats]

@@ -13,6 +13,8 @@ import trio
 
 from host.api import Postgres, ServiceError, next_tick
 
+RELAY_LOCK: Final = 0x46524F57
+"""The advisory lock of whoever updates several rows of the outbox."""
 TICK_S: Final = 0.2
 QUIET_TICKS: Final = 5
 """The ticks between two looks while this process does not use the database."""

@@ -254,6 +254,9 @@ def test_seat_that_somebody_takes_first_leaves_the_choice(open_page: Open, host_
 def test_best_seats_come_together_and_are_shown(open_page: Open, host_url: str) -> None:
     page = visit(open_page, event_path(host_url, ARENA))
     expect(page.locator("seat-map")).to_have_attribute("data-level", "sections")
+    page.locator("#best [name=count]").fill("26")
+    page.get_by_role("button", name="Find best seats").click()
+    expect(said(page)).to_contain_text("Enter a number from 1 to")
     page.locator("#best [name=count]").fill("3")
     page.locator("#best [name=tier]").select_option("lower")
     page.get_by_role("button", name="Find best seats").click()

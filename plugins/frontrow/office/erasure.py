@@ -7,6 +7,7 @@ from psycopg.types.json import Jsonb
 from host.api import HostError, Postgres
 from plugins.frontrow.orders.buyers import ERASED
 from plugins.frontrow.orders.invoices import prepare_change
+from plugins.frontrow.queue_watch import RELAY_LOCK
 
 _OF_BUYER: Final = """
 SELECT id::text, state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured', 'voiding', 'refunding')
@@ -62,6 +63,9 @@ async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
             raise StillOpen("a payment, refund or dispute of this buyer is open")
         for each, _ in rows:
             await prepare_change(connection, each)
+        # The relay updates the same events in another order, which would be a deadlock.
+        await connection.execute("SELECT pg_advisory_xact_lock(%s)", [RELAY_LOCK])
+        for each, _ in rows:
             for sql in _ERASE:
                 await connection.execute(sql, {"order": each, "buyer": f"box office erased {each}"})
         await connection.execute(_LOG, [actor, Jsonb({"orders": [each for each, _ in rows]})])

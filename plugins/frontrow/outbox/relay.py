@@ -25,13 +25,13 @@ from pydantic_core import to_json
 from redis.exceptions import RedisError
 
 from host.api import OutageLog, OutcomeUnknown, Postgres, Redis, ServiceError, ServiceUnavailable
-from plugins.frontrow.queue_watch import QueueWatch
+from plugins.frontrow.queue_watch import RELAY_LOCK, QueueWatch
 
 BATCH_MAX: Final = 500
 STREAM_EVENTS_MAX: Final = 100_000
 """About how many events the stream keeps; the outbox keeps them all."""
 INTERVAL_S: Final = 0.2
-LOCK: Final = 0x46524F57
+LOCK: Final = RELAY_LOCK
 """The advisory lock ("FROW") by which relays of earlier releases take turns. They may run beside this one."""
 TURN_S: Final = 3.0
 """How long the other relays wait for one that was killed or frozen."""

@@ -88,4 +88,4 @@ def plain_message(
 
 def _line_of(ticket: Ticket) -> str:
     reduction = f" ({ticket.reduction})" if ticket.reduction else ""
-    return f"{ticket.label}{reduction}  {ticket.holder}".rstrip()
+    return f"{ticket.place}{reduction}  {ticket.holder}".rstrip()

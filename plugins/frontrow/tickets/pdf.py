@@ -29,7 +29,7 @@ def tickets_pdf(booked: TicketSet, language: Language, fonts: Sequence[str] = ()
     document.set_auto_page_break(False)
     performance = booked.performance
     printed = [booked.brand.name, booked.organiser.name, performance.name, performance.place, performance.address]
-    printed += [ticket.label + ticket.tier + ticket.price + ticket.holder for ticket in booked.tickets]
+    printed += [ticket.place + ticket.tier + ticket.price + ticket.holder for ticket in booked.tickets]
     printed += [ticket.reduction for ticket in booked.tickets]
     add_fonts(document, "".join(printed), fonts)
     for number, ticket in enumerate(booked.tickets, 1):
@@ -59,7 +59,7 @@ def _add_page(document: FPDF, booked: TicketSet, ticket: Ticket, place: str, lan
     write("\n".join(filter(None, (performance.place, performance.address))), 11)
     document.set_y(top := document.get_y() + 6)
     beside = _WIDTH_MM - _CODE_MM - 5
-    write(ticket.label, 18, "B", beside)
+    write(ticket.place, 18, "B", beside)
     write(ticket.reduction, 18, "B", beside)
     write(f"{ticket.tier} · {ticket.price}", 11, width=beside)
     write(ticket.holder, 14, width=beside)

@@ -26,7 +26,7 @@ from plugins.frontrow.tickets.mail_news import news_of
 from plugins.frontrow.tickets.mail_queue import INTERVAL_S, MailQueue
 from plugins.frontrow.tickets.messages import WITH_CALENDAR, WITH_TICKETS, Kind, message
 from plugins.frontrow.tickets.routes import TicketRoutes
-from plugins.frontrow.tickets.tickets import Tickets, TicketSet
+from plugins.frontrow.tickets.tickets import Tickets, TicketSet, seat_names
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +57,9 @@ def open_tickets(
 
     async def compose_reservation(kind: Kind, order: Order, booked: TicketSet, url: str) -> EmailMessage:
         buyer, lines = await tickets.contact(order.id), (await lines_of(ctx.postgres, [order.id]))[order.id]
-        places = ", ".join(line.description for line in lines)
+        event = await sale.venues.seat_map(order.event_id)
+        seats = [seat_names(event, seat, buyer[2])[0] for seat in order.seats] if event else []
+        places = "\n".join(seats or (line.description for line in lines))
         news = reservation_news(kind, order, booked.performance, buyer[2], places)
         written = message(kind, booked, buyer, settings.mail_from, url, b"", b"", news=news)
         documents = await orders.invoices.of_order(order.id)

@@ -53,6 +53,13 @@ class Ticket:
     number: str = ""
     buyer: str = ""
     plain_code: str = ""
+    kind: str = ""
+    """Says in words that it is a wheelchair place or a companion's seat."""
+
+    @property
+    def place(self) -> str:
+        """The label with the kind."""
+        return f"{self.label} ({self.kind})" if self.kind else self.label
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,6 +134,7 @@ class Tickets:
             reduction=reduction,
             number=number_of(place),
             buyer=buyer,
+            kind="" if nth else _kind_of(event, place_id, language),
             plain_code=encode_plain(place, self._secret) if has_plain_codes else "",
         )
 
@@ -149,5 +157,15 @@ def place_names(event: SeatMap, place_id: int, language: Language, *, is_area: b
         return "", ""
     place = event.places[event.position_of[place_id]]
     name = "seat_in_section" if event.has_sections else "seat_in_row"
-    kind = "" if place.kind == "standard" else f" ({texts[f'seat_{place.kind}']})"
-    return texts[name].format(section=place.section, row=place.row, number=place.number) + kind, place.tier
+    return texts[name].format(section=place.section, row=place.row, number=place.number), place.tier
+
+
+def seat_names(event: SeatMap, seat_id: int, language: Language) -> tuple[str, str]:
+    """Like `place_names`, with the seat's kind."""
+    (label, tier), kind = place_names(event, seat_id, language), _kind_of(event, seat_id, language)
+    return f"{label} ({kind})" if kind else label, tier
+
+
+def _kind_of(event: SeatMap, seat_id: int, language: Language) -> str:
+    kind = event.places[event.position_of[seat_id]].kind if seat_id in event.position_of else "standard"
+    return "" if kind == "standard" else texts_in(language)[f"seat_{kind}"]

@@ -58,8 +58,8 @@ class GuestPages:
         )
 
     async def guest_file(self, event_id: int) -> ResponseReturnValue:
-        headings = [say(word) for word in ("Name", "Place", "Category", "E-mail", "Order")]
+        headings = [say(word) for word in ("Name", "Place", "Category", "E-mail", "Order", "Kind")]
         found = await guests(self._ctx.postgres, event_id)
-        lines = [(one.name, one.place + kind_of(one.kind), one.category, one.email, one.booking_id) for one in found]
+        lines = [(one.name, one.place, one.category, one.email, one.booking_id, kind_of(one.kind)) for one in found]
         headers = {"content-disposition": f'attachment; filename="frontrow-guests-{event_id}.xlsx"'}
         return Response(await table(headings, lines), content_type=MEDIA_TYPE, headers=headers)

@@ -65,9 +65,8 @@ def method_of(method: str) -> str:
 
 
 def kind_of(kind: str) -> str:
-    """What to add to the name of a seat that is no ordinary chair."""
-    words = {"accessible": say("Wheelchair place"), "companion": say("Companion’s seat")}
-    return f" ({words[kind]})" if kind in words else ""
+    """The kind of a seat in words, or "" for an ordinary chair."""
+    return {"accessible": say("Wheelchair place"), "companion": say("Companion’s seat")}.get(kind, "")
 
 
 def reason_of(reason: str) -> str:

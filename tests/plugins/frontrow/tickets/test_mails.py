@@ -145,6 +145,24 @@ async def test_buyer_hears_of_another_date_another_seat_and_a_cancellation(shop,
     assert any("The tenor is ill." in mail.get_body(("plain",)).get_content() for mail in mail_server.taken)
 
 
+async def test_postponement_clears_the_calendar_and_a_late_mail_is_still_true(shop, mail_server):
+    order, office = await buy(shop, 0, email="zoe@example.org"), shop.front_row.office
+    await received(mail_server, 1)
+    mail_server.refusals = ["550 No such mailbox"]
+    for place in range(2):
+        await office.order_changes.exchange(order["id"], [shop.seats[place]], [shop.seats[place + 1]], "ada")
+    await received(mail_server, 2)
+    performance = await shop.front_row.sale.performances.find(shop.event_id)
+    await office.programme.correct(replace(performance, starts_at=None), "ada")
+    postponed = await received(mail_server, 3)
+    assert postponed["subject"] == "Postponed: Gala"
+    assert "STATUS:CANCELLED" in list(postponed.iter_attachments())[-1].get_content()
+    await office.mails.retry()
+    late = text_of(await received(mail_server, 4))
+    assert "seat 3" in late
+    assert "A 2" not in late
+
+
 async def test_addresses_in_any_script_are_served_and_a_broken_one_stops_nothing(shop, mail_server):
     for place, address in enumerate(("x@\N{SNOWMAN}_.example", "zoe@bühne.example", "山田@example.org")):
         await buy(shop, place, name="Zoë\N{LINE SEPARATOR}Å", email=address)

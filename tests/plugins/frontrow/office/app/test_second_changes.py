@@ -5,9 +5,12 @@ from dataclasses import replace
 
 import trio
 
+from plugins.frontrow.office.erasure import erase_buyer
+from plugins.frontrow.outbox.relay import LOCK
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from tests.plugins.frontrow.office.app.kit import details, sell
 from tests.plugins.frontrow.small_venue import PLAN, hold
+from tests.waiting import eventually
 
 SEATS = """
 SELECT json_object_agg(row_label || number, json_build_array(price, is_blocked))
@@ -56,7 +59,7 @@ async def test_price_and_keeping_back_follow_their_seat(organiser, shop):
 
 async def test_edits_that_cross_each_other_lose_nothing_in_silence(organiser, shop):
     path, office = f"/performances/{shop.event_id}", shop.front_row.office
-    await sell(organiser, shop, 6)
+    order = await sell(organiser, shop, 6)
     assert "(Wheelchair place)" in await organiser.see(f"{path}/guests?words=Row B, seat 1 (wheelchair place)")
     assert "the currency stays" in await organiser.send(f"{path}/prices", currency="JPY")
     assert "has places" in await organiser.send(f"{path}/prices", remove="gold")
@@ -67,3 +70,11 @@ async def test_edits_that_cross_each_other_lose_nothing_in_silence(organiser, sh
     told = await shop.value("SELECT json_agg(payload ORDER BY position) FROM frontrow.outbox WHERE payload ? 'after'")
     assert len(told) == 3
     assert [each["before"] for each in told[1:]] == [each["after"] for each in told[:-1]]
+
+    # An erasure waits for a relay that marks events.
+    postgres = shop.front_row.ctx.postgres
+    await eventually(lambda: shop.value("SELECT bool_and(sent_at IS NOT NULL) FROM frontrow.outbox"))
+    async with trio.open_nursery() as nursery, postgres.transaction() as relay:
+        await relay.execute("SELECT pg_advisory_xact_lock(%s)", [LOCK])
+        nursery.start_soon(erase_buyer, postgres, order, "ada")
+        await eventually(lambda: shop.value(f"SELECT count(*) FROM pg_locks WHERE objid = {LOCK} AND NOT granted"))
