@@ -226,8 +226,8 @@ def measure(shops: list[Shop], options: argparse.Namespace) -> Rounds:
 def main() -> None:
     """Parse the arguments, run, and print."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.pretix", description=__doc__)
-    parser.add_argument("--purchases", type=int, default=96, help="per turn")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--purchases", type=int, default=64, help="per turn")
+    parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--at-once", type=int, default=16)
     parser.add_argument("--buyers", type=int, default=1000)
     parser.add_argument("--install", action="store_true")

@@ -114,7 +114,7 @@ FRONTROW: Final = (
         "pretix",
         "frontrow",
         "Beside pretix",
-        "16 clients hold, order and pay seats through each API, in three turns on one Postgres and Redis. Then 1,000 "
+        "16 clients hold, order and pay seats through each API, in five turns on one Postgres and Redis. Then 1,000 "
         "buyers ask for the last seat, once. pretix runs with five gunicorn workers and Celery, as its manual advises. "
         "Processor time counts every process of a side and both servers. Neither sends e-mails; only FrontRow asks a "
         "payment provider and writes invoices. pretix does much that FrontRow does not: several organisers, add-on "

@@ -76,7 +76,7 @@ class WebhookRoutes:
     async def subscribe(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(SubscriptionRequest)
-        subscription_id, secret = await self._webhooks.subscribe(wanted.url, wanted.kinds)
+        subscription_id, secret = await self._webhooks.subscribe(wanted.url, list(wanted.kinds))
         url = f"{SUBSCRIPTIONS}/{subscription_id}"
         return json_response({"id": subscription_id, "url": url, "secret": secret}, 201, {"Location": url})
 
