@@ -50,9 +50,12 @@ class Adaptation:
 
     def transformer(self) -> Transformer:
         """The transformer for the session's current state. Valid until the next await."""
+        if self.is_adjusted:
+            # It serves once. If it were kept, each cursor with adapters of its own would leave a reference cycle.
+            return adapt.Transformer(cast(AdaptContext, self))
         status = self.pgconn.parameter_status
         settings = (status(b"TimeZone"), status(b"DateStyle"), status(b"IntervalStyle"))
-        if self._transformer is None or settings != self._settings or self.is_adjusted:
+        if self._transformer is None or settings != self._settings:
             self._settings = settings
             self._transformer = adapt.Transformer(cast(AdaptContext, self))
         return self._transformer

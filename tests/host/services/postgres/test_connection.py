@@ -1,6 +1,7 @@
 """`TrioConnection` against a real server: what psycopg can do works on Trio, without threads."""
 
 import socket
+import weakref
 from contextlib import aclosing
 from typing import Any
 
@@ -72,6 +73,17 @@ async def test_copy_writes_and_reads_rows(postgres_url: str) -> None:
         async with cursor.copy("COPY (SELECT * FROM t ORDER BY n) TO STDOUT") as copy:
             copy.set_types(["int4", "text"])
             assert [row async for row in copy.rows()] == rows
+
+
+async def test_copy_leaves_nothing_for_the_garbage_collector(postgres_url: str) -> None:
+    async with connected(postgres_url) as connection:
+        await connection.execute("CREATE TABLE t (n int)")
+        cursor = connection.cursor()
+        async with cursor.copy("COPY t FROM STDIN") as copy:
+            await copy.write(b"1\n")
+        adapters = weakref.ref(cursor.adapters)
+        del cursor, copy
+        assert adapters() is None
 
 
 async def test_copy_writing_lets_other_tasks_run(postgres_url: str) -> None:
