@@ -288,7 +288,7 @@ class DoorRoutes:
         return await self._frame(language) | {
             "event": event.name,
             "starts": starts,
-            "tickets": [_shown(ticket) for ticket in tickets],
+            "tickets": [_shown(ticket) | {"label": ticket.place} for ticket in tickets],
             "is_cancelled": event.cancelled_at is not None,
         }
 

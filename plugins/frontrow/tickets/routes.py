@@ -23,7 +23,7 @@ Print = Callable[[TicketSet, Language], Awaitable[bytes]]
 
 
 class TicketAnswer(BaseModel):
-    """One place for one person. `code` is the content of the QR code."""
+    """One place for one person. `code` is the content of the QR code. `kind` names a seat that is no plain chair."""
 
     booking_id: str
     place_id: int
@@ -35,6 +35,7 @@ class TicketAnswer(BaseModel):
     code: str
     reduction: str
     number: str
+    kind: str = ""
 
 
 class TicketsAnswer(BaseModel):
