@@ -58,8 +58,8 @@ class ClientStatistics:
     expired_total: int
 
 
-STREAM_PACE_S_MIN = 0.025
-"""Under load, a token stream is read at most 40 times in a second. A faster model's chunks then share reads."""
+STREAM_PACE_S_MIN = 0.033
+"""Under load, a token stream is read at most 30 times in a second. A faster model's chunks then share reads."""
 
 
 class TrioTransport(httpx.AsyncBaseTransport):
