@@ -43,8 +43,6 @@ LITELLM: Final = """
 model_list:
   - model_name: m
     litellm_params: {{model: openai/m, api_base: "http://127.0.0.1:{port}/v1", api_key: sk-upstream}}
-  - model_name: paced
-    litellm_params: {{model: openai/paced, api_base: "http://127.0.0.1:{port}/v1", api_key: sk-upstream}}
 litellm_settings: {{set_verbose: false, json_logs: false}}
 """
 NGINX_CONFIG: Final = """

@@ -24,6 +24,7 @@ NOT_BENCHMARKS = {
     "http_servers",
     "raft_judge",
     "raft_peer",
+    "stream_peer",
 }
 
 

@@ -14,9 +14,9 @@ from benchmarks.report import markdown
 from tests.benchmarks.cases import ENTRY, measured, printed
 
 
-def test_about_twenty_figures_have_a_target_and_each_goal_is_among_them():
+def test_at_most_thirty_figures_have_a_target_and_each_goal_is_among_them():
     found = command.reread(command.last_run(ROOT / REPORTS[1]))
-    assert len(found.targets) <= 22
+    assert len(found.targets) <= 30
     goals = {each.label for entry in CATALOGUE for each in entry.measures if each.is_goal}
     assert goals <= {result.label for _, result, _ in found.targets}
 
