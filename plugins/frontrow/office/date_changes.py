@@ -38,7 +38,7 @@ from plugins.frontrow.tickets.used_places import used_places
 _DATES: Final = """
 SELECT event.id, event.name, starts_at, coalesce(time_zone, 'UTC')
   FROM frontrow.events AS own, frontrow.events AS event LEFT JOIN frontrow.performances ON event_id = event.id
- WHERE own.id = %s AND event.is_public AND (own.is_sample OR NOT event.is_sample) AND cancelled_at IS NULL
+ WHERE own.id = %s AND event.is_public AND (own.is_sample AND %s OR NOT event.is_sample) AND cancelled_at IS NULL
    AND archived_at IS NULL AND coalesce(ends_at, starts_at + interval '3 hours', 'infinity') > now()
  ORDER BY event.id = own.id, event.name <> own.name, starts_at, event.id
 """
@@ -143,9 +143,11 @@ class DateChanges:
         return Quote(order, old, new, min(paid + -paid % unit, order.price), price - price % unit)
 
 
-async def other_dates(postgres: Postgres, event_id: int) -> list[tuple[int, str, datetime | None]]:
+async def other_dates(
+    postgres: Postgres, event_id: int, *, with_samples: bool
+) -> list[tuple[int, str, datetime | None]]:
     """The id, name and start of each coming performance. Those with the same name come first, and its own last."""
-    rows = await postgres.fetch_all(_DATES, [event_id])
+    rows = await postgres.fetch_all(_DATES, [event_id, with_samples])
     return [(each, name, start and start.astimezone(zone_of(zone))) for each, name, start, zone in rows]
 
 

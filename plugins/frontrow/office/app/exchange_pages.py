@@ -24,7 +24,7 @@ class ExchangePages:
 
     def __init__(self, guard: Guard, ctx: PluginContext, page: OrderPage) -> None:
         self._office = guard.office
-        self._postgres = ctx.postgres
+        self._ctx = ctx
         self._page = page
         page.parts["exchanges"] = self._of_order
         guard.add("/orders/<uuid:order_id>/exchange", self.another_date, "box-office", post=self.take_exchange)
@@ -77,16 +77,16 @@ class ExchangePages:
 
     def _changes(self) -> DateChanges:
         sale, checkout = self._office().sale, self._office().orders.checkout
-        return DateChanges(self._postgres, sale.venues, sale.hold_service, checkout.refunds)
+        return DateChanges(self._ctx.postgres, sale.venues, sale.hold_service, checkout.refunds)
 
     async def _of_order(self, order: FoundOrder) -> dict[str, Any]:
-        link, later = await links_of(self._postgres, order.id)
-        dates = await other_dates(self._postgres, order.event_id)
+        link, later = await links_of(self._ctx.postgres, order.id)
+        dates = await other_dates(self._ctx.postgres, order.event_id, with_samples=self._ctx.config.demo)
         refunds = await self._office().orders.checkout.refunds.of_order(link.source_id) if link else []
         return {
             "link": link,
-            "source": link and await find_order(self._postgres, link.source_id),
+            "source": link and await find_order(self._ctx.postgres, link.source_id),
             "to_hand_back": sum(each.amount for each in refunds if each.state == "to_hand_back"),
-            "later": [await find_order(self._postgres, each.order_id) for each in later],
+            "later": [await find_order(self._ctx.postgres, each.order_id) for each in later],
             "dates": [(event_id, f"{when(start) or say('No date yet')} · {name}") for event_id, name, start in dates],
         }
