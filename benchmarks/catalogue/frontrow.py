@@ -61,9 +61,16 @@ FRONTROW: Final = (
                 "ms",
                 is_less_better=True,
                 beside=(
-                    Beside("smallest answering app", "floor.total_ms", is_floor=True, times=8),
+                    Beside(
+                        "smallest answering app",
+                        "floor.total_ms",
+                        is_floor=True,
+                        times=8,
+                        phrase="an app that does nothing else takes {}",
+                    ),
                     release("release.total_ms"),
                 ),
+                phrase="Answering 1,000 buyers over HTTP takes {}",
             ),
             count("holds granted of 1,000", "created", 1),
             Measure("all bookings without Redis", "redis_down.bookings.total_ms", "ms", is_less_better=True),

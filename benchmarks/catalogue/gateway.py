@@ -1,5 +1,6 @@
 """The benchmarks of the gateway."""
 
+from dataclasses import replace
 from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
@@ -43,7 +44,7 @@ def _cost(
 
 def _stream(label: str, path: str, times: float | None = None) -> Measure:
     """A figure of `gateway_streams`, with its target as a multiple of nginx's."""
-    nginx = Beside("nginx", f"nginx.{path}", is_floor=True, times=times, phrase="nginx, which only forwards: {}")
+    nginx = Beside("nginx", f"nginx.{path}", is_floor=True, times=times, phrase="nginx, which only forwards, takes {}")
     unit = "ms" if path.endswith("_ms") else "µs"
     return _cost(label, path, nginx, unit=unit, is_goal=bool(times), phrase=f"{label[0].upper()}{label[1:]}: {{}}")
 
@@ -145,7 +146,10 @@ GATEWAY: Final = (
             *_streams("first token at full load", "full", "first_token_ms", 10),
             *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms", 6),
             *_streams("processor time per chunk, 100 streams over TLS", "light", "chunk_cpu_us", 2.5),
-            _stream("a chunk's delay with 100 streams, median", "light.worst.delay_p50_ms"),
+            replace(
+                _stream("a chunk's delay with 100 streams, median", "light.worst.delay_p50_ms"),
+                phrase="Among 100 streams, a chunk waits {} for the next tick",
+            ),
             _stream("a chunk's delay with one stream, median", "one.text.delay_p50_ms"),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),

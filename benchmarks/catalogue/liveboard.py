@@ -10,7 +10,7 @@ _PER_SECOND: Final = "ms per second"
 
 def _figure(label: str, path: str, phrase: str, *rivals: Beside, unit: str = "ms") -> Measure:
     """A cost beside its rivals and the release. `path` has `{}` for the contestant, and a rival's path is its name."""
-    others = (*rivals, replace(release("release"), phrase="the last release needs {}"))
+    others = (*rivals, replace(release("release"), phrase="" if rivals else "the last release needs {}"))
     beside = tuple(replace(each, path=path.format(each.path)) for each in others)
     return Measure(label, path.format("ours"), unit, is_less_better=True, beside=beside, phrase=phrase)
 

@@ -72,8 +72,15 @@ RAFT: Final = (
                     "ms",
                     is_less_better=True,
                     beside=(
-                        Beside("the shortest election timeout", "election_timeout_ms", is_floor=True, times=times),
+                        Beside(
+                            "the shortest election timeout",
+                            "election_timeout_ms",
+                            is_floor=True,
+                            times=times,
+                            phrase="the shortest election timeout is {}",
+                        ),
                     ),
+                    phrase=f"Replacing a dead leader takes {{}} ({words})",
                 )
                 for words, path, times in (("median", "failover_p50_ms", None), ("p99", "failover_p99_ms", 4))
             ),
