@@ -44,6 +44,7 @@ from host.runtime.supervisor import Supervisor
 from host.services.embedded import Endpoint
 from host.services.loop_lag import run_loop_lag
 from host.services.metrics import MetricsPage
+from host.site.first_start import refuse_while_starting
 from host.site.routes import system_routes
 from host.site.start_proofs import StartProofs
 from host.system.listeners import bind_configured, policy_of, trusts_machine, with_middleware
@@ -224,6 +225,7 @@ class Application:
         )
         self.supervisor = Supervisor(host_services, plugins, self._run_ended)
         self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.waits_for))
+        self.dispatcher.check_unclaimed = partial(refuse_while_starting, self.supervisor, WEB / "home")
         self.site = Site(version(HOST_DISTRIBUTION), self.supervisor)
         self._proofs = StartProofs(self.dispatcher, self.site, server.allowed_hosts)
         self._app: ASGIApp = with_middleware(self._proofs, self.dispatcher, settings)

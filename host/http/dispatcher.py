@@ -74,6 +74,8 @@ class Dispatcher:
         self._nursery = nursery
         self.place: Callable[[Mount], Mount] = lambda mount: mount
         self.hold: Callable[[str], Awaitable[None]] | None = None
+        # It may refuse a path that only the mount at `/` would get.
+        self.check_unclaimed: Callable[[str], None] = lambda path: None
         self._limits = limits or Limits()
         self._policy = policy or Policy()
         self._pages = pages
@@ -210,6 +212,8 @@ class Dispatcher:
             entry = self._table.find(normal_path(scope, headers))
             if entry is None:
                 raise HttpProblem(404, f"there is nothing at {scope['path']}")
+            if entry.path == "/":
+                self.check_unclaimed(scope["path"])
             owner = entry.owner
             scope["quartet.owner"] = owner.name
             answer = self._answer_before(scope, headers, entry, exchange)
@@ -347,6 +351,8 @@ class Dispatcher:
             entry = self._table.find(normal_path(scope, headers))
             if entry is None:
                 raise HttpProblem(404, f"there is nothing at {scope['path']}")
+            if entry.path == "/":
+                self.check_unclaimed(scope["path"])
             owner = entry.owner
             scope["quartet.owner"] = owner.name
             # For the engine, once the app accepts, and for `host.api.WebSocket`.

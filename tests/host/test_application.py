@@ -211,6 +211,27 @@ async def test_the_host_is_ready_while_each_required_plugin_is_up(installed: Pat
         assert [await status(), await status("?plugin=alpha"), await status("?plugin=nobody")] == [503, 503, 404]
 
 
+async def test_a_plugin_that_has_not_started_yet_is_unavailable_and_not_missing(installed, tmp_path):
+    waiting = f"""
+    import os, host.api
+    if not os.path.exists({str(tmp_path / "go")!r}):
+        raise host.api.ServiceUnavailable("it is down")
+    return trio.Event()"""
+    install(installed, "late", PLUGIN.replace("    return trio.Event()", waiting))
+    async with running_host({"alpha": {}, "late": {}}, data_dir=tmp_path) as host:
+
+        async def statuses(*paths):
+            return [(await host.http.get(path)).status_code for path in paths]
+
+        form = await host.http.post("/api/late", data={"name": "value"})
+        assert (form.status_code, form.headers["retry-after"]) == (503, "1")
+        assert await statuses("/api/late", "/api/alpha", "/", "/home.css") == [503, 200, 200, 200]
+        (tmp_path / "go").touch()
+        supervisor = host.application.supervisor
+        await supervisor.wait_for(lambda: supervisor.units["late"].state is PluginState.READY)
+        assert await statuses("/api/late", "/nothing") == [200, 404]
+
+
 async def test_the_host_is_not_ready_without_a_required_plugin_that_cannot_be_imported(
     installed: Path, tmp_path: Path
 ) -> None:
