@@ -69,7 +69,7 @@ class Seating:
         self.row_of = array("i", bytes(4 * self.seats))
         self.bit_of = array("i", bytes(4 * self.seats))
         rows: list[Row] = []
-        for positions in _side_by_side(places):
+        for positions in side_by_side(places):
             for bit, position in enumerate(positions):
                 if position != _AISLE:
                     self.row_of[position], self.bit_of[position] = len(rows), bit
@@ -116,7 +116,7 @@ class Availability:
 _TO_LETTERS: Final = bytes(ord(STATE_LETTERS[state]) if state < len(STATE_LETTERS) else 0x3F for state in range(256))
 
 
-def _side_by_side(places: Sequence[Place]) -> list[list[int]]:
+def side_by_side(places: Sequence[Place], *, splits_tiers: bool = True) -> list[list[int]]:
     """The positions of each row and tier, in the order in which people sit, with -1 where neighbours are apart."""
     by_label: dict[tuple[str, str], list[int]] = {}
     for position, place in enumerate(places):
@@ -128,7 +128,7 @@ def _side_by_side(places: Sequence[Place]) -> list[list[int]]:
         by_tier: dict[str, list[int]] = {}
         before = _AISLE
         for position in line:
-            part = by_tier.setdefault(places[position].tier, [])
+            part = by_tier.setdefault(places[position].tier if splits_tiers else "", [])
             if part and (part[-1] != before or _is_apart(places, before, position, gap)):
                 part.append(_AISLE)
             part.append(position)

@@ -9,7 +9,7 @@ from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem
 from plugins.frontrow.core.desk import DESK_METHODS, RESERVED
-from plugins.frontrow.core.seating import BLOCKED, FREE, STATE_LETTERS
+from plugins.frontrow.core.seating import BLOCKED, FREE, STATE_LETTERS, side_by_side
 from plugins.frontrow.core.tokens import GROUP_MAX
 from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
 from plugins.frontrow.office.app.forms import Form, id_of
@@ -131,12 +131,12 @@ def rows_of(live: LiveSeats, section: str) -> list[tuple[str, list[ShownSeat]]]:
     event, states = live.event, live.availability.letters()
     names = {code: name for code, name, _ in event.tiers}
     shown = []
-    for row in event.seating.rows:
-        first = event.places[row.positions[0]]
-        if first.section != section:
-            continue
+    own = [position for position, place in enumerate(event.places) if place.section == section]
+    for row in side_by_side([event.places[position] for position in own], splits_tiers=False):
         # An aisle is a position below 0.
-        line = row.positions if first.x <= event.places[row.positions[-1]].x else row.positions[::-1]
+        positions = [own[at] if at >= 0 else at for at in row]
+        first = event.places[positions[0]]
+        line = positions if first.x <= event.places[positions[-1]].x else positions[::-1]
         seats = []
         for position, following in zip_longest(line, line[1:], fillvalue=0):
             if position < 0:

@@ -6,7 +6,7 @@ from host.api import OutcomeUnknown
 from plugins.frontrow.office import desk
 from plugins.frontrow.seats import box_office
 from tests.plugins.frontrow.office.app.kit import holds_all, sell
-from tests.plugins.frontrow.small_venue import hold
+from tests.plugins.frontrow.small_venue import PLAN, hold, open_house
 from tests.waiting import eventually
 
 
@@ -17,6 +17,14 @@ async def test_sale_at_the_desk_is_paid_at_once(organiser, shop):
     assert (order["state"], order["captured"], order["method"]) == ("confirmed", 6500, "cash")
     assert (await hold(shop.client, shop.event_id, shop.seats[0])).status_code == 409
     assert await holds_all(shop)
+
+
+async def test_row_of_several_categories_is_one_row(organiser, shop):
+    seats = [{"number": str(x), "x": x, "y": 5, "tier": "tin" if x == 2 else "gold"} for x in (1, 2, 3, 7)]
+    circle = {"name": "Circle", "tier": "gold", "rows": [{"label": "A", "seats": seats}]}
+    event_id, *_ = await open_house(shop.client, name="Mixed", plan=PLAN | {"sections": [*PLAN["sections"], circle]})
+    assert " A 1 2 3 7 " in await organiser.see(f"/performances/{event_id}/sell?section=Circle")
+    assert re.findall(r'seat-gap" title="(A \d)', organiser.page.text) == ["A 3"]
 
 
 async def test_sale_whose_answer_is_lost_is_never_reported_as_failed(organiser, shop, monkeypatch):
