@@ -91,6 +91,7 @@ def test_buyer_agrees_to_a_price_that_rose_and_hears_that_the_sale_ended(
     page.get_by_label("Your e-mail address").fill("zoe@example.org")
     page.locator("#pay-now").click()
     expect(said(page)).to_contain_text("The price has changed to €120.00.")
+    expect(page.locator("#held-list .figure")).to_have_text(["€60.00", "€60.00", "€120.00"])
     httpx.put(f"{host_url}/api/frontrow/events/{event_id}/sale", json={"state": "closed"}).raise_for_status()
     late = open_page(page.url).page
     ready(late)

@@ -30,7 +30,8 @@ one("#no-storage", HTMLElement).hidden = !isStorageBlocked;
 start().catch(fail);
 
 async function start() {
-  const { data } = await requestJson(`/api/frontrow/events/${eventId}/map`, { timeout_ms: 60_000 });
+  const readMap = () => requestJson(`/api/frontrow/events/${eventId}/map`, { timeout_ms: 60_000 });
+  const { data } = await readMap();
   setDecimals(data.currency, data.decimals);
   const plan = new Plan(data);
   const seats = new Seats(plan, page.dataset.most ? Number(page.dataset.most) : null);
@@ -43,7 +44,8 @@ async function start() {
   const sale = once(async () => {
     const [{ BoxOffice }, { SalePanel }] = await retryImport(() => Promise.all([import("./box-office.js"), import("./sale-panel.js")]));
     const office = new BoxOffice(eventId, local, (now, before) => made.show(now, before));
-    const made = new SalePanel(saleRoot, plan, seats, office, { onShow: (positions) => map.frame(positions), onChange: redraw });
+    const readPlan = async () => new Plan((await readMap()).data);
+    const made = new SalePanel(saleRoot, plan, seats, office, { onShow: (positions) => map.frame(positions), onChange: redraw, readPlan });
     made.begin();
     saleRoot.dataset.live = "yes";
     panel = made;

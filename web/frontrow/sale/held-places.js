@@ -114,9 +114,13 @@ export class HeldPlaces {
 
   #choose() {
     const reductions = this.#rows.map(({ select }) => select?.value ?? "");
+    this.#onChoose?.(reductions, this.sumOf(reductions));
+  }
+
+  /** What the listed places cost before a voucher. @param {string[]} reductions */
+  sumOf(reductions) {
     const prices = this.#rows.map(({ place }, at) => this.#priceOf(place, reductions[at] ?? "") ?? 0);
-    const sum = prices.reduce((all, price) => all + price, 0);
-    this.#onChoose?.(reductions, sum);
+    return prices.reduce((all, price) => all + price, 0);
   }
 
   /**

@@ -23,6 +23,7 @@ export class SalePanel {
   #listener;
   #form;
   #lists;
+  #repriced = "";
   #isOpen = true;
   #hasEnded;
   /** @type {ReturnType<typeof setInterval> | undefined} */
@@ -33,7 +34,7 @@ export class SalePanel {
    * @param {Plan} plan
    * @param {Seats} seats
    * @param {BoxOffice} office
-   * @param {{onShow: (positions: number[]) => void, onChange: () => void}} listener
+   * @param {{onShow: (positions: number[]) => void, onChange: () => void, readPlan: () => Promise<Plan>}} listener
    */
   constructor(root, plan, seats, office, listener) {
     this.#root = root;
@@ -43,7 +44,24 @@ export class SalePanel {
     this.#office = office;
     this.#listener = listener;
     this.#form = new BuyerForm(office);
-    this.#lists = [new HeldPlaces(one("#held-list", HTMLElement, root), plan, (reductions, sum) => void office.reduce(reductions, sum)), new HeldPlaces(one("#done-list", HTMLElement, root), plan, null)];
+    this.#lists = this.#listsOf(plan);
+  }
+
+  /** @param {Plan} plan */
+  #listsOf(plan) {
+    const held = new HeldPlaces(one("#held-list", HTMLElement, this.#root), plan, (reductions, sum) => void this.#office.reduce(reductions, sum));
+    return [held, new HeldPlaces(one("#done-list", HTMLElement, this.#root), plan, null)];
+  }
+
+  /** Reads the prices again, once per sum, if the listed ones do not add up to it. @param {Sale} sale */
+  async #reprice({ token, price, discount, reductions }) {
+    const sum = price + discount;
+    if (this.#lists[0]?.sumOf(reductions) === sum || this.#repriced === `${token} ${sum}`) return;
+    this.#repriced = `${token} ${sum}`;
+    // Without an answer, the total and the pay button are still right.
+    const plan = await this.#listener.readPlan().catch(() => null);
+    if (plan !== null) this.#lists = this.#listsOf(plan);
+    for (const list of this.#lists) list.show(this.#office.sale);
   }
 
   /** Listens to the customer. */
@@ -116,6 +134,7 @@ export class SalePanel {
     if (sale.step === "held" && before.step === "holding") this.#sayNewPrice(sale, own);
     this.#root.setAttribute("aria-busy", String(sale.step === "holding" || sale.step === "paying"));
     for (const list of this.#lists) list.show(sale);
+    if (sale.step === "held") void this.#reprice(sale);
     const buttons = /** @type {NodeListOf<HTMLButtonElement>} */ (this.#root.querySelectorAll("#pay button, #best button, .area-form button"));
     for (const button of buttons) setDisabled(button, sale.step === "paying" || sale.step === "holding");
     const pay = one("#pay-now", HTMLButtonElement, this.#root);
