@@ -41,10 +41,13 @@ WITH listed AS (
      ORDER BY is_sample, rank NULLS FIRST, id LIMIT %(limit)s OFFSET %(offset)s
 )
 SELECT id, name, state, currency, starts_at, zone, place, series, is_cancelled,
-       seat.places + area.places, seat.sold + area.sold,
+       seat.places + area.places, seat.sold + area.sold - reserved.places,
        (SELECT coalesce(sum(captured - refunded), 0)::bigint FROM frontrow.orders
-         WHERE event_id = chosen.id AND NOT frontrow.is_demo(id)), is_sample
+         WHERE event_id = chosen.id AND NOT frontrow.is_demo(id)), is_sample, reserved.places
   FROM chosen,
+       LATERAL (SELECT coalesce(sum(cardinality(seats) + quantity), 0) AS places
+                  FROM frontrow.reservations JOIN frontrow.orders AS known ON known.id = order_id
+                 WHERE is_open AND known.state = 'unpaid' AND event_id = chosen.id) AS reserved,
        LATERAL (SELECT count(*) AS places, count(booking_id) AS sold
                   FROM frontrow.seats WHERE event_id = chosen.id) AS seat,
        LATERAL (SELECT coalesce(sum(capacity), 0) AS places, coalesce(sum(sold), 0) AS sold
@@ -70,6 +73,7 @@ class Listed:
     sold: int
     money: int
     is_sample: bool = False
+    reserved: int = 0
 
 
 async def list_performances(

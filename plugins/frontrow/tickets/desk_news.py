@@ -14,8 +14,9 @@ from plugins.frontrow.tickets.mail_news import Kind, News
 
 
 def reserved_until(order: Order, performance: Performance, language: Language) -> str:
-    """The sentence with the sum and the deadline of a reservation."""
-    until = date_and_time(datetime.fromtimestamp(order.pay_by, zone_of(performance.time_zone)), language)
+    """The sentence with the sum and the deadline of a reservation. The performance may have moved before it."""
+    pay_by = min(order.pay_by, performance.starts_at.timestamp()) if performance.starts_at else order.pay_by
+    until = date_and_time(datetime.fromtimestamp(pay_by, zone_of(performance.time_zone)), language)
     return texts_in(language)["order_reserved"].format(until=until, sum=money(order.price, order.currency, language))
 
 

@@ -57,6 +57,7 @@ class ExchangePages:
             tickets=tickets,
             chosen=seats,
             quote=quote,
+            method=(await request.form).get("method"),
             name_of=lambda place: area.name if area else seat_names(live.event, [place.seat_id]),
             performance=await office.sale.performances.find(live.event.event_id),
             **shown_places(live),

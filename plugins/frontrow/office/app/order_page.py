@@ -41,6 +41,12 @@ class OrderPage:
         """The page with a refusal, and with what the clerk has typed."""
         return await self.render(order_id, Form({}), refused=text, sent=sent or Form(await request.form)), 422
 
+    async def refuse_stale(self, order: FoundOrder) -> ResponseReturnValue | None:
+        """A refusal if the form's page showed another payment or sum than the order has now."""
+        if (await request.form).get("seen") in (None, _seen(order)):
+            return None
+        return await self.refuse(UUID(order.id), say("This order has changed meanwhile. Check it, then try again."))
+
     async def render(self, order_id: UUID, form: Form, *, refused: str = "", sent: Form | None = None) -> str:
         order = await self.found(order_id)
         more = {name: await read(order) for name, read in self.parts.items()}
@@ -49,6 +55,7 @@ class OrderPage:
             form=form,
             sent=sent or Form({}),
             order=order,
+            seen=_seen(order),
             disputes=await disputes_of(self._ctx.postgres, str(order_id)),
             mail=await self._office().mails.last_state(str(order_id)),
             ticket_languages=list(LANGUAGE_NAMES.items()),
@@ -58,3 +65,7 @@ class OrderPage:
             reason_of=reason_of,
             **more,
         )
+
+
+def _seen(order: FoundOrder) -> str:
+    return f"{'paid' if order.state == 'confirmed' else 'unpaid'} {order.price}"

@@ -7,6 +7,7 @@ from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
+from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.order_page import OrderPage
@@ -44,7 +45,7 @@ class OrderPages:
         return await self._page.render(order_id, Form({}))
 
     async def save_buyer(self, order_id: UUID) -> ResponseReturnValue:
-        await self._page.found(order_id)
+        found = await self._page.found(order_id)
         form = Form(await request.form)
         details = {
             "name": form.text("name"),
@@ -57,6 +58,8 @@ class OrderPages:
         await self._office().orders.invoices.issue_due(str(order_id))
         if await correct_buyer(self._ctx.postgres, str(order_id), details):
             await self._office().mails.retry(str(order_id))
+            if (found.state, found.method) == ("unpaid", RESERVED):
+                await self._office().mails.add("reserved", booking_id=found.id)
         return self._page.saved(order_id)
 
     async def send_ticket(self, order_id: UUID) -> ResponseReturnValue:
@@ -70,6 +73,8 @@ class OrderPages:
 
     async def refund_order(self, order_id: UUID) -> ResponseReturnValue:
         found = await self._page.undisputed(order_id)
+        if refusal := await self._page.refuse_stale(found):
+            return refusal
         form = Form(await request.form)
         reason = form.text("why", chars_max=200) or say("by the box office")
         if form.errors:

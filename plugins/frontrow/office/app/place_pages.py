@@ -50,6 +50,8 @@ class PlacePages:
     async def change_places(self, order_id: UUID) -> ResponseReturnValue:
         """Give some places back, or exchange them for the seats that are named."""
         found = await self._page.undisputed(order_id)
+        if refusal := await self._page.refuse_stale(found):
+            return refusal
         values = await request.form
         form = Form(values)
         seats = _numbers(values.getlist("seat"))

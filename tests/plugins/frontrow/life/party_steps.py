@@ -32,6 +32,8 @@ def reserve(theatre: Theatre, party: Party, pick: int) -> None:
     party.mails["Your reservation"] += 1
     if order_id not in theatre.browser.get(f"{OFFICE}/").text:
         raise theatre.fail("the office does not see a reservation before its deadline", order_id)
+    if "Receipt" in theatre.browser.text(f"/frontrow/orders/{order_id}"):
+        raise theatre.fail("an unpaid reservation has a receipt", order_id)
 
 
 def invoice(theatre: Theatre, party: Party, pick: int) -> None:
