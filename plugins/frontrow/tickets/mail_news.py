@@ -78,6 +78,8 @@ def news_of(
         ]
     elif key in ("part_refunded", "refund_failed") and details.get("is_whole"):
         paragraphs.append(say("no_tickets"))
+    if details.get("has_paid_for_exchange"):
+        paragraphs += [say("paid_for_exchange"), say("rest_is_valid") if has_tickets else ""]
     return News(say(f"{key}_subject"), tuple(filter(None, paragraphs)))
 
 

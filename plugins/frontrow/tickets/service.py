@@ -91,6 +91,8 @@ def open_tickets(
         if order.method in DESK_METHODS and (link := (await links_of(ctx.postgres, booking_id))[0]):
             has_returned = any(each.moved_to == "first_order" for each in refunds)
             details = {**details, "is_paid_both_ways": has_returned or link.at_provider > 0}
+        if kind in ("refunded", "part_refunded", "refund_failed") and (await links_of(ctx.postgres, booking_id))[1]:
+            details = {**details, "has_paid_for_exchange": True}
         if kind == "moved" and "before" in details:
             details = {**details, "after": performance.as_told()}
             if performance.starts_at is None and details["before"]["starts_at"]:

@@ -85,6 +85,13 @@ def check_party_mails(theatre: Theatre, party: Party) -> Iterator[Fault]:
     is_refunded = any(theatre.money(each).returned for each in party.orders if each.sessions)
     if bool(mails["Your refund"]) != is_refunded:
         yield Fault("a party's e-mails and its refunds differ", str(mails))
+    was_exchanged = False
+    for mail in theatre.servers.mailbox.to.get(party.email, []):
+        text = mail.get_body(("plain",)).get_content()
+        is_of_first = bool(party.orders) and party.orders[0].id in text
+        was_exchanged |= is_of_first and "get in exchange" in text
+        if was_exchanged and is_of_first and mail["subject"].startswith("Your refund") and "in exchange" not in text:
+            yield Fault("a refund names the first performance and not the exchange", text)
 
 
 def _check_export(theatre: Theatre, party: Party) -> Iterator[Fault]:
