@@ -38,12 +38,13 @@ GRACE_S: Final = 1.0
 IN_FLIGHT_S: Final = 5.0
 """How long a statement or its answer may be under way on a link that nothing else shows to be dead."""
 
-# A session whose state is hidden or not tracked counts as busy.
+# A session whose state is hidden or not tracked counts as busy. Once an address is silent, one that waits for its
+# client does not: a pooler that freezes during a COPY leaves such a session active for ever.
 _SESSIONS: Final = """
     SELECT pid, coalesce(
         state NOT LIKE 'idle%%' AND least(xact_start, query_start) < statement_timestamp() - %s * interval '1 s',
         state IS NULL OR state NOT LIKE 'idle%%'
-    )
+    ) AND NOT (%s AND wait_event_type IS NOT DISTINCT FROM 'Client')
     FROM pg_stat_activity WHERE usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
 """
 
@@ -168,9 +169,10 @@ class Watch:
                     await probe.execute("SELECT 1")
                     scope.deadline = trio.current_time() + observe_s + PROBE_TIMEOUT_S
                     await trio.sleep(observe_s)
-                rows = await (await probe.execute(_SESSIONS, [observe_s])).fetchall()
+                answered_at = connecting.address_of(probe.pgconn)
+                rows = await (await probe.execute(_SESSIONS, [observe_s, answered_at != address])).fetchall()
                 return _Sessions(
-                    address=connecting.address_of(probe.pgconn),
+                    address=answered_at,
                     present=frozenset(pid for pid, _ in rows),
                     busy=frozenset(pid for pid, is_busy in rows if is_busy),
                 )

@@ -229,6 +229,24 @@ async def test_dead_connections_to_a_living_address_are_replaced(server: Postgre
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("quick_watch")
+async def test_a_pooler_that_freezes_during_a_copy_is_left(server: PostgresServer) -> None:
+    with ExitStack() as stack:
+        frozen, other = before(server, stack), before(server, stack)
+        copier = await in_thread(psycopg.connect, frozen.url)
+        stack.callback(copier.close)
+        await in_thread(copier.execute, "CREATE TEMPORARY TABLE copied (n int)")
+        await in_thread(copier.pgconn.exec_, b"COPY copied FROM STDIN")
+        async with pool(url_of(frozen.port, other.port), response_timeout_s=NEVER_S) as postgres:
+            async with postgres.connection() as connection:
+                assert connection.info.port == frozen.port
+                frozen.freeze()
+                with trio.fail_after(PATIENCE_S), pytest.raises(psycopg.OperationalError, match="found dead"):
+                    await connection.execute("SELECT 1")
+            assert await served(postgres) == server.port
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("quick_watch")
 async def test_a_listener_on_a_silent_primary_is_told(pair: ReplicatedPostgres) -> None:
     async def listen(task_status: trio.TaskStatus[None]) -> None:
         async with postgres.connection() as connection:
