@@ -158,4 +158,5 @@ async def test_readers_that_are_watched_do_not_wait_by_trios_means() -> None:
             nursery.cancel_scope.cancel()
         return count
 
-    assert await waiting(with_watch=False) - await waiting(with_watch=True) == AT_ONCE - 1
+    # The watch itself waits for two epolls, of which one is read on a tick.
+    assert await waiting(with_watch=False) - await waiting(with_watch=True) == AT_ONCE - 2

@@ -188,7 +188,7 @@ async def until_served_by(http: httpx.AsyncClient, names: set[str], path: str = 
                 return
 
 
-async def check_uploads_and_paths(http1: httpx.AsyncClient) -> None:
+async def check_uploads_and_paths(proxy: str, http1: httpx.AsyncClient) -> None:
     """Bodies of unknown length and encoded paths arrive as they were sent, and visitors cannot reach the check."""
 
     async def pieces() -> AsyncIterator[bytes]:
@@ -203,7 +203,8 @@ async def check_uploads_and_paths(http1: httpx.AsyncClient) -> None:
                 target = f"{path}/a%2Fb%20c%3F%25%C3%A4+;x?q=%26%2B+&host"
                 assert (await http.get(target)).json()["target"] == target
             for path in ("/.check/quartet_check", "/%2Echeck/quartet_first"):
-                assert (await http.get(path)).status_code == 404
+                # Caddy has no such path. It asks a host, whose waiting plugin may yet claim it.
+                assert (await http.get(path)).status_code == (503 if proxy == "caddy" else 404)
 
 
 async def test_one_plugins_503_leaves_the_site_and_its_streams_alone(proxy: str, hosts: list[Host]) -> None:
@@ -213,7 +214,7 @@ async def test_one_plugins_503_leaves_the_site_and_its_streams_alone(proxy: str,
             assert (await http.get("/waiting")).json()["plugin"] == "waiting"
             assert (await http.get("/echo")).json()["scheme"] == "https"
         assert (await http.post("/echo", content=bytes(3_000_000))).json()["size"] == 3_000_000
-        await check_uploads_and_paths(http)
+        await check_uploads_and_paths(proxy, http)
         assert (await http.post("/v1/slow")).status_code == 200
         async with http.stream("GET", "/echo/events") as events:
             async for line in events.aiter_lines():
