@@ -78,6 +78,10 @@ async def test_buyer_never_has_both_tickets_or_neither(organiser, shop, other, m
     assert "Undo its check-in first." in await organiser.see(path)
     await organiser.send(f"/orders/{old}/undo-check-in", ticket=ticket)
     assert "one place for each ticket" in await organiser.see(address(old, shop.seats[:1], other, 0, 1))
+    set_currency = "UPDATE frontrow.orders SET currency = %s WHERE id = %s"
+    await shop.front_row.ctx.postgres.execute(set_currency, ["CHF", old])
+    assert "has another currency" in await organiser.see(path)
+    await shop.front_row.ctx.postgres.execute(set_currency, ["EUR", old])
     await exchange(organiser, path, method="waived", difference="1")
     assert 'value="waived" checked' in organiser.page.text
     assert "The price has changed" in organiser.text

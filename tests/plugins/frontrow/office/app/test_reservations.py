@@ -51,6 +51,9 @@ async def test_reservation_is_paid_by_invoice_or_ends_at_its_deadline(organiser,
     path = f"/orders/{late}"
     for _ in range(2):
         await organiser.send(f"{path}/reservation/invoice", **INVOICE)
+    # The deadline has passed, and the checkout has not ended the order yet.
+    await shop.value("UPDATE frontrow.orders SET pay_by = now() - interval '1 s' WHERE id = %s RETURNING id", late)
+    assert "has ended" in await organiser.send(f"{path}/reservation/payment", method="cash", amount=3000)
     await shop.expire({"id": late, "url": f"{ORDERS}/{late}"})
     await shop.front_row.office.desk.reservations.close_ended()
     assert await shop.value(DOCUMENTS, late) == ["invoice 3000", "credit_note 3000"] * 2
