@@ -160,7 +160,7 @@ class WebSocket:
         return message
 
     def read_on_tick(self, is_allowed: Callable[[], bool]) -> None:
-        """While `is_allowed()`, a busy native engine may read this socket up to 50 ms late, together with others."""
+        """While `is_allowed()`, a busy native engine may read this socket one tick late, together with others."""
         if self._extension is not None:
             self._extension["may_wait"] = is_allowed
 

@@ -29,9 +29,8 @@ _LOOKS_PER_TURN: Final = 256
 PACE_SOCKETS_MIN: Final = 40
 BUSY_S: Final = 0.2
 """The tick runs while `on_news` of at least `PACE_SOCKETS_MIN` sockets is called within this time."""
-PACE_S_MIN: Final = 0.016
-PACE_S_MAX: Final = 0.05
-"""Between these bounds a tick lasts twice as long as its reading, which leaves half of the time to new requests."""
+PACE_S: Final = 0.016
+"""The length of a tick, unless its reading takes longer. New requests run between the slices of that reading."""
 _PACED_AT_ONCE: Final = 8
 _SLICE_S: Final = 0.0003
 _TURNS_GIVEN_MAX: Final = 8
@@ -128,8 +127,8 @@ class WatchedSocket:
 class SocketWatch:
     """Tells sockets of their news, while `run` runs. Where there is no epoll it never watches."""
 
-    def __init__(self, pace_s_min: float = PACE_S_MIN) -> None:
-        self._pace_s_min = pace_s_min
+    def __init__(self, pace_s: float = PACE_S) -> None:
+        self._pace_s = pace_s
         self._epoll: Any = None
         self._paced: Any = None
         self.sockets: dict[int, WatchedSocket] = {}
@@ -209,7 +208,8 @@ class SocketWatch:
         while True:
             await trio.lowlevel.wait_readable(self._paced.fileno())
             began_s = trio.current_time()
-            events = self._paced.poll(0, len(self.sockets) + 1)
+            # In a changing order, a socket that was read first might be last, and wait longer than one tick.
+            events = sorted(self._paced.poll(0, len(self.sockets) + 1))
             until_s = began_s + _SLICE_S
             for at in range(0, len(events), _PACED_AT_ONCE):
                 if trio.current_time() >= until_s:
@@ -217,8 +217,7 @@ class SocketWatch:
                 # A number may belong to a new socket by now. That one can bear a needless look, but no false end.
                 self._hand_out([(number, 0) for number, _ in events[at : at + _PACED_AT_ONCE]])
             if self.is_pacing:
-                took_s = trio.current_time() - began_s
-                await trio.sleep_until(began_s + min(max(2 * took_s, self._pace_s_min), PACE_S_MAX))
+                await trio.sleep_until(began_s + self._pace_s)
 
     def _hand_out(self, events: list[tuple[int, int]]) -> None:
         now_s, busy = trio.current_time(), self._busy

@@ -58,7 +58,7 @@ class ClientStatistics:
     expired_total: int
 
 
-STREAM_PACE_S_MIN = 0.033
+STREAM_PACE_S = 0.033
 """Under load, a token stream is read at most 30 times in a second. A faster model's chunks then share reads."""
 
 
@@ -85,7 +85,7 @@ class TrioTransport(httpx.AsyncBaseTransport):
     ) -> None:
         limits = limits or PoolLimits()
         self._clocks = ClockTable(clocks or Clocks())
-        self._watch = SocketWatch(STREAM_PACE_S_MIN)
+        self._watch = SocketWatch(STREAM_PACE_S)
         self._connector = Connector(
             verify=verify,
             cert=cert,

@@ -8,7 +8,7 @@ import pytest
 import trio
 from trio.testing import wait_all_tasks_blocked
 
-from host.http.watched_socket import BUSY_S, PACE_S_MAX, PACE_SOCKETS_MIN, SocketWatch, WatchedSocket
+from host.http.watched_socket import BUSY_S, PACE_S, PACE_SOCKETS_MIN, SocketWatch, WatchedSocket
 
 pytestmark = pytest.mark.skipif(not hasattr(select, "epoll"), reason="only Linux watches sockets")
 
@@ -53,8 +53,8 @@ async def relays(nursery, mock_clock):
 
 
 async def keep_busy(relays, clock):
-    for _ in range(round(3 * BUSY_S / PACE_S_MAX)):
-        clock.jump(PACE_S_MAX)
+    for _ in range(round(3 * BUSY_S / PACE_S)):
+        clock.jump(PACE_S)
         for relay in relays:
             relay.peer.send(b"x")
         await wait_all_tasks_blocked()
@@ -67,7 +67,7 @@ async def test_only_many_busy_sockets_wait_for_a_tick(relays, mock_clock):
     await keep_busy(relays, mock_clock)
     assert not await first.gets_at_once(b"b")
     assert not await first.gets_at_once(b"c")
-    mock_clock.jump(PACE_S_MAX)
+    mock_clock.jump(PACE_S)
     await wait_all_tasks_blocked()
     assert first.got[-1] == b"bc"
     mock_clock.jump(2 * BUSY_S)
@@ -83,7 +83,7 @@ async def test_a_first_message_an_end_and_a_reading_task_wait_for_no_tick(relays
     ending.peer.close()
     assert not await stopping.gets_at_once(b"stop")
     assert b"last" in ending.got
-    mock_clock.jump(PACE_S_MAX)
+    mock_clock.jump(PACE_S)
     await wait_all_tasks_blocked()
     assert await stopping.gets_at_once(b"next answer")
 
@@ -101,3 +101,22 @@ async def test_a_tick_shares_the_loop_with_a_task_that_computes(relays, mock_clo
         await trio.lowlevel.checkpoint()
     # The task ran within the tick, but its long turns did not cut the tick into many slices.
     assert len(seen - {0}) == 1
+
+
+async def test_each_socket_is_read_once_per_tick_in_whatever_order_its_bytes_arrive(relays, mock_clock):
+    await keep_busy(relays, mock_clock)
+    read_at = {relay: [] for relay in relays}
+
+    def read_slowly(relay):
+        read_at[relay].append(trio.current_time())
+        mock_clock.jump(0.9 * PACE_S / len(relays))
+        return bool(relay.read())
+
+    began_s = trio.current_time()
+    for tick, order in enumerate((relays, relays[::-1]), 1):
+        for relay in order:
+            relay.sock.on_news = lambda _, relay=relay: read_slowly(relay)
+            relay.peer.send(b"x")
+        mock_clock.jump(began_s + tick * 1.001 * PACE_S - trio.current_time())
+        await wait_all_tasks_blocked()
+    assert [times[-1] - times[0] for times in read_at.values()] == [pytest.approx(PACE_S, rel=0.01)] * len(relays)

@@ -100,10 +100,9 @@ class Board:
 
 @pytest.fixture
 def board(monkeypatch: pytest.MonkeyPatch) -> Board:
-    """The engine counts as loaded, and its tick is short."""
+    """The engine counts as loaded."""
     always = property(lambda _: True, lambda *_: None)
     monkeypatch.setattr(watched_socket.SocketWatch, "is_pacing", always, raising=False)
-    monkeypatch.setattr(watched_socket, "PACE_S_MAX", 0.001)
     return Board()
 
 
