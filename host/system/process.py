@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable
 
 import structlog
@@ -35,6 +36,9 @@ GC_MIDDLE_PASSES = 150
 GC_GROWTH = 1.25
 GC_GROWTH_S = 30.0
 """A full pass runs when the number of allocated blocks has grown by this factor, and is still as high so much later."""
+GC_QUIET_SHARE = 0.1
+GC_PATIENCE_S = 120
+"""That pass waits at most this long for a second in which the process uses less than this share of a core."""
 
 
 async def handle_signals(
@@ -119,9 +123,18 @@ async def collect_after_growth() -> None:
         await trio.sleep(GC_GROWTH_S)
         blocks = sys.getallocatedblocks()
         if min(earlier, blocks) > level * GC_GROWTH:
+            await _wait_for_quiet()
             gc.collect()
             level = blocks = sys.getallocatedblocks()
         level, earlier = min(level, blocks), blocks
+
+
+async def _wait_for_quiet() -> None:
+    for _ in range(GC_PATIENCE_S):
+        before_s = time.process_time()
+        await trio.sleep(1)
+        if time.process_time() - before_s < GC_QUIET_SHARE:
+            return
 
 
 def collect_a_run() -> None:

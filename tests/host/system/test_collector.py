@@ -3,7 +3,7 @@
 import pytest
 import trio
 
-from host.system.process import GC_GROWTH_S, collect_after_growth
+from host.system.process import GC_GROWTH_S, GC_PATIENCE_S, collect_after_growth
 from host.testing import host_process
 from tests.host.fake_plugins import install
 
@@ -47,6 +47,18 @@ async def test_only_lasting_growth_causes_a_full_collection(blocks, collected_at
     collected = []
     with monkeypatch.context() as patched, trio.move_on_after((len(blocks) - 0.5) * GC_GROWTH_S):
         patched.setattr("sys.getallocatedblocks", lambda: blocks[look()])
+        patched.setattr("time.process_time", lambda: 0)
         patched.setattr("gc.collect", lambda: collected.append(look()))
         await collect_after_growth()
     assert collected == collected_at
+
+
+@pytest.mark.parametrize(("busy_s", "waited_s"), [(0, 1), (20, 21), (10_000, GC_PATIENCE_S)])
+async def test_a_full_collection_waits_a_limited_time_for_a_quiet_second(busy_s, waited_s, autojump_clock, monkeypatch):
+    due_s, collected = 2 * GC_GROWTH_S, []
+    with monkeypatch.context() as patched, trio.move_on_after(1000):
+        patched.setattr("sys.getallocatedblocks", lambda: 200 if trio.current_time() else 100)
+        patched.setattr("time.process_time", lambda: min(trio.current_time(), due_s + busy_s))
+        patched.setattr("gc.collect", lambda: collected.append(trio.current_time() - due_s))
+        await collect_after_growth()
+    assert collected == [waited_s]
