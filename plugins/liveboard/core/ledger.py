@@ -24,10 +24,11 @@ _ID: Final = Struct(">8sQ")
 class Ledger:
     """Grows by `append`, by operations that are not in it, each the next of its site."""
 
-    __slots__ = ("_datas", "_leaves", "_orders", "_revs", "bytes", "lamport_max", "tree", "versions")
+    __slots__ = ("_datas", "_kinds", "_leaves", "_orders", "_revs", "bytes", "lamport_max", "tree", "versions")
 
     def __init__(self) -> None:
         self._datas: list[bytes] = []
+        self._kinds = bytearray()
         self._leaves: list[bytes] = []
         self._orders: list[bytes] = []
         self._revs: dict[bytes, int] = {}
@@ -60,6 +61,12 @@ class Ledger:
         """The operations of these revisions, as far as they exist."""
         return self._datas[first - 1 : last]
 
+    def revs_of_kind(self, kind: int) -> Iterator[int]:
+        """The revisions of one of `codec.KINDS`. Reading every operation of a large board would stall the host."""
+        rev = 0
+        while rev := self._kinds.find(kind, rev) + 1:
+            yield rev
+
     def leaf(self, rev: int) -> bytes:
         """The hash of the operation at `rev`."""
         return self._leaves[rev - 1]
@@ -76,6 +83,7 @@ class Ledger:
         self._orders.insert(rank, order)
         self.tree.insert(rank, entry.leaf)
         self._datas.append(entry.data)
+        self._kinds.append(entry.data[0])
         self._leaves.append(entry.leaf)
         self._revs[id] = len(self._datas)
         self.versions[site] = max(self.versions.get(site, 0), seq)
@@ -87,7 +95,7 @@ class Ledger:
         rev = self._revs.get(_ID.pack(*entry.operation.id))
         if rev is not None and self._leaves[rev - 1] == entry.leaf:
             self.bytes += len(entry.data) - len(self._datas[rev - 1])
-            self._datas[rev - 1] = entry.data
+            self._datas[rev - 1], self._kinds[rev - 1] = entry.data, entry.data[0]
 
     def missing_in(self, versions: Versions) -> Iterator[int]:
         """The revisions that a replica with those versions lacks now, found as they are asked for."""

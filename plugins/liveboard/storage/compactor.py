@@ -3,7 +3,7 @@
 `core.compaction` decides which operations can be pruned. A room calls this once per `compact_interval`.
 """
 
-from collections.abc import Callable, Iterable, Sequence, Set
+from collections.abc import Callable, Sequence, Set
 from dataclasses import replace
 
 import trio
@@ -11,6 +11,7 @@ import trio
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.codec import KINDS, decode_operation
 from plugins.liveboard.core.compaction import pruning
+from plugins.liveboard.core.ledger import Ledger
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.core.spent import spent_of
 from plugins.liveboard.settings import Settings
@@ -44,7 +45,7 @@ async def compact(
         return 0
     # Another host may have saved a site's last operation, such as an undo of its clearing.
     await committer.catch_up()
-    datas = log.board.datas()
+    datas, used_before = log.board.datas(), _images_in(log.board)
     floor = committer.rules.floor
     _, entries = await trio.to_thread.run_sync(pruning, datas, floor, retired, old_rev)
     await store.prune(room, floor, entries)
@@ -58,8 +59,8 @@ async def compact(
     if committer.log is not log:
         # The room has closed, so this log may be behind.
         return len(entries)
-    used = _images_in(log.board.datas())
-    await store.history.archive_images(room, used, _images_in(datas) - used, life_s)
+    used = _images_in(log.board)
+    await store.history.archive_images(room, used, used_before - used, life_s)
     bytes_max = settings.archive_bytes_max if keep_history else 0
     await store.history.trim_images(room, bytes_max, life_s)
     await store.trim_archive(room, bytes_max)
@@ -69,13 +70,12 @@ async def compact(
 
 async def count_spent(committer: Committer) -> None:
     """Tell the committer which operations no longer count."""
-    datas, pruned = committer.log.board.datas(), KINDS[o.Pruned]
-    if any(data[0] == pruned for data in datas):
-        spent = await trio.to_thread.run_sync(spent_of, datas)
+    board = committer.log.board
+    if any(board.revs_of_kind(KINDS[o.Pruned])):
+        spent = await trio.to_thread.run_sync(spent_of, board.datas())
         committer.rules = replace(committer.rules, spent=spent)
 
 
-def _images_in(datas: Iterable[bytes]) -> set[bytes]:
-    image = KINDS[o.Image]
-    bodies = (decode_operation(data).body for data in datas if data[0] == image)
+def _images_in(board: Ledger) -> set[bytes]:
+    bodies = (decode_operation(board.data(rev)).body for rev in board.revs_of_kind(KINDS[o.Image]))
     return {body.sha256 for body in bodies if isinstance(body, o.Image)}

@@ -35,7 +35,7 @@ async def revive_saved(committer: Committer) -> list[o.OpId]:
 async def revive_loaded(committer: Committer) -> bool:
     """The same for a board that nobody reads yet, and for its log. Returns whether the log has changed."""
     board = committer.log.board
-    pruned = [rev for rev, data in enumerate(board.datas(), 1) if data[0] == KINDS[o.Pruned]]
+    pruned = list(board.revs_of_kind(KINDS[o.Pruned]))
     if not pruned or not any(is_pruned(board, id) for id in await revive_saved(committer)):
         return False
     whole = await committer.store.history.whole_operations(committer.room, pruned)
