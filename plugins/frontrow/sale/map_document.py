@@ -1,12 +1,14 @@
 """The seat map of an event, as pages and programs get it."""
 
-from itertools import pairwise
-from typing import Any
+from collections.abc import Iterable
+from itertools import groupby, pairwise
 
+import orjson
 from pydantic_core import to_json
 
 from host.api import CachedDocument
 from plugins.frontrow.core.money import decimals_of
+from plugins.frontrow.core.seating import Place
 from plugins.frontrow.sale.venues import SeatMap
 
 
@@ -18,25 +20,10 @@ def map_document(event: SeatMap) -> CachedDocument:
     coordinates in full). `kinds` holds what is special: places in the row with "accessible" or "companion".
     Takes some 50 ms for 20,000 seats.
     """
-    sections: list[dict[str, Any]] = []
-    for seat_id, place in zip(event.seat_ids, event.places, strict=True):
-        if not sections or sections[-1]["name"] != place.section:
-            sections.append({"name": place.section, "rows": []})
-        rows = sections[-1]["rows"]
-        if not rows or (rows[-1]["label"], rows[-1]["tier"]) != (place.row, place.tier):
-            empty: dict[str, list[Any]] = {"ids": [], "numbers": [], "x_cm": [], "y_cm": [], "kinds": []}
-            rows.append({"label": place.row, "tier": place.tier, **empty})
-        row = rows[-1]
-        if place.kind != "standard":
-            row["kinds"].append((len(row["ids"]), place.kind))
-        row["ids"].append(seat_id)
-        row["numbers"].append(place.number)
-        row["x_cm"].append(round(place.x * 100))
-        row["y_cm"].append(round(place.y * 100))
-    for section in sections:
-        for row in section["rows"]:
-            for name in ("ids", "x_cm", "y_cm"):
-                row[name] = steps(row[name])
+    sections = [
+        {"name": name, "rows": [_row(row) for _, row in groupby(seats, lambda seat: (seat[1].row, seat[1].tier))]}
+        for name, seats in groupby(zip(event.seat_ids, event.places, strict=True), lambda seat: seat[1].section)
+    ]
     document = {
         "event_id": event.event_id,
         "name": event.name,
@@ -50,7 +37,22 @@ def map_document(event: SeatMap) -> CachedDocument:
         ],
         "sections": sections,
     }
-    return CachedDocument(to_json(document))
+    return CachedDocument(orjson.dumps(document))
+
+
+def _row(seats: Iterable[tuple[int, Place]]) -> orjson.Fragment:
+    """One row as JSON. Encoding a whole stadium in one call would stall the host, even from a thread."""
+    ids, places = zip(*seats, strict=True)
+    row = {
+        "label": places[0].row,
+        "tier": places[0].tier,
+        "ids": steps(list(ids)),
+        "numbers": [place.number for place in places],
+        "x_cm": steps([round(place.x * 100) for place in places]),
+        "y_cm": steps([round(place.y * 100) for place in places]),
+        "kinds": [(at, place.kind) for at, place in enumerate(places) if place.kind != "standard"],
+    }
+    return orjson.Fragment(to_json(row))
 
 
 def steps(values: list[int]) -> list[int]:

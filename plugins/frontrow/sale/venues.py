@@ -309,21 +309,29 @@ class Venues:
             return self._seat_maps.get(event_id) or await self._read(event_id, event)
 
     async def _read(self, event_id: int, event: Any) -> SeatMap:
-        rows: list[Any] = []
-        while some := await self._postgres.fetch_all(_PLACES, [event_id, rows[-1][2] if rows else -1, _PLACES_AT_ONCE]):
-            rows += some
+        seats: dict[int, Place] = {}
+        position = -1
+        # Freeing all rows of a stadium at once would stall the host.
+        while rows := await self._postgres.fetch_all(_PLACES, [event_id, position, _PLACES_AT_ONCE]):
+            seats |= await trio.to_thread.run_sync(_places_by_id, rows)
+            position = rows[-1][2]
         tiers = await self._postgres.fetch_all(_TIERS, [event_id])
         areas = await self._postgres.fetch_all(_AREAS, [event_id])
         limits: dict[str, int] = dict(await self._postgres.fetch_all(REDUCTION_LIMITS, [event_id]))
-        found = await trio.to_thread.run_sync(_seat_map, event, rows, tiers, areas, limits)
+        found = await trio.to_thread.run_sync(_seat_map, event, seats, tiers, areas, limits)
         self._seat_maps[event_id] = found
         return found
 
 
-def _seat_map(event: Any, rows: list[Any], tiers: list[Any], areas: list[Any], limits: dict[str, int]) -> SeatMap:
+def _places_by_id(rows: list[Any]) -> dict[int, Place]:
+    return {row[0]: _plain(row[1], row[2]) if row[3] is None else Place(*row[3:]) for row in rows}
+
+
+def _seat_map(
+    event: Any, seats: dict[int, Place], tiers: list[Any], areas: list[Any], limits: dict[str, int]
+) -> SeatMap:
     event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample = event
-    places = tuple(_plain(row[1], row[2]) if row[3] is None else Place(*row[3:]) for row in rows)
-    seat_ids = tuple(row[0] for row in rows)
+    seat_ids, places = tuple(seats), tuple(seats.values())
     return SeatMap(
         event_id=event_id,
         name=name,
