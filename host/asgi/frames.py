@@ -22,6 +22,7 @@ NORMAL, PROTOCOL_ERROR, NO_STATUS, ABNORMAL, INVALID_DATA = 1000, 1002, 1005, 10
 TOO_BIG, CRASHED, RESTART = 1009, 1011, 1012
 CONTROL_BYTES_MAX = 125
 
+_WHOLE_BINARY = 0x80 | BINARY
 _OPCODES = frozenset({CONTINUATION, TEXT, BINARY, CLOSE, PING, PONG})
 _CLOSE_CODES = frozenset({1000, 1001, 1002, 1003, *range(1007, 1015), *range(3000, 5000)})
 # Up to here a slice is cheaper than a view of it.
@@ -92,6 +93,10 @@ class MessageReader:
         if self._at == len(buffer):
             self._buffer, self._at = data, 0
             return
+        if len(buffer) - self._at <= _SLICED_BYTES_MAX:
+            # A read has ended inside a small frame. Bytes are cheaper to slice than a bytearray.
+            self._buffer, self._at = bytes(buffer[self._at :]) + data, 0
+            return
         if isinstance(buffer, bytearray):
             del buffer[: self._at]
         else:
@@ -103,6 +108,8 @@ class MessageReader:
         """The next message or control frame; None when more must be fed. Raises `FrameError`."""
         while (frame := self._next_frame()) is not None:
             first, payload = frame
+            if first == _WHOLE_BINARY and self._deflate is None:
+                return BINARY, payload
             opcode, is_final = first & 0x0F, bool(first & 0x80)
             if opcode >= CLOSE:
                 return opcode, payload
@@ -139,7 +146,7 @@ class MessageReader:
         if not shortest <= size < 1 << 63:
             raise FrameError(PROTOCOL_ERROR, "a length is not in its shortest form")
         # A whole, masked binary message within the limit passes every check.
-        if first != 0x82 or second < 0x80 or self._opcode or size > self._message_bytes_max:
+        if first != _WHOLE_BINARY or second < 0x80 or self._opcode or size > self._message_bytes_max:
             self._check(first, second, size)
         end = start + size
         if len(buffer) < end:

@@ -29,7 +29,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 # How long an app may work on after it could read that its peer is gone.
 LEAVE_S = 2.0
-_MESSAGES_PER_TURN = 32
+_MESSAGES_PER_TURN = 64
 _DEFLATE = ServerPerMessageDeflateFactory(
     server_max_window_bits=12, client_max_window_bits=12, compress_settings={"memLevel": 5}
 )
@@ -280,7 +280,7 @@ class WebSocket:
             self._pong_by = math.inf
 
     def _take(self, opcode: int, payload: str | bytes) -> None:
-        if opcode in (frames.TEXT, frames.BINARY):
+        if opcode < frames.CLOSE:
             # No message may overtake another. `_news` stays set until the app has all and waits again.
             handle = None if self._news.is_set() else self._extension.get("handle")
             if self._state == "open" and not (handle and handle(payload)):
