@@ -60,6 +60,7 @@ def versions() -> dict[str, str]:
     found |= {"Hocuspocus": _npm(FOLDER / "hocuspocus" / "node_modules" / "@hocuspocus" / "server")}
     found |= {"Portkey": _npm(FOLDER / "portkey" / "node_modules" / "@portkey-ai" / "gateway")}
     found |= {"LiteLLM": _in_venv(FOLDER / "litellm", "litellm")}
+    found |= {"pretix": _in_venv(FOLDER / "pretix", "pretix")}
     found |= {"smg": _in_venv(FOLDER / "smg", "smg")}
     return {name: version for name, version in found.items() if version}
 
