@@ -37,28 +37,23 @@ class ChunkShape:
         self._fixed: tuple[bytes, ...] = ()
         self._lessons = LESSONS_MAX
 
-    def split(self, data: bytes) -> tuple[list[bytes], list[str]] | None:
-        """The chunks in `data` and their texts. None unless it holds only whole chunks of the known shape."""
-        match = self._match
-        if match is None:
-            return None
-        chunks, texts, at = [], [], 0
-        while (found := match(data, at)) and found.group(*self._groups) == self._fixed:
+    def split(self, data: bytes, at: int) -> tuple[list[bytes], list[str], int]:
+        """The chunks of the known shape that follow each other from `at`, their texts, and where they end."""
+        match, size, chunks, texts = self._match, len(data), [], []
+        while match and at < size and (found := match(data, at)) and found.group(*self._groups) == self._fixed:
             try:
                 texts.append(from_json(found["text"]))
             except ValueError:
                 # The reader has to say what is wrong with it.
-                return None
+                break
             chunks.append(found[0])
-            if (at := found.end()) == len(data):
-                self._lessons = LESSONS_MAX
-                return chunks, texts
-        return None
+            at, self._lessons = found.end(), LESSONS_MAX
+        return chunks, texts, at
 
     def text_of(self, chunk: bytes) -> str | None:
         """The text of a chunk of the known shape, None for any other."""
-        known = self.split(chunk)
-        return None if known is None else "".join(known[1])
+        _, texts, end = self.split(chunk, 0)
+        return texts[0] if len(texts) == 1 and end == len(chunk) else None
 
     def forget(self) -> None:
         """Discard the learned shape, which a different kind of chunk may have invalidated."""
@@ -96,13 +91,18 @@ class ShapeReader(ReaderState):
         self._shape = ChunkShape()
 
     def quick(self, framed: bytes) -> list[bytes] | None:
-        """Read chunks of the known shape, and return their frames. For anything else, do nothing and return None."""
-        known = self._shape.split(framed)
-        if known is None:
+        """Read one chunk of the known shape, and return its frame. For anything else, do nothing and return None."""
+        if (text := self._shape.text_of(framed)) is None:
             return None
-        for text in known[1]:
+        self.output_bytes += len(text)
+        return [framed]
+
+    def read_known(self, data: bytes, at: int) -> tuple[list[bytes], int]:
+        """Read on from `at` while the chunks have the known shape. Returns their frames and their end."""
+        chunks, texts, end = self._shape.split(data, at)
+        for text in texts:
             self.output_bytes += len(text)
-        return known[0]
+        return chunks, end
 
 
 @cache

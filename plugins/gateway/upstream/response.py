@@ -50,8 +50,8 @@ class UpstreamResponse:
     left_out: tuple[str, ...] = ()
     _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
     _parts: AsyncIterator[bytes] | None = None
-    _quick: Callable[[bytes], list[bytes] | None] | None = None
-    """Recognises a read of events with a known shape. It is None while the decoder holds part of an event."""
+    _read_known: Callable[[bytes, int], tuple[list[bytes], int]] | None = None
+    """Reads a run of events with a known shape. It is None while the decoder holds part of an event."""
     _frames_now: FramesNow | None = None
     _held: list[bytes] = field(default_factory=list)
 
@@ -136,10 +136,10 @@ class UpstreamResponse:
     def _pass_on(self, data: bytes) -> bool:
         """Hand the frames of one read on. If some need the call's own task, keep them in `_held` and return False."""
         assert self._frames_now is not None
-        frames = self._quick and self._quick(data)
-        if frames is None:
+        frames, at = self._read_known(data, 0) if self._read_known else ([], 0)
+        if at < len(data):
             assert self.reader is not None
-            frames = self._decode(data)
+            frames += self._decode(data[at:])
             if self.reader.is_done:
                 self._held = frames
                 return False
@@ -157,23 +157,36 @@ class UpstreamResponse:
             data = await self._parts.__anext__()
         except StopAsyncIteration:
             events = self._decoder.end()
-            return self._frames_of(events) if events else None
-        frames = self._quick and self._quick(data)
-        return self._decode(data) if frames is None else frames
+            return self._without_secrets(self._frames_of(events)) if events else None
+        return self._decode(data)
 
     def _decode(self, data: bytes) -> list[bytes]:
+        """The frames of these bytes. The decoder gets only the events between the runs of a known shape."""
         reader, decoder = self.reader, self._decoder
         assert decoder is not None
-        events = decoder.feed(data)
-        if isinstance(decoder, EventDecoder) and isinstance(reader, ShapeReader | TranslatedReader):
-            self._quick = reader.quick if decoder.is_between_events else None
-        return self._frames_of(events)
+        if not isinstance(decoder, EventDecoder) or not isinstance(reader, ShapeReader | TranslatedReader):
+            return self._without_secrets(self._frames_of(decoder.feed(data)))
+        frames, at = [], 0
+        while at < len(data):
+            if self._read_known:
+                known, at = self._read_known(data, at)
+                frames += known
+                if at == len(data):
+                    break
+            end = len(data) if (blank := data.find(b"\n\n", at)) < 0 else blank + 2
+            frames += self._frames_of(decoder.feed(data[at:end]))
+            self._read_known, at = reader.read_known if decoder.is_between_events else None, end
+        return self._without_secrets(frames)
 
     def _frames_of(self, events: list[Event]) -> list[bytes]:
         assert self.reader is not None
         frames: list[bytes] = []
         for name, payload in events:
             frames += read_event(self.reader, name, payload)
+        return frames
+
+    def _without_secrets(self, frames: list[bytes]) -> list[bytes]:
+        assert self.reader is not None
         if self.reader.is_done and not self.reader.is_final:
             # An event that ends an answer may say why it failed.
             clean = self.target.provider.without_secrets

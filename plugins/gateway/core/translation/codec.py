@@ -164,12 +164,17 @@ class TranslatedReader:
 
     def quick(self, framed: bytes) -> list[bytes] | None:
         """See `ShapeReader.quick`."""
-        known = self._shape.split(framed)
-        if known is None:
+        if (text := self._shape.text_of(framed)) is None:
             return None
-        for text in known[1]:
-            self._write(text)
+        self._write(text)
         return self._writer.take()
+
+    def read_known(self, data: bytes, at: int) -> tuple[list[bytes], int]:
+        """See `ShapeReader.read_known`."""
+        _, texts, end = self._shape.split(data, at)
+        for text in texts:
+            self._write(text)
+        return self._writer.take(), end
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
         if self._source.is_done:

@@ -19,7 +19,7 @@ HEAD = {"id": "c", "object": "chat.completion.chunk", "created": 1, "model": "m"
 class NoShape(ChunkShape):
     """Knows nothing: every chunk is parsed."""
 
-    def split(self, data):
+    def text_of(self, data):
         return None
 
 

@@ -76,7 +76,7 @@ def reads_of(shape, lot):
 def test_known_reads_give_what_parsing_gives(kind, endpoint):
     for seed in range(60):
         reads = reads_of(SHAPES[kind], random.Random(seed))
-        with patch.object(ChunkShape, "split", lambda *_: None):
+        with patch.object(ChunkShape, "split", lambda _, data, at: ([], [], at)):
             parsed = outcome(kind, endpoint, reads)
         assert outcome(kind, endpoint, reads) == parsed, f"seed {seed}"
 
@@ -88,3 +88,16 @@ def test_only_the_first_of_a_providers_deltas_is_parsed(kind, endpoint):
     with patch.object(reading, "from_json", side_effect=json.loads) as parse:
         assert outcome(kind, endpoint, reads)[-1]
     assert sum(b"~1~" in call.args[0] for call in parse.call_args_list) == 1
+
+
+@every_way
+@pytest.mark.parametrize("read_bytes", [16_384, 1_000_000])
+def test_large_reads_give_the_same_frames_and_decode_few_events(kind, endpoint, read_bytes):
+    shape = SHAPES[kind]
+    events = [shape.first, *(delta % 1 for delta in shape.deltas), shape.last]
+    # A delta after the end must not reach the client.
+    data = b"".join([*events, events[1]])
+    with patch("plugins.gateway.upstream.response.read_event", wraps=reading.read_event) as read:
+        found = outcome(kind, endpoint, [data[at : at + read_bytes] for at in range(0, len(data), read_bytes)])
+    assert found == outcome(kind, endpoint, events)
+    assert read.call_count < 20
