@@ -63,16 +63,23 @@ def template_postgres_url(postgres_server_url):
 
 
 @pytest.fixture
-def migrated_postgres_url(postgres_server_url, template_postgres_url):
-    """A database for this test alone, in which FrontRow's migrations have run."""
+def direct_postgres_url(postgres_server_url, template_postgres_url):
+    """The database of `migrated_postgres_url`, never behind a pooler. For tests that set up a session."""
     with copied_database(postgres_server_url, template_postgres_url) as url:
-        yield from _behind_pgbouncer(url) if "pgbouncer" in SERVERS else [url]
+        yield url
+
+
+@pytest.fixture
+def migrated_postgres_url(direct_postgres_url):
+    """A database for this test alone, in which FrontRow's migrations have run."""
+    yield from _behind_pgbouncer(direct_postgres_url) if "pgbouncer" in SERVERS else [direct_postgres_url]
 
 
 def _behind_pgbouncer(url):
     from tests.servers.pgbouncer import pgbouncer
 
-    with pgbouncer(url) as bouncer:
+    # PgBouncer's own default. Tests hold several transactions open, and need a further connection to watch them.
+    with pgbouncer(url, default_pool_size=20) as bouncer:
         yield bouncer.url
 
 

@@ -37,12 +37,12 @@ async def test_seats_are_sold_without_redis_and_the_stream_catches_up(postgres_u
             await eventually(all_are_sent)
 
 
-async def test_read_only_database_is_said_and_sells_again_once_it_takes_writes(front_row, postgres_url):
+async def test_read_only_database_is_said_and_sells_again_once_it_takes_writes(front_row, direct_postgres_url):
     shop = await opened(front_row)
     order = await shop.order(0)
 
     async def switch(setting):
-        async with connected(postgres_url) as connection:
+        async with connected(direct_postgres_url) as connection:
             await connection.execute("SET default_transaction_read_only = off")
             name = connection.info.dbname
             await connection.execute(f'ALTER DATABASE "{name}" SET default_transaction_read_only = {setting}')

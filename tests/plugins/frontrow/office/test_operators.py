@@ -131,6 +131,8 @@ async def run(front_row, capsys, *words):
     command = next(command for command in frontrow.quartet_commands() if command.name == words[0])
     parser = ArgumentParser()
     command.arguments(parser)
+    # Without a host, the services log their start to the same output.
+    capsys.readouterr()
     code = await command.run(front_row.ctx, parser.parse_args(words[1:]))
     return code, capsys.readouterr().out
 

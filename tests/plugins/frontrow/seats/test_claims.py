@@ -160,10 +160,10 @@ def _parameters(claim):
     return parameters_of([claim])
 
 
-async def test_isolation_of_a_claim_is_read_committed_whatever_the_database_defaults_to(postgres, postgres_url):
+async def test_isolation_of_a_claim_is_read_committed_whatever_the_database_defaults_to(postgres, direct_postgres_url):
     name = await postgres.fetch_value("SELECT current_database()")
     await postgres.execute(f"ALTER DATABASE {name} SET default_transaction_isolation = 'serializable'")
-    async with Postgres(postgres_url, name="fresh") as fresh:
+    async with Postgres(direct_postgres_url, name="fresh") as fresh:
         assert await fresh.fetch_value("SHOW transaction_isolation") == "read committed"
         async with fresh.transaction() as connection:
             assert (await (await connection.execute("SHOW transaction_isolation")).fetchone())[0] == "read committed"

@@ -5,6 +5,7 @@ import trio
 
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.visitors import client_of, only_loopback
+from tests.servers.redis_counts import calls_of
 
 # The trigger also fires for a claim that sells nothing.
 WITNESS = """
@@ -23,11 +24,11 @@ async def site(postgres_url, redis_url, tmp_path):
         yield front_row
 
 
-async def witnessed(site, **wanted):
+async def witnessed(site, redis_url, **wanted):
     """A run, the statements that Postgres got, and the SETs that the host's Redis refused."""
 
     async def counts():
-        sets = (await site.ctx.redis.info("commandstats")).get("cmdstat_set", {"calls": 0})["calls"]
+        sets = calls_of(redis_url, "set")
         return await site.ctx.postgres.fetch_value("SELECT nextval('claims')"), sets - await site.ctx.redis.dbsize()
 
     before = await counts()
@@ -40,10 +41,10 @@ async def witnessed(site, **wanted):
     ("fault", "seats", "passed"),
     [(None, 1, 1), (None, 5, 5), ("clients-leave", 1, 1), ("redis-cut", 1, 41), ("redis-dead", 1, BUYERS)],
 )
-async def test_layers_of_a_run_are_what_the_servers_counted(site, fault, seats, passed):
+async def test_layers_of_a_run_are_what_the_servers_counted(site, redis_url, fault, seats, passed):
     # A run of one buyer shows the statements that warm a connection up.
-    _, statements_of_one, _ = await witnessed(site, buyers=1)
-    run, statements, refused = await witnessed(site, buyers=BUYERS, seats=seats, fault=fault)
+    _, statements_of_one, _ = await witnessed(site, redis_url, buyers=1)
+    run, statements, refused = await witnessed(site, redis_url, buyers=BUYERS, seats=seats, fault=fault)
     claims = statements - statements_of_one + 1
     assert claims == passed
     assert run["layers"] == {
@@ -55,7 +56,7 @@ async def test_layers_of_a_run_are_what_the_servers_counted(site, fault, seats, 
     assert all(point["booked"] + point["stopped_at_postgres"] <= point["passed_redis"] for point in run["timeline"])
 
 
-async def test_nobody_reaches_redis_after_a_cut_that_takes_a_moment(site, monkeypatch):
+async def test_nobody_reaches_redis_after_a_cut_that_takes_a_moment(site, redis_url, monkeypatch):
     async def close_late(redis, link, *, task_status):
         async with trio.open_nursery() as nursery:
             await nursery.start(redis.run)
@@ -66,5 +67,5 @@ async def test_nobody_reaches_redis_after_a_cut_that_takes_a_moment(site, monkey
             nursery.cancel_scope.cancel()
 
     monkeypatch.setattr("plugins.frontrow.stampede.demo.stand._run_link", close_late)
-    run, _, refused = await witnessed(site, buyers=BUYERS, fault="redis-cut")
+    run, _, refused = await witnessed(site, redis_url, buyers=BUYERS, fault="redis-cut")
     assert (refused, run["layers"]["passed_redis"]) == (9, 41)

@@ -12,13 +12,14 @@ from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.keys.limits import ADVANCE_MS, SharedLimits
 from tests.plugins.gateway.keys.limits_kit import shared_host
+from tests.servers.redis_counts import calls_of
 
 
 @asynccontextmanager
 async def two_hosts(folder, redis_url):
     async with shared_host(folder, redis_url) as house:
         redis = house.gateway.redis
-        yield redis.client, *(SharedLimits(redis, LimitsSettings(redis_timeout=10.0)) for _ in range(2))
+        yield tuple(SharedLimits(redis, LimitsSettings(redis_timeout=10.0)) for _ in range(2))
 
 
 def key_of(requests=10**6):
@@ -35,15 +36,15 @@ async def passed(limits, key, count, now_ms=0):
 
 
 async def test_busy_key_needs_few_calls(tmp_path, redis_url):
-    async with two_hosts(tmp_path, redis_url) as (redis, one, _):
+    async with two_hosts(tmp_path, redis_url) as (one, _):
         await passed(one, key_of(), 1)
-        before = (await redis.info("commandstats"))["cmdstat_time"]["calls"]
+        before = calls_of(redis_url, "time")
         assert await passed(one, key_of(), 500) == 500
-        assert (await redis.info("commandstats"))["cmdstat_time"]["calls"] - before < 20
+        assert calls_of(redis_url, "time") - before < 20
 
 
 async def test_two_busy_hosts_share_the_limit(tmp_path, redis_url):
-    async with two_hosts(tmp_path, redis_url) as (_, one, two):
+    async with two_hosts(tmp_path, redis_url) as (one, two):
         first, began_s = key_of(1200), time.monotonic()
         count = await passed(one, first, 100) + await passed(two, key_of(1200), 3000) + await passed(one, first, 3000)
         assert 1200 <= count <= 1201 + 20 * (time.monotonic() - began_s)
@@ -51,7 +52,7 @@ async def test_two_busy_hosts_share_the_limit(tmp_path, redis_url):
 
 @pytest.mark.parametrize("reason", ["time", "own tokens", "new limits"])
 async def test_advance_ends(tmp_path, redis_url, reason):
-    async with two_hosts(tmp_path, redis_url) as (_, one, two):
+    async with two_hosts(tmp_path, redis_url) as (one, two):
         key, other = key_of(), key_of()
         assert await passed(one, key, 50) == 50
         two.bill(other, Usage(10**6), 0, 0)
@@ -64,20 +65,20 @@ async def test_advance_ends(tmp_path, redis_url, reason):
 
 
 async def test_key_near_its_limit_gets_no_advance(tmp_path, redis_url):
-    async with two_hosts(tmp_path, redis_url) as (redis, one, _):
+    async with two_hosts(tmp_path, redis_url) as (one, _):
         key = key_of(600)
         assert await passed(one, key, 570) == 570
-        before = (await redis.info("commandstats"))["cmdstat_time"]["calls"]
+        before = calls_of(redis_url, "time")
         assert await passed(one, key, 20) == 20
-        assert (await redis.info("commandstats"))["cmdstat_time"]["calls"] - before >= 20
+        assert calls_of(redis_url, "time") - before >= 20
 
 
 async def test_key_with_few_tokens_left_gets_no_advance(tmp_path, redis_url):
-    async with two_hosts(tmp_path, redis_url) as (redis, one, two):
+    async with two_hosts(tmp_path, redis_url) as (one, two):
         key, other = key_of(), key_of()
         two.bill(other, Usage(950), 0, 0)
         assert await passed(two, other, 1) == 1
         assert await passed(one, key, 50) == 50
-        before = (await redis.info("commandstats"))["cmdstat_time"]["calls"]
+        before = calls_of(redis_url, "time")
         assert await passed(one, key, 20) == 20
-        assert (await redis.info("commandstats"))["cmdstat_time"]["calls"] - before >= 20
+        assert calls_of(redis_url, "time") - before >= 20

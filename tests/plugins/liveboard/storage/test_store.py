@@ -8,13 +8,13 @@ from plugins.liveboard.storage.store import Store
 from tests.plugins.liveboard.storage.kit import sql
 
 
-async def test_marking_a_room_as_used_leaves_later_commits_durable(postgres_url) -> None:
-    sql(postgres_url, "CREATE SCHEMA liveboard")
+async def test_marking_a_room_as_used_leaves_later_commits_durable(direct_postgres_url) -> None:
+    sql(direct_postgres_url, "CREATE SCHEMA liveboard")
     for migration in sorted((Path(liveboard.__file__).parent / "migrations").glob("*.sql")):
-        sql(postgres_url, migration.read_text())
+        sql(direct_postgres_url, migration.read_text())
     columns = "liveboard.rooms (id, title, access, secret, used_at)"
-    sql(postgres_url, f"INSERT INTO {columns} VALUES ('team', '', 'open', '', to_timestamp(1000))")
-    async with Postgres(postgres_url, name="liveboard", connections_max=1) as postgres:
+    sql(direct_postgres_url, f"INSERT INTO {columns} VALUES ('team', '', 'open', '', to_timestamp(1000))")
+    async with Postgres(direct_postgres_url, name="liveboard", connections_max=1) as postgres:
         # The test server has it off.
         await postgres.execute("SET synchronous_commit = on")
         row = await Store(postgres).room("team")
