@@ -130,6 +130,9 @@ class Apps:
             if connection.is_broken or _is_closed_websocket(send):
                 await trio.lowlevel.checkpoint()
                 return
+            if message["type"] == "websocket.http.response.start" and not is_http2:
+                # Hypercorn closes after a refusal. Unless it says so, a client or proxy sends its next request here.
+                message = {**message, "headers": [*message.get("headers", ()), (b"connection", b"close")]}
             for part in _parts(message) if is_http2 else (message,):
                 with trio.CancelScope(shield=True, deadline=trio.current_time() + stall_s) as shield:
                     self._shields.add(shield)

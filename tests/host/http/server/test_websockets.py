@@ -107,7 +107,9 @@ async def test_a_handshake_may_be_refused_with_an_answer(engine_name: str) -> No
         for path, status in ((b"close", b" 403 "), (b"answer", b" 401 ")):
             async with await server.connect() as peer:
                 await peer.send(UPGRADE % (path, b""))
-                assert status in await peer.to_end()
+                answer = await peer.to_end()
+                assert status in answer
+                assert b"connection: close\r\n" in answer.lower()
 
 
 @every_engine_and_tls
