@@ -21,7 +21,7 @@ def main(end: str, *pins: str) -> int:
     python = folder / "bin" / "python"
     uv.run("venv", "--quiet", "--clear", "--seed", "--python", sys.executable, folder)
     install = ("pip", "install", "--quiet", "--python", python)
-    uv.run(*install, "--resolution", RESOLUTIONS[end], "--editable", ".", *pins)
+    uv.run(*install, "--resolution", RESOLUTIONS[end], "--editable", ".[kafka,mcp,otel]", *pins)
     uv.run(*install, "--group", "install", "--group", "test")
     uv.run("pip", "list", "--python", python)
     return subprocess.run([python, "-m", "pytest", *TESTS], cwd=uv.ROOT, check=False).returncode
