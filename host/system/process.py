@@ -27,12 +27,12 @@ HARMLESS = (signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
 HARD_STOP_S = 20.0
 """How long after the first signal, beyond the connections' grace period, the process is ended, whatever still runs."""
 
-GC_THRESHOLD_OBJECTS = 12_000
+GC_THRESHOLD_OBJECTS = 24_000
 """New container objects before the youngest are looked through (CPython's default: 700 to 2,000)."""
-GC_YOUNG_PASSES = 0
-"""With 0, every second pass also takes the survivors of the one before, so no pass is long (CPython's default: 10)."""
+GC_YOUNG_PASSES = -1
+"""With -1, survivors go straight to the oldest generation, so none pile up for a long pass (CPython's default: 10)."""
 GC_MIDDLE_PASSES = 150
-"""Passes over the survivors before a full pass, unless `collect_after_growth` comes first."""
+"""Passes over the youngest before a full pass, unless `collect_after_growth` comes first."""
 GC_GROWTH = 1.25
 GC_GROWTH_S = 30.0
 """A full pass runs when the number of allocated blocks has grown by this factor, and is still as high so much later."""

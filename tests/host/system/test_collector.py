@@ -1,9 +1,12 @@
 """The garbage collector rests while a host imports its code, and works again afterwards."""
 
+import subprocess
+import sys
+
 import pytest
 import trio
 
-from host.system.process import GC_GROWTH_S, GC_PATIENCE_S, collect_after_growth
+from host.system.process import GC_GROWTH_S, GC_PATIENCE_S, GC_THRESHOLD_OBJECTS, collect_after_growth
 from host.testing import host_process
 from tests.host.fake_plugins import install
 
@@ -19,6 +22,25 @@ atexit.register(lambda: file.write_text(f"{at_import}, then {gc.isenabled()}"))
 def quartet_info():
     return PluginInfo(summary="Notes whether the collector is on.")
 """
+GROWING = """
+import gc
+from host.system.process import spare_the_collector
+
+def count(phase, info):
+    if phase == "start":
+        print(sum(len(gc.get_objects(each)) for each in range(info["generation"] + 1)))
+
+spare_the_collector()
+gc.callbacks.append(count)
+kept = [[] for _ in range(200_000)]
+gc.callbacks.clear()
+"""
+
+
+def test_new_objects_are_looked_through_once_and_in_small_passes():
+    passes = list(map(int, subprocess.check_output([sys.executable, "-c", GROWING]).split()))
+    assert 150_000 < sum(passes) < 210_000
+    assert max(passes) < 1.1 * GC_THRESHOLD_OBJECTS
 
 
 @pytest.mark.parametrize(("workers", "processes"), [(1, 1), (2, 3)])
