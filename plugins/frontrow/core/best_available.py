@@ -95,6 +95,8 @@ def _nearest_block(
         if row.nearest * count >= best_reach:
             # The rows that follow are further away still.
             break
+        if not free[number]:
+            continue
         starts = _starts(row, free[number], count, is_accessible, may_leave_one)
         reach = row.reach
         while starts:
@@ -120,7 +122,8 @@ def _nearest_anywhere(
         while seats:
             lowest = seats & -seats
             bit = lowest.bit_length() - 1
-            near.append((row.reach[bit + 1] - row.reach[bit], row.positions[bit]))
+            if row.positions[bit] not in but:
+                near.append((row.reach[bit + 1] - row.reach[bit], row.positions[bit]))
             seats ^= lowest
-        near = sorted(each for each in near if each[1] not in but)[:count]
+        near = sorted(near)[:count]
     return tuple(sorted(position for _, position in near)) if len(near) == count else None
