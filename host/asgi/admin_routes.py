@@ -75,7 +75,8 @@ class AdminRoutes:
         for method in {each.method.upper() for each in near} | {"HEAD"}:
             own = [each for each in near if each.method.upper() in (method, "GET" if method == "HEAD" else method)]
             if any(each.admin for each in own):
-                tables[method] = re.compile("|".join(f"({_pattern(each)})" for each in own), re.DOTALL), own
+                # The empty group tells which route matched. At the end, it costs nothing in the others.
+                tables[method] = re.compile("|".join(f"{_pattern(each)}()" for each in own), re.DOTALL), own
 
         # A plain function saves each request a coroutine.
         def guarded(scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
