@@ -136,7 +136,7 @@ soak-cluster: setup
 autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
-## bench: run every benchmark (about an hour on an idle machine), report in docs/reports/benchmarks.md and on /benchmarks
+## bench: run every benchmark (one to two hours on an idle machine), report in docs/reports/benchmarks.md and on /benchmarks
 ## bench-quick: measure and print the headline rows (about five minutes); the report stays as it is
 bench bench-quick: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg

@@ -55,8 +55,8 @@ LOADS: Final = {
     "miss": ("ours", "release"),
 }
 """The contestants of each load."""
-ROUNDS_FACTORS: Final = {"budget": 4}
-"""This load is close to the release, so seven rounds cannot tell on which side of the bound it is."""
+ROUNDS_FACTORS: Final = {"agent": 3, "budget": 4, "small": 3, "miss": 3}
+"""These loads are close to the release, so seven rounds cannot tell on which side of the bound they are."""
 CONTESTANTS: Final = (*_HOSTS, *_OTHERS, "call", "answer")
 
 

@@ -127,7 +127,7 @@ GATEWAY: Final = (
             _cost("cold start", "cold_start_s", unit="s"),
         ),
         quick=("--seconds", "0.2", "--rounds", "1", "--starts", "1"),
-        limit_s=1800,
+        limit_s=2400,
         brief=(
             *("--seconds", "0.5", "--rounds", "3", "--starts", "0"),
             *("--loads", "agent", "small", "hit", "latency"),
