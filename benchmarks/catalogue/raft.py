@@ -16,8 +16,9 @@ def _over_grpc(label: str, load: str, *, is_goal: bool = False) -> tuple[Measure
             label + words,
             f"ours.{load}.{rate}",
             unit,
-            beside=(Beside("etcd", f"etcd.{load}.{rate}", times=1 if is_goal else None),),
+            beside=(Beside("etcd", f"etcd.{load}.{rate}", times=1 if is_goal else None, phrase="etcd serves {}"),),
             is_goal=is_goal,
+            phrase=f"Over gRPC, it serves {{}} {label.removesuffix(' over gRPC')} {unit}",
         )
         for words, rate, unit in (
             ("", "per_s", "per second"),
