@@ -153,10 +153,12 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
         host = stack.enter_context(host_process(sections, **where, data_dir=data_dir))
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         released = stack.enter_context(release.host_process(sections, data_dir=folder))
+        # All servers start before a client connects, because a host closes connections that stay silent.
+        floor = stack.enter_context(served("native", None))
         contestants = {
             "": Contestant.of_host(stack, host, clients),
             "release.": Contestant.of_host(stack, released, clients),
-            "floor.": Contestant(stack, *stack.enter_context(served("native", None)), clients),
+            "floor.": Contestant(stack, *floor, clients),
         }
         for contestant in contestants.values():
             contestant.rush()

@@ -21,7 +21,6 @@ def test_pgbench_adds_the_rows_of_a_purchase_and_sells_no_seat_twice(postgres_ur
     with (
         host_process({"frontrow": {"samples": False}}, **where) as host,
         psycopg.connect(postgres_url, autocommit=True) as database,
-        connect(int(host.url.rpartition(":")[2])) as sock,
     ):
         event_id, seats = new_arena(host)
         tables = database.execute("SELECT tablename FROM pg_tables WHERE schemaname = 'frontrow'").fetchall()
@@ -32,9 +31,11 @@ def test_pgbench_adds_the_rows_of_a_purchase_and_sells_no_seat_twice(postgres_ur
         before = rows()
         assert purchases_per_s(pgbench, postgres_url, event_id, seats[:4], clients=2) > 0
         with_one_more = {name: count + (count - before[name]) / 4 for name, count in rows().items()}
-        buyer = Buyer(sock, event_id, iter(seats[4:]))
-        buyer.is_stopping = True
-        buy([buyer], math.inf)
+        # Connect only now: the host closes a connection that sends no request within `header_read_s`.
+        with connect(int(host.url.rpartition(":")[2])) as sock:
+            buyer = Buyer(sock, event_id, iter(seats[4:]))
+            buyer.is_stopping = True
+            buy([buyer], math.inf)
         assert buyer.waits_ms
         wait_until(lambda: rows() == with_one_more)
         with pytest.raises(SystemExit, match="pgbench failed"):
