@@ -101,7 +101,8 @@ class Supervised:
 class Supervisor:
     """Runs plugins, each under its own task in `nursery`. All methods belong to the Trio thread.
 
-    `on_run_end` is called when a run of a plugin has ended and nothing refers to it any more.
+    `on_run_end` is called when a run of a plugin has ended, and again when the next run is up. Until then, the old
+    routes and card still refer to it.
     """
 
     def __init__(
@@ -207,6 +208,8 @@ class Supervisor:
         self._enter(unit, PluginState.STOPPING, "its configuration changed")
         await self._stop_run(unit)
         self.add(plugin, configured)
+        # A caller may still hold the old unit, which must not keep its run in memory.
+        unit.routes, unit.card = [], None
         for dependent in reversed(self._dependents(name)):
             if dependent.state is PluginState.BACKOFF and dependent.waits_for:
                 self._enter(dependent, PluginState.CONFIGURED, "")
@@ -319,6 +322,7 @@ class Supervisor:
         )
         run.on_health = lambda: self._health_changed(unit)
         unit.run = run
+        is_restart = unit.name in self.have_settled
         began_s = trio.current_time()
         self._enter(unit, PluginState.STARTING, f"waits for {unit.waits_for}" if unit.waits_for else "")
         try:
@@ -330,6 +334,8 @@ class Supervisor:
                     unit.waits_for = ""
                     self._enter(unit, PluginState.READY, "")
                     self._health_changed(unit)
+                if is_restart:
+                    self._on_run_end()
                 if unit.unavailable:
                     await self._tell_recovery(unit, run)
         except BaseException as group:

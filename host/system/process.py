@@ -105,7 +105,8 @@ def freeze_imports() -> None:
 def spare_the_collector() -> None:
     """Take what start-up built, which stays, out of the garbage collector's sight, and let it run more rarely.
 
-    A full pass over it would stop the loop for milliseconds, as long as a whole stampede.
+    A full pass over it would stop the loop for milliseconds, as long as a whole stampede. The price is that each
+    plugin's first run stays in memory after the plugin restarts.
     """
     gc.collect()
     gc.freeze()

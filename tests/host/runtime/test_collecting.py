@@ -10,7 +10,7 @@ import pytest
 import trio
 from trio.testing import MockClock
 
-from host.api import Task
+from host.api import Mount, Task
 from host.runtime.plugin_run import HostServices, lend_nothing
 from host.runtime.supervisor import PluginState, SupervisedConfig, Supervisor
 from host.services.metrics import MetricsPage
@@ -62,4 +62,36 @@ async def test_a_run_that_crashed_is_freed_before_the_next_begins(
         await supervisor.wait_for(lambda: supervisor.units["a"].state is PluginState.READY)
         assert alive_at_start == [0, 0, 0]
         await supervisor.stop()
+        nursery.cancel_scope.cancel()
+
+
+@pytest.mark.parametrize("crashes", [0, 1], ids=["new configuration", "crash"])
+async def test_what_the_routes_of_a_run_hold_is_freed_once_the_next_run_is_up(
+    crashes, tmp_path, no_collector, autojump_clock, caplog
+):
+    caplog.set_level("CRITICAL")
+    apps = []
+
+    def routes(ctx):
+        async def app(scope, receive, send):
+            raise AssertionError(f"nobody asks {app}")  # A reference cycle, as in every real app.
+
+        apps.append(weakref.ref(app))
+        return [Mount("/a", app)]
+
+    async def work():
+        await trio.sleep(1)
+        assert len(apps) > crashes
+        await trio.sleep_forever()
+
+    plugin = make_plugin("a", routes=routes, tasks=lambda ctx: [Task("work", work, stop_timeout_s=1)])
+    async with trio.open_nursery() as nursery:
+        services = HostServices(RecordedRoutes(), MetricsPage(), tmp_path, lambda scope: None, lend_nothing)
+        supervisor = Supervisor(services, nursery, collect_a_run)
+        supervisor.add(plugin, SupervisedConfig())
+        await supervisor.wait_settled()
+        if not crashes:
+            await supervisor.replace("a", plugin, SupervisedConfig(restart_intensity=6))
+        await supervisor.wait_for(lambda: len(apps) == 2 and supervisor.units["a"].state is PluginState.READY)
+        assert [app() is not None for app in apps] == [False, True]
         nursery.cancel_scope.cancel()

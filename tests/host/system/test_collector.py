@@ -1,5 +1,6 @@
 """The garbage collector rests while a host imports its code, and works again afterwards."""
 
+import signal
 import subprocess
 import sys
 
@@ -9,6 +10,7 @@ import trio
 from host.system.process import GC_GROWTH_S, GC_PATIENCE_S, GC_THRESHOLD_OBJECTS, collect_after_growth
 from host.testing import host_process
 from tests.host.fake_plugins import install
+from tests.waiting import wait_until
 
 WITNESS = """
 import atexit, gc, os, pathlib
@@ -21,6 +23,30 @@ atexit.register(lambda: file.write_text(f"{at_import}, then {gc.isenabled()}"))
 @hookimpl
 def quartet_info():
     return PluginInfo(summary="Notes whether the collector is on.")
+"""
+HOLDER = """
+import gc, os, pathlib, weakref
+from pydantic import BaseModel
+from host.api import Mount, PluginInfo, hookimpl
+
+class Config(BaseModel):
+    word: str
+
+@hookimpl
+def quartet_info():
+    return PluginInfo(summary="Notes when its app is freed.", config=Config, workers="every")
+
+@hookimpl
+def quartet_routes(ctx):
+    async def app(scope, receive, send):
+        pass
+
+    gc.disable()
+    app.cycle = app
+    name = f"{os.environ['WITNESS_FOLDER']}/{os.getpid()}.{ctx.config.word}"
+    pathlib.Path(f"{name}.started").touch()
+    weakref.finalize(app, pathlib.Path(f"{name}.freed").touch)
+    return [Mount("/holder", app)]
 """
 GROWING = """
 import gc
@@ -84,3 +110,22 @@ async def test_a_full_collection_waits_a_limited_time_for_a_quiet_second(busy_s,
         patched.setattr("gc.collect", lambda: collected.append(trio.current_time() - due_s))
         await collect_after_growth()
     assert collected == [waited_s]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("workers", [1, 2])
+def test_a_reload_frees_the_run_that_it_replaces(tmp_path, monkeypatch, workers):
+    install(tmp_path, "holder", HOLDER)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path))
+    monkeypatch.setenv("WITNESS_FOLDER", str(tmp_path))
+    with host_process({"holder": {"word": "first"}}, data_dir=tmp_path, sets=(f"server.workers={workers}",)) as host:
+        (config,) = tmp_path.glob("*/config.toml")
+
+        def wait_for_all(event):
+            wait_until(lambda: len(list(tmp_path.glob(f"*.{event}"))) == workers)
+
+        for old, new in (("first", "second"), ("second", "third")):
+            config.write_text(config.read_text().replace(f'"{old}"', f'"{new}"'))
+            host.signal(signal.SIGHUP)
+            wait_for_all(f"{new}.started")
+        wait_for_all("second.freed")
