@@ -38,6 +38,12 @@ class _SystemRoutes:
         # Making the document takes a third of a second, and it changes only when plugins start or stop.
         self._document: CachedDocument | None = None
         self._documented: dict[str, list[Mount]] = {}
+        self._is_subscribed = False
+
+    def _forget_stale_document(self) -> None:
+        """The mounts of a plugin's old run would keep that whole run in memory."""
+        if self._document is not None and self._site.mounts() != self._documented:
+            self._document, self._documented = None, {}
 
     @Operation("GET", "/livez", "Whether the event loop turns", responses={200: "alive"})
     async def livez(self, request: Request) -> Response:
@@ -83,8 +89,12 @@ class _SystemRoutes:
         # The models of a plugin's documents are only where it runs.
         if await self._whole.ask_leader(request.scope, request.receive, request.send):
             return None
-        mounts = self._site.mounts()
-        if self._document is None or mounts != self._documented:
+        if not self._is_subscribed:  # Not earlier: a dry run builds these routes without a supervisor.
+            self._site.supervisor.subscribe(lambda _: self._forget_stale_document())
+            self._is_subscribed = True
+        self._forget_stale_document()
+        if self._document is None:
+            mounts = self._site.mounts()
             made = openapi_document(self._site.version, {"host": [described()], **mounts})
             self._document, self._documented = CachedDocument(json_response(made).body), mounts
         return self._document.answer(request, [(b"cache-control", b"no-cache")])

@@ -4,6 +4,7 @@ import signal
 import subprocess
 import sys
 
+import httpx
 import pytest
 import trio
 
@@ -125,6 +126,8 @@ def test_a_reload_frees_the_run_that_it_replaces(tmp_path, monkeypatch, workers)
             wait_until(lambda: len(list(tmp_path.glob(f"*.{event}"))) == workers)
 
         for old, new in (("first", "second"), ("second", "third")):
+            wait_until(lambda: httpx.get(f"{host.url}/readyz", timeout=60).is_success)
+            httpx.get(f"{host.url}/openapi.json", timeout=60).raise_for_status()
             config.write_text(config.read_text().replace(f'"{old}"', f'"{new}"'))
             host.signal(signal.SIGHUP)
             wait_for_all(f"{new}.started")
