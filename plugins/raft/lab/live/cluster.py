@@ -135,6 +135,10 @@ class Cluster:
             self._looked(number)
             return lab_node.runner is not None
         storage, found = opened
+        assert self._nursery is not None
+        if not self._nursery.child_tasks:  # The cluster has ended, and the caller was shielded from that.
+            storage.close()
+            return False
         seed = secrets.randbits(63)
         self._record_if_due()
         runner = lab_node.begin(
@@ -147,7 +151,6 @@ class Cluster:
         if self.feed.is_watched:
             self._tell_step(number, started(node))
         self._looked(number)
-        assert self._nursery is not None
         await self._nursery.start(lab_node.run)
         return True
 

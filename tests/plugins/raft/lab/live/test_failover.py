@@ -10,11 +10,13 @@ import trio.testing
 
 from plugins.raft.lab import actions
 from plugins.raft.lab.live.clients import PROOF_KEY
-from plugins.raft.lab.live.failover import prove_failover
+from plugins.raft.lab.live.failover import prove_failover, prove_on_own_cluster
+from plugins.raft.lab.live.operator import Operator
 from plugins.raft.lab.live.proof_writes import ProofWrites
 from plugins.raft.lab.view.feed import BURST_S, BYTES_PER_S, FRAME_S, Feed
 from plugins.raft.settings import Settings
 from tests.plugins.raft.lab.helpers import Lab, SteadyClock, running_lab
+from tests.waiting import eventually
 
 CALM = Settings.model_validate({"nodes": 3})
 
@@ -88,3 +90,20 @@ async def test_large_frames_of_a_proof_do_not_delay_the_next_ones(autojump_clock
         await feed.run()
     assert made_at[3] == pytest.approx(3 * FRAME_S)
     assert 8000 * (len(made_at) - 1) <= BYTES_PER_S * (10 + BURST_S)
+
+
+async def test_a_proof_that_is_cancelled_after_the_kill_ends_with_its_own_cluster(tmp_path, monkeypatch):
+    revive = Operator.revive
+
+    async def revive_after_the_end(operator, number):
+        request.cancel()
+        with trio.CancelScope(shield=True):
+            await eventually(lambda: all(node.runner is None for node in operator.cluster.nodes.values()))
+            await trio.testing.wait_all_tasks_blocked()
+        await revive(operator, number)
+
+    monkeypatch.setattr(Operator, "revive", revive_after_the_end)
+    with trio.CancelScope() as request:
+        await prove_on_own_cluster(tmp_path / "own", trio.CapacityLimiter(4))
+    assert request.cancelled_caught
+    assert not (tmp_path / "own").exists()
