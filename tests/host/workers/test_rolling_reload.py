@@ -239,6 +239,8 @@ async def test_all_workers_take_a_change_back_even_if_the_old_configuration_fail
     since = len(site.events())
     (site.folder / "broken").touch()
     await site.reload({"base": "fails-in-the-second"}, "the old configuration stays")
+    # A worker reports a final change without waiting for its plugins to start.
+    await site.noted(since, "single", "starts", "breaks-later")
     (site.folder / "broken").unlink()
     assert [event[3] for event in site.events()[since:] if event[::2] == ["single", "starts"]][-1] == "breaks-later"
     assert await site.words("base") == {"first"}
