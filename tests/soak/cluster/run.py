@@ -42,6 +42,7 @@ DRAWERS: Final = 4
 WATCHERS: Final = 3
 PAUSE_FACTOR: Final = 6.0
 """All parts share one machine. A load that fills two cores would measure their queues instead of the recovery."""
+CRASH_LINES_MAX: Final = 60
 _LOGGED_500: Final = re.compile(r'"status": 500\b')
 
 
@@ -197,9 +198,10 @@ def _losses(deployment: Deployment, records: recounts.Records) -> Iterator[str]:
 
 
 def _defects(deployment: Deployment) -> Iterator[str]:
-    """The first lines of each log that tell of a 500 or a crash."""
+    """The first lines of each log that tell of a 500 or a crash. A crash's file is quoted, because it is not kept."""
     for host in deployment.hosts:
         for log in (host.log, *(deployment.folder / host.name).glob("data/crashes*.log")):
             lines = log.read_text().splitlines()
             found = [line for line in lines if _LOGGED_500.search(line) or any(mark in line for mark in DEFECTS)]
-            yield from (f"hosts: {log.relative_to(deployment.folder)} says {line[:400]}" for line in found[:5])
+            shown = lines[:CRASH_LINES_MAX] if found and log != host.log else found[:5]
+            yield from (f"hosts: {log.relative_to(deployment.folder)} says {line[:400]}" for line in shown)
