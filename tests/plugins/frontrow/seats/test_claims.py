@@ -4,13 +4,22 @@ import psycopg
 import pytest
 import trio
 
+from host.api import ServiceUnavailable
 from host.services.migrations import migrate
 from host.services.postgres import Postgres, TrioConnection
 from plugins import frontrow
 from plugins.frontrow.seats import claims as released
-from plugins.frontrow.seats.claims import CLAIM_MANY, Claim, DoubleSalePrevented, in_lock_order, parameters_of
+from plugins.frontrow.seats.claims import (
+    CLAIM_MANY,
+    BatchedClaims,
+    Claim,
+    DoubleSalePrevented,
+    in_lock_order,
+    parameters_of,
+)
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.verification import count
+from tests.closed_port import CLOSED
 from tests.plugins.frontrow.seats.kit import LoneClaims, until_blocked
 
 RIVALS = 12
@@ -329,3 +338,10 @@ async def test_control_order_taken_out_a_claim_locks_as_the_rows_lie(postgres, p
         assert await postgres.fetch_value(probe, [list(seats[1:])]) == not_locked_yet
         await blocker.rollback()
     await blocker.close()
+
+
+@pytest.mark.parametrize("claims", [1, 20])
+async def test_warm_up_without_postgres_raises_no_exception_group(claims):
+    async with Postgres(f"postgresql://{CLOSED}/none", name="test") as away:
+        with pytest.raises(ServiceUnavailable):
+            await BatchedClaims(away).warm_up(claims)
