@@ -86,6 +86,7 @@ def quartet_info() -> PluginInfo:
     """The gateway's description and dependencies. It uses Postgres and Redis as configured."""
     return PluginInfo(
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
+        requires_api="1.5",
         services_of=_services,
         notes_of=_notes,
         redis_rights=(

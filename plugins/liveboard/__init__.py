@@ -68,6 +68,7 @@ def quartet_info() -> PluginInfo:
     """Liveboard's description and dependencies."""
     return PluginInfo(
         summary="A shared whiteboard on which every screen ends with the same picture.",
+        requires_api="1.5",
         services=frozenset({"postgres", "redis"}),
         redis_rights=(
             RedisRights(

@@ -40,7 +40,9 @@ BODY_BYTES_MAX: Final = 16 * 1024
 def quartet_info() -> PluginInfo:
     """The plugin's description."""
     return PluginInfo(
-        summary="Consensus under failure: Raft that one can break and replay bit for bit.", config=Settings
+        summary="Consensus under failure: Raft that one can break and replay bit for bit.",
+        requires_api="1.5",
+        config=Settings,
     )
 
 
