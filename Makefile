@@ -5,16 +5,21 @@ BIN := $(VENV)/bin
 # tests/conftest.py sets the number of workers. The tests of a file stay together, and the files of a folder follow each
 # other, since they share a host.
 EVERY_CORE := --numprocesses logical --dist loadfile --no-loadscope-reorder
-NODE_PACKAGES := { test node_modules/.package-lock.json -nt package-lock.json || npm ci --silent --no-audit --no-fund; }
+SLOW_TIER := -m "(slow or hypothesis) and not long"
+# Without npm, the checks that need Node's packages say that they did not run.
+NODE_PACKAGES := $(if $(shell command -v npm),node_modules/.package-lock.json)
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-# The supported versions. CI starts a host on the last one.
+# The supported versions.
 PYTHONS := 3.11 3.12 3.13 3.14 3.15
-# What `make release-check` runs and CI does not. The clients come first, because later runs use them.
-RELEASE_ONLY := test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
+# Each step of `make release-check` is one call of make. The clients come before test-all, which uses their etcd.
+RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway "test-all WITHOUT=clients" \
+  "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
+  "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster test-upgrades soak-short soak-cluster autobahn
 
-.PHONY: run help test test-slow test-long test-quick test-clients coverage release-check list-release-only $(RELEASE_ONLY) format lint lock setup bench bench-quick bench-peers clean audit soak-life soak-month soak-board
+.PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
+.PHONY: test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -30,11 +35,19 @@ test: setup
 
 ## test-slow: the other cases of each feature, most browser tests, installations, short soaks and all generated examples
 test-slow: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) -m "(slow or hypothesis) and not long"
+	@$(BIN)/python -m pytest $(EVERY_CORE) $(SLOW_TIER)
 
 ## test-long: all other tests, which take minutes each
 test-long: setup
 	@$(BIN)/python -m pytest $(EVERY_CORE) -m long
+
+## test-nearest: the part of test-slow that is nearest to what changed; BASE=COMMIT says since when
+test-nearest: setup
+	@files=$$($(BIN)/python -m tests.nearest $(BASE)) && $(BIN)/python -m pytest $(EVERY_CORE) $(SLOW_TIER) $${files:?}
+
+## test-all: every test once, which renews tests/durations.json
+test-all: setup
+	@$(BIN)/python -m pytest $(EVERY_CORE) --write-durations $(if $(WITHOUT),--ignore-glob='*/$(WITHOUT)')
 
 ## test-quick: the tests of `make test` that need no browser and are not marked `chaos`
 test-quick: setup
@@ -47,25 +60,26 @@ coverage: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/coverage run -m pytest $(EVERY_CORE) $(TESTS); status=$$?; \
 	  $(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
-## release-check: everything that CI leaves out, for hours; it goes on after a failed check
+## release-check: all tests once, the first tier in each other setting, short soaks and real clients; a second call resumes
 release-check: setup
-	@CI=true .ci/list-not-run $(MAKE) --no-print-directory --keep-going audit $(RELEASE_ONLY)
+	@CI=true .ci/list-not-run $(BIN)/python -m tests.release_check $(RELEASE_STEPS)
 
 list-release-only:
-	@for check in $(RELEASE_ONLY); do sed -n "s/^## $$check:/NOT RUN: make $$check (in make release-check):/p" Makefile; done
+	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks and real clients: make release-check"
 
-## test-pythons: all tests on every supported Python, each from conda-forge and in an environment of its own
+## test-pythons: all tests on every supported Python, from conda-forge; PYTHONS=3.13 chooses one, TIER=test the first tier
+TIER ?= test test-slow test-long
 test-pythons: setup
 	@for version in $(PYTHONS); do \
 	  programs=$$($(BIN)/python -m tests.dependencies.toolchains python $$version) && \
-	  $(MAKE) --no-print-directory test test-slow test-long PYTHON="$$programs/python$$version" || failed="$$failed $$version"; \
+	  $(MAKE) --no-print-directory $(TIER) PYTHON="$$programs/python$$version" || failed="$$failed $$version"; \
 	done; test -z "$$failed" || { echo "Failed on Python$$failed"; exit 1; }
 
 ## test-hypercorn: all tests, with every host on hypercorn
 test-hypercorn: setup
 	@QUARTET_TEST_ENGINE=hypercorn $(BIN)/python -m pytest $(EVERY_CORE)
 
-## test-cluster: the plugins' tests on a Redis Cluster and behind PgBouncer
+## test-cluster: the plugins' tests that use Redis or Postgres, on a Redis Cluster and behind PgBouncer
 test-cluster: setup
 	@QUARTET_TEST_SERVERS=cluster,pgbouncer $(BIN)/python -m pytest $(EVERY_CORE) tests/plugins
 
@@ -91,7 +105,7 @@ test-clients-gateway: setup
 format: setup
 	@$(BIN)/ruff check --quiet --select I --fix .
 	@$(BIN)/ruff format .
-	@if command -v npm >/dev/null; then $(NODE_PACKAGES) && npm run --silent format; \
+	@if command -v npm >/dev/null; then npm run --silent format; \
 	else echo "NOT RUN: the scripts are not formatted, because there is no npm here"; fi
 
 ## lint: format, lint, types and import rules
@@ -101,7 +115,7 @@ lint: setup
 	@$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin & $(BIN)/mypy; status=$$?; wait $$! && exit $$status
 	@$(BIN)/lint-imports
 	@if command -v npm >/dev/null; then \
-	  $(NODE_PACKAGES) && node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint; \
+	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint; \
 	else echo "NOT RUN: the types, lint and format of the scripts are not checked, for there is no npm here"; fi
 
 ## audit: whether pins fit, licences are allowed and nothing installed has a known vulnerability
@@ -114,6 +128,13 @@ SEED ?= 0
 ## soak: the judges of FrontRow, the gateway and Liveboard, then load on all plugins while things are broken at random, which writes docs/reports/soak.md
 soak: soak-life soak-month soak-board
 	@$(BIN)/python -m tests.soak --minutes $(MINUTES) --seed $(SEED) --workers 2 --report docs/reports/soak.md
+
+## soak-short: the same for about two minutes each, without a report
+soak-short: setup
+	@$(BIN)/python -m tests.plugins.frontrow.life --minutes 2 --seed $(SEED) --workers 2 --kills
+	@$(BIN)/python -m tests.plugins.gateway.month --short --workers 2
+	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 300
+	@$(BIN)/python -m tests.soak --minutes 2 --seed $(SEED) --workers 2
 
 ## soak-life: the judge alone: random lives of performances on two workers, with kill -9 (needs libfaketime)
 soak-life: setup
@@ -153,15 +174,19 @@ bench-peers: setup $(VENV)/.benchmarks
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.lock
-	@$(MAKE) --no-print-directory test test-slow test-long
+	@$(MAKE) --no-print-directory test-all
 
-## test-newest: the services and all four plugins on the newest dependencies that pyproject.toml allows
-## test-lowest: the services and all four plugins on the oldest dependencies that pyproject.toml allows
-test-newest test-lowest: $(VENV)/.ready
-	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@)
+## test-newest: the first tier on the newest dependencies that pyproject.toml allows; ON=3.13 chooses another Python
+## test-lowest: the same on the oldest dependencies that pyproject.toml allows
+test-newest test-lowest: setup
+	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@) $(if $(ON),--python $(ON))
 
-## setup: build .venv with everything that the other targets need
-setup: $(VENV)/.ready
+## setup: build .venv and node_modules with everything that the other targets need
+setup: $(VENV)/.ready $(NODE_PACKAGES)
+
+node_modules/.package-lock.json: package-lock.json
+	@echo "Installing Node's packages for tests and checks (once) ..."
+	@npm ci --silent --no-audit --no-fund
 
 # No step installs anything but the versions of the lock files, whatever was published since; pip is the one of the Python.
 PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
@@ -178,7 +203,8 @@ $(VENV)/.run: run.lock pyproject.toml
 
 $(VENV)/.ready: $(VENV)/.run requirements.lock
 	@echo "Adding what tests and checks need to $(VENV) (once) ..."
-	@$(PIP) install --require-hashes --requirement requirements.lock
+	@# The tests import a small part of these packages, and compiling all of them takes a minute.
+	@$(PIP) install --no-compile --require-hashes --requirement requirements.lock
 	@touch $@
 
 # The peer that has no wheel is built with the setuptools that is there, not with the newest.

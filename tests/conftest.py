@@ -1,7 +1,7 @@
 """Settings and clean-up for every test.
 
 `QUARTET_TEST_SERVERS=cluster,pgbouncer pytest tests/plugins` runs the tests on a Redis Cluster of three primaries and
-behind PgBouncer in transaction mode. Either word works alone.
+behind PgBouncer in transaction mode. Either word works alone. Tests that would use neither server are left out.
 """
 
 import fcntl
@@ -22,7 +22,7 @@ from host.testing_servers import fresh_database
 from tests.databases import copied_database, migrate_frontrow
 from tests.examples import examples
 
-pytest_plugins = ["tests.tiers", "tests.not_run"]
+pytest_plugins = ["tests.tiers", "tests.not_run", "tests.durations"]
 
 # A loaded machine is slow, so Hypothesis gets no time limits. Where CI is set, it draws the same examples each time.
 settings.register_profile(
@@ -33,6 +33,18 @@ settings.load_profile("quartet")
 SERVERS = set(filter(None, os.environ.get("QUARTET_TEST_SERVERS", "").split(",")))
 if SERVERS - {"cluster", "pgbouncer"}:
     raise pytest.UsageError("QUARTET_TEST_SERVERS takes the words cluster and pgbouncer, separated by a comma")
+
+_SERVER_FIXTURES = {
+    "cluster": {"redis_server_url"},
+    "pgbouncer": {"postgres_url", "module_postgres_url", "migrated_postgres_url"},
+}
+
+
+def pytest_collection_modifyitems(config, items):
+    if fixtures := {fixture for word in SERVERS for fixture in _SERVER_FIXTURES[word]}:
+        config.hook.pytest_deselected(items=[item for item in items if fixtures.isdisjoint(item.fixturenames)])
+        items[:] = [item for item in items if not fixtures.isdisjoint(item.fixturenames)]
+
 
 if "cluster" in SERVERS:
 

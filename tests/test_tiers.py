@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from tests.durations import read_costs
 from tests.tiers import FIRST_TIER, TESTS
 
 ROOT = TESTS.parent
@@ -47,7 +48,8 @@ def test_each_test_is_in_one_tier(tmp_path):
         (tmp_path / f"test_{name}.py").write_text(SAMPLE)
 
     def tests_of(target):
-        marks = re.search(rf'^{target}: .*\n.* -m "?([^"\n]+)', (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
+        commands = subprocess.check_output(["make", "--dry-run", target], cwd=ROOT, text=True)
+        marks = re.search(r'pytest .* -m "?([^"\n]+)', commands)[1]
         found = re.findall(r"test_(\w+)\.py::test_(\w+)", run_pytest(tmp_path, "--collect-only", "-m", marks))
         return {" ".join(pair) for pair in found}
 
@@ -64,25 +66,36 @@ def test_skipped_tests_get_one_line_per_reason(tmp_path):
     assert re.findall("NOT RUN: (.*)", output) == ["2 tests: no browser", "1 test: needs root"]
 
 
-@pytest.mark.parametrize(
-    ("failing", "start_by_s", "left_out"),
-    [("", 3300, []), ("", 0, ["test-long"]), ("test", 3300, ["test-slow", "test-long"]), ("test-long", 3300, [])],
-)
-def test_ci_ends_with_one_list_and_fails_if_a_check_fails(tmp_path, failing, start_by_s, left_out):
+@pytest.mark.slow
+def test_whole_run_records_what_each_file_costs_beyond_the_first_tier(tmp_path):
+    for plugin in ("tiers", "durations"):
+        shutil.copy(TESTS / f"{plugin}.py", tmp_path)
+    (tmp_path / "first_tier.txt").write_text("test_whole.py\n")
+    for name in ("whole", "new", "not_run_now"):
+        (tmp_path / f"test_{name}.py").write_text(SAMPLE)
+    (tmp_path / "durations.json").write_text('{"test_not_run_now.py": {"tests": 9}, "test_deleted.py": {"tests": 9}}')
+    plugins = ("-p", "tiers", "-p", "durations", "-p", "xdist.plugin", "--numprocesses", "1")
+    run_pytest(tmp_path, *plugins, "--write-durations", "test_whole.py", "test_new.py")
+    counts = {file: (cost.tests, cost.long_tests) for file, cost in read_costs(tmp_path / "durations.json").items()}
+    assert counts == {"test_whole.py": (1, 1), "test_new.py": (3, 1), "test_not_run_now.py": (9, 0)}
+
+
+@pytest.mark.parametrize(("failing", "left_out"), [("", []), ("audit", ["test", "test-nearest"]), ("test-nearest", [])])
+def test_ci_ends_with_one_list_and_fails_if_a_check_fails(tmp_path, failing, left_out):
     (tmp_path / "Makefile").write_text(
-        f"lint audit test test-slow test-long:\n\t@echo 'NOT RUN: no browser'; test $@ != '{failing}'\n"
+        f"setup lint audit test test-nearest:\n\t@echo 'NOT RUN: no browser'; test $@ != '{failing}'\n"
         f"list-release-only:\n\t@make -C '{ROOT}' $@\n"
     )
     done = subprocess.run(
         ["bash", ROOT / ".ci" / "list-not-run", "bash", ROOT / ".ci" / "checks"],
         cwd=tmp_path,
-        env={"PATH": os.environ["PATH"], "LONG_TESTS_START_BY_S": str(start_by_s)},
+        env={"PATH": os.environ["PATH"]},
         capture_output=True,
         text=True,
         check=False,
     )
     assert done.returncode == (1 if failing else 0)
-    first, *checks = done.stdout.partition("\nNot run:\n")[2].splitlines()
-    release_only = re.search("RELEASE_ONLY := (.*)", (ROOT / "Makefile").read_text())[1].split()
+    first, *checks, last = done.stdout.partition("\nNot run:\n")[2].splitlines()
     assert first == "- no browser"
-    assert [re.match(r"- make ([\w-]+)", line)[1] for line in checks] == left_out + release_only
+    assert [re.match(r"- make ([\w-]+)", line)[1] for line in checks] == left_out
+    assert last.endswith("make release-check")

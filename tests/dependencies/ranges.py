@@ -1,30 +1,42 @@
 """Both ends of the dependencies' ranges: `make test-newest`, `make test-lowest`.
 
-    python -m tests.dependencies.ranges lowest [psycopg==3.3.9 …]
+    python -m tests.dependencies.ranges lowest [--python 3.12] [psycopg==3.3.9 …]
 
-Installs them into a new environment under `.cache/ranges`, runs the tests of the services there, and starts a host on
-which all built-in plugins have to get ready. Further arguments hold single packages at a version.
+Installs them into a new environment under `.cache/ranges`, and runs the first tier there. Further arguments hold
+single packages at a version.
 """
 
+import argparse
+import os
 import subprocess
 import sys
 
-from tests.dependencies import uv
+from tests.dependencies import toolchains, uv
 
 RESOLUTIONS = {"lowest": "lowest-direct", "newest": "highest"}
-TESTS = ("tests/host/services", "tests/install/test_distribution.py")
+FIRST_TIER = ("--numprocesses", "logical", "--dist", "loadfile", "--no-loadscope-reorder", "-m", "not slow")
 
 
-def main(end: str, *pins: str) -> int:
+def main(*arguments: str) -> int:
     """Test one end, "lowest" or "newest"; returns pytest's exit code."""
-    folder = uv.ROOT / ".cache" / "ranges" / end
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("end", choices=RESOLUTIONS)
+    parser.add_argument("pins", nargs="*")
+    parser.add_argument("--python", metavar="VERSION", help="from conda-forge; by default the Python that runs this")
+    options = parser.parse_intermixed_args(arguments)
+    folder = uv.ROOT / ".cache" / "ranges" / options.end
     python = folder / "bin" / "python"
-    uv.run("venv", "--quiet", "--clear", "--seed", "--python", sys.executable, folder)
-    install = ("pip", "install", "--quiet", "--python", python)
-    uv.run(*install, "--resolution", RESOLUTIONS[end], "--editable", ".[kafka,mcp,otel]", *pins)
-    uv.run(*install, "--group", "install", "--group", "test")
-    uv.run("pip", "list", "--python", python)
-    return subprocess.run([python, "-m", "pytest", *TESTS], cwd=uv.ROOT, check=False).returncode
+    base = toolchains.installed("python", options.python) / "python" if options.python else sys.executable
+    uv.run("venv", "--quiet", "--clear", "--seed", "--python", base, folder)
+    # The tests' own tools may ask for newer versions. They must not move the versions under test.
+    under_test, extras = folder / "under-test.txt", ("--extra", "kafka", "--extra", "mcp", "--extra", "otel")
+    (folder / "pins.txt").write_text("\n".join(options.pins))
+    resolve = ("pip", "compile", "--python", python, "--resolution", RESOLUTIONS[options.end], "--no-annotate")
+    uv.run(*resolve, "pyproject.toml", *extras, "--constraint", folder / "pins.txt", "--output-file", under_test)
+    install = ("pip", "install", "--quiet", "--python", python, "--override", under_test)
+    uv.run(*install, "--editable", ".[kafka,mcp,otel]", "--group", "dev")
+    environment = os.environ | {"QUARTET_TEST_EXAMPLES": "few"}
+    return subprocess.run([python, "-m", "pytest", *FIRST_TIER], cwd=uv.ROOT, env=environment, check=False).returncode
 
 
 if __name__ == "__main__":

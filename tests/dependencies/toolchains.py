@@ -15,15 +15,16 @@ from host.services.embedded.download import download
 FOLDER = Path(__file__).parents[2] / ".cache" / "toolchains"
 
 
-def main(package: str, version: str) -> None:
+def installed(package: str, version: str) -> Path:
+    """The folder of the package's programs."""
     folder = FOLDER / f"{package}-{version}"
     if not (folder / "installed").exists():
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
         asyncio.run(download(package, version, folder))
         (folder / "installed").touch()
-    print(folder / "bin")
+    return folder / "bin"
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    print(installed(*sys.argv[1:]))
