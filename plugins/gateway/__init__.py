@@ -5,6 +5,7 @@ README.md lists the folders, the promises and their tests.
 
 import os
 from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -184,6 +185,9 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
             workers="one" if state.mcp.needs_leader else "every",
         )
     own = operations_of(AdminRoutes, RequestLogRoutes, SettleRoutes, SpendRoutes, ProviderRoutes)
+    if not state.settings.demo:
+        # These two then answer 404 to everybody.
+        own = tuple(replace(each, admin=False) if each.path.endswith(("/fault", "/heal")) else each for each in own)
     yield Mount(BASE, state.admin.router, own, request_timeout_s=PROOF_S_MAX)
     yield Mount(PRICES, state.admin.router, operations_of(PriceRoutes), body_bytes_max=LIST_BYTES_MAX)
     # One worker runs all proofs, one at a time, and keeps all visitors' demo gateways.

@@ -1,6 +1,7 @@
 """Crashes one demo board for a visitor, or the whole plugin for an administrator. No saved operation is lost."""
 
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import Final
 
 import trio
@@ -66,7 +67,6 @@ class Faults:
         CRASH_PATH,
         "Kill the service, to see that nothing saved is lost; the host starts it again.",
         responses={202: "It dies now.", 403: "This host does not allow it.", 429: "The plugin started too recently."},
-        admin=True,
     )
     async def crash(self, request: Request) -> Response:
         require_demo(self.settings)
@@ -126,7 +126,8 @@ class BoardFaults:
         return json_response({}, status=202)
 
 
-OPERATIONS: Final = operations_of(Faults, BoardFaults)
+# Without the demo, the mount leaves the crash out, and a visitor gets 404. `admin` on the handler would give 401.
+OPERATIONS: Final = tuple(replace(each, admin=each.path == CRASH_PATH) for each in operations_of(Faults, BoardFaults))
 
 
 def _check_allowed(settings: Settings) -> None:

@@ -182,6 +182,8 @@ async def test_a_gateway_without_its_demo_offers_no_button(tmp_path: Path, setti
             answer = await host.http.post(f"{API}/{path}", json={})
             assert (answer.status_code, setting.partition("=")[0] in answer.json()["detail"]) == (status, True)
         assert (await host.http.post(f"{API}/simulated/simulated/fault", json={})).status_code == 404
+        for path in ("simulated/simulated/fault", "heal"):
+            assert (await post(host.http, f"{API}/{path}", {})).status_code == (404 if status == 404 else 401)
         page = (await host.http.get("/gateway")).text
         assert not re.findall("<gateway-proof|<budget-proof|<break-it|<steady-stream|data-demo", page)
         assert f"{API}/proof" not in (await host.http.get("/")).text

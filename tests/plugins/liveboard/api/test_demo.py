@@ -182,7 +182,7 @@ async def test_lobby_starts_anew_although_it_is_open_and_after_an_administrator_
 async def test_host_without_demo_has_no_proof_no_faults_and_a_real_lobby(public_host) -> None:
     async with public_host(demo=False) as host, Client().connected(host.url, "lobby"):
         for path in ("demo", "proof", "faults/crash", "rooms/lobby/crash"):
-            answer = await host.http.post(f"{API}/{path}", json={}, headers=ADMIN)
+            answer = await host.http.post(f"{API}/{path}", json={})
             assert (answer.status_code, "plugins.liveboard.demo" in answer.json()["detail"]) == (
                 404,
                 True,
