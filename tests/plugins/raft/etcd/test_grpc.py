@@ -10,6 +10,7 @@ from google.protobuf.json_format import MessageToDict
 
 from plugins.raft.process.client_port import ClientPort
 from plugins.raft.process.etcd import protobuf, watching
+from plugins.raft.process.etcd.locks import Locks
 from quartet_raft.core.store import Limits, Watcher, history
 from tests.plugins.raft.etcd.grpc_kit import PATHS, Client, Stream, connected
 from tests.plugins.raft.etcd.served import b64, certificate_in, served
@@ -100,6 +101,34 @@ async def test_locks_and_elections_go_to_one_contender_at_a_time(tmp_path: Path,
             monkeypatch.setattr(group.nodes[1], "propose", stalled)
             await group.stop(1)
             assert ((await waiter.next())[:11], writes) == ("UNAVAILABLE", [])
+
+
+async def test_cancelled_lock_call_leaves_the_key_to_its_retry(tmp_path: Path, monkeypatch: Any) -> None:
+    has_ended = trio.Event()
+
+    async def lock(*arguments: Any, real: Any = Locks.lock) -> Any:
+        try:
+            return await real(*arguments)
+        except trio.Cancelled:
+            has_ended.set()
+            raise
+
+    monkeypatch.setattr(Locks, "lock", lock)
+    async with served(tmp_path) as group:
+        with connected(group.nodes[1].http_url) as client:
+            holder = await client.ask("Lock", name=b"door")
+            await client.ask("LeaseGrant", ID=2, TTL=600)
+            calls = []
+            for version in (1, 2):
+                calls.append(client.start("Lock", name=b"door", lease=2))
+                while [one.version for one in (await client.ask("Range", key=b"door/2")).kvs] != [version]:
+                    pass
+            first, retry = calls
+            first.call.cancel()
+            await has_ended.wait()
+            assert (await client.ask("Range", key=b"door/2")).count == 1
+            await client.ask("Unlock", key=holder.key)
+            assert (await retry.next()).key == b"door/2"
 
 
 async def test_a_bad_call_gets_its_status_and_fails_alone(tmp_path: Path, monkeypatch: Any) -> None:

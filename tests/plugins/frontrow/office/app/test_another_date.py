@@ -14,8 +14,10 @@ from plugins.frontrow.office.payouts import Payouts
 from plugins.frontrow.sale.hold_service import SeatSelection
 from tests.plugins.frontrow.office.app.kit import holds_all, sell
 from tests.plugins.frontrow.office.app.reductions_kit import buy, lines, offer
+from tests.plugins.frontrow.sale import samples_kit
 from tests.plugins.frontrow.shop import Shop
 from tests.plugins.frontrow.small_venue import open_house
+from tests.plugins.frontrow.visitors import client_of
 
 HOLDERS = "SELECT array_agg(holder ORDER BY place_id, nth) FROM frontrow.valid_tickets WHERE booking_id = %s"
 DOCUMENTS = "SELECT array_agg(kind || ' ' || total ORDER BY position) FROM frontrow.invoices WHERE order_id = %s"
@@ -35,6 +37,11 @@ async def exchange(organiser, path, **fields):
     await organiser.see(path)
     await organiser.send(path, **organiser.hidden | fields)
     return organiser.page.url.path.rsplit("/", 1)[1]
+
+
+def desk_of(shop):
+    sale, refunds = shop.front_row.sale, shop.front_row.orders.checkout.refunds
+    return date_changes.DateChanges(shop.front_row.ctx.postgres, sale.venues, sale.hold_service, refunds)
 
 
 async def balances(shop):
@@ -70,9 +77,9 @@ async def test_money_of_exchanged_tickets_goes_back_the_way_it_came(organiser, s
     assert await holds_all(shop)
 
 
-async def test_buyer_never_has_both_tickets_or_neither(organiser, shop, other, monkeypatch):
+async def test_desk_says_why_it_refuses_an_exchange(organiser, shop, other):
     await offer(organiser, shop)
-    old = await sell(organiser, shop, 0, name="Kim", voucher="THIRD", **{f"reduction-{shop.seats[0]}": "Child"})
+    old = await sell(organiser, shop, 0, **{f"reduction-{shop.seats[0]}": "Child"})
     path, ticket = address(old, shop.seats[:1], other, 0), f"{shop.seats[0]}-0"
     await organiser.send(f"/orders/{old}/check-in", ticket=ticket)
     assert "Undo its check-in first." in await organiser.see(path)
@@ -85,6 +92,23 @@ async def test_buyer_never_has_both_tickets_or_neither(organiser, shop, other, m
     await exchange(organiser, path, method="waived", difference="1")
     assert 'value="waived" checked' in organiser.page.text
     assert "The price has changed" in organiser.text
+
+
+async def test_demo_sale_cannot_become_a_real_order(shop):
+    sample = await samples_kit.theatre(shop.front_row)
+    async with client_of(shop.front_row, 1) as visitor:
+        demo = await samples_kit.buy(shop.front_row, visitor, sample, 0)
+    tickets = (await shop.front_row.sale.venues.seat_map(sample)).seat_ids[:1]
+    difference = 5000 - await shop.value("SELECT price FROM frontrow.orders")
+    wanted = SeatSelection(shop.event_id, "", (shop.seats[0],))
+    with pytest.raises(HttpProblem) as refusal:
+        await desk_of(shop).exchange(demo, tickets, wanted, difference=difference, method="waived", actor="A")
+    assert (refusal.value.type, await shop.owner(0)) == ("demo-sale", None)
+
+
+async def test_buyer_never_has_both_tickets_or_neither(organiser, shop, other, monkeypatch):
+    old = await sell(organiser, shop, 0)
+    path = address(old, shop.seats[:1], other, 0)
 
     async def break_off(*args):
         raise ServiceUnavailable("the connection broke")
@@ -104,22 +128,30 @@ async def test_buyer_never_has_both_tickets_or_neither(organiser, shop, other, m
     await shop.front_row.ctx.postgres.execute("UPDATE frontrow.areas SET sold = 0")
     assert (await shop.owner(0), await other.owner(0)) == (old, None)
 
-    sale, refunds, answers = shop.front_row.sale, shop.front_row.orders.checkout.refunds, []
-    changes = date_changes.DateChanges(shop.front_row.ctx.postgres, sale.venues, sale.hold_service, refunds)
+    changes, answers = desk_of(shop), []
 
     async def clerk(seat):
         wanted = SeatSelection(shop.event_id, "", (seat,))
         with suppress(HttpProblem):
             answers.append(
-                await changes.exchange(old, shop.seats[:1], wanted, difference=660, method="waived", actor="A")
+                await changes.exchange(old, shop.seats[:1], wanted, difference=0, method="waived", actor="A")
             )
 
     async with trio.open_nursery() as nursery:
         for seat in shop.seats[1:4]:
             nursery.start_soon(clerk, seat)
     (new,) = answers
+    assert (len(await lines(shop, new)), await shop.owner(0)) == (1, None)
+    assert await holds_all(shop)
+
+
+async def test_reduction_voucher_and_erasure_follow_an_exchange(organiser, shop):
+    await offer(organiser, shop)
+    old = await sell(organiser, shop, 0, name="Kim", voucher="THIRD", **{f"reduction-{shop.seats[0]}": "Child"})
+    wanted = SeatSelection(shop.event_id, "", (shop.seats[1],))
+    new = await desk_of(shop).exchange(old, shop.seats[:1], wanted, difference=660, method="waived", actor="A")
     ((place, price),) = await lines(shop, new)
-    assert (place[-7:], price, await shop.owner(0)) == ("(Child)", 1340, None)
+    assert (place[-7:], price) == ("(Child)", 1340)
     assert await shop.value("SELECT order_id::text FROM frontrow.voucher_uses") == new
     assert await holds_all(shop)
     await organiser.send(f"/orders/{new}/erase", sure="yes")
