@@ -18,7 +18,7 @@ RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway "test-all WIT
   "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster test-upgrades soak-short soak-cluster autobahn
 
-.PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
+.PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
 .PHONY: test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
@@ -157,19 +157,20 @@ soak-cluster: setup
 autobahn: setup
 	@$(BIN)/python -m tests.autobahn.run
 
-## bench: run every benchmark (one to two hours on an idle machine), report in docs/reports/benchmarks.md and on /benchmarks
-## bench-quick: measure and print the headline rows (about five minutes); the report stays as it is
-bench bench-quick: setup $(VENV)/.benchmarks
+## bench: measure the speed targets and the correctness counts (under 20 minutes), report in docs/reports/benchmarks.md and on /benchmarks
+## bench-all: the same, and the figures without a target (over an hour)
+## bench-quick: measure the targets in few rounds and print them (about five minutes); the report stays as it is
+bench bench-all bench-quick: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals smg
+	@$(BIN)/python -m benchmarks.liveboard_yjs
 	-@$(BIN)/python -m tests.plugins.raft.clients.installed --only-etcd
-	@$(BIN)/python -m benchmarks $(if $(filter bench-quick,$@),--headlines)
+	@$(BIN)/python -m benchmarks $(if $(filter bench-all,$@),--all) $(if $(filter bench-quick,$@),--headlines)
 
-## bench-peers: install the rivals under .cache/peers and measure beside them; a later `make bench` does so too
+## bench-peers: install LiteLLM, Portkey and pretix under .cache/peers, and measure beside them
 bench-peers: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.gateway_rivals
-	@$(BIN)/python -m benchmarks.liveboard_yjs
 	@$(BIN)/python -m benchmarks.pretix --install
-	@$(BIN)/python -m benchmarks --only gateway_requests liveboard pretix
+	@$(BIN)/python -m benchmarks --peers
 
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready
