@@ -17,7 +17,7 @@ from host.config.toml_text import toml_value
 
 HEAD: Final = """# Every key of the configuration
 
-Written by `quartet schema --markdown --safe-mode > docs/operating/configuration-keys.md` from the models that check the
+Written by `quartet schema --markdown` from the models that check the
 configuration; [configuration.md](configuration.md) says how it is read. A duration carries its unit (`"250ms"`, `"5s"`,
 `"1h30m"`; a bare number is seconds), and so does a size (`"64KiB"`, `"10MB"`; a bare number is bytes). A secret is a
 reference: `{ env = "NAME" }` or `{ file = "PATH" }`. Names in capitals are yours to choose.

@@ -3,6 +3,7 @@
 The models hold each key's default and description. This module only chooses the keys that config.toml shows.
 """
 
+import re
 import textwrap
 from collections.abc import Iterator
 from pathlib import Path
@@ -35,6 +36,13 @@ HEAD: Final = f"""\
 #
 # `quartet check-config` finds every mistake in here at once; `quartet schema` prints a JSON Schema for editors.
 """
+
+KEY_TABLE_HEAD: Final = """\
+# Every key of the configuration
+
+[Configuration](configuration.md#values) explains durations, sizes and secrets. Names in capitals are yours to choose.
+`quartet schema --markdown` prints these keys with those of your plugins, and `python -m tests.host.config.regenerate`
+writes this page."""
 
 SHOWN: Final = {
     "server": "host port workers engine certfile keyfile allowed_hosts cors_origins trusted_proxies path_prefix "
@@ -123,8 +131,35 @@ def config_toml() -> str:
 
 
 def key_table() -> str:
-    """The text of the key table, as `quartet schema --markdown --safe-mode` prints it."""
-    return markdown(BUILT_IN.models) + "\n"
+    """The tables of `quartet schema --markdown --safe-mode`, with the bounds beside the types and no repeated keys."""
+    _, *sections = re.split(r"^(?=## )", markdown(BUILT_IN.models), flags=re.MULTILINE)
+    earlier: dict[str, list[str]] = {}
+    parts = [KEY_TABLE_HEAD]
+    for section in sections:
+        heading, about, table = section.strip().split("\n\n")
+        rows = [_narrow(row) for row in table.splitlines()[2:]]
+        parts += [heading, about, *_without_repeats(rows, earlier)]
+        earlier[heading.removeprefix("## ")] = rows
+    return "\n\n".join(parts) + "\n"
+
+
+def _narrow(row: str) -> str:
+    """Move a row's bounds into the column of its type. Most keys have none."""
+    key, kind, default, bounds, meaning = row.split(" | ", 4)
+    return " | ".join((key, f"{kind} {bounds}".strip(), default, meaning.replace(" Not set by default.", "")))
+
+
+def _without_repeats(rows: list[str], earlier: dict[str, list[str]]) -> Iterator[str]:
+    """Yield a section's table. A link replaces three or more rows that one earlier section has too."""
+    for name, others in earlier.items():
+        if len(same := [row for row in rows if row in others]) >= 3:
+            keys = ", ".join(row.split()[1] for row in same)
+            anchor = re.sub(r"[^\w-]", "", name.lower())
+            yield f"{keys}: as in [{name}](#{anchor})."
+            rows = [row for row in rows if row not in same]
+            break
+    if rows:
+        yield "\n".join(("| key | type | default | what it is |", "| --- | --- | --- | --- |", *rows))
 
 
 def _section(name: str) -> Iterator[str]:

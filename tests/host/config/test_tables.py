@@ -7,20 +7,26 @@ from pydantic import BaseModel, Field
 
 from host.api import Duration, Secret, Size
 from host.config.tables import markdown
-from tests.host.config.regenerate import KEY_TABLE, ROOT, key_table
+from tests.host.config.regenerate import BUILT_IN, KEY_TABLE, ROOT, key_table
 
 
 @pytest.fixture(scope="module")
 def built_in() -> str:
-    return key_table()
+    return markdown(BUILT_IN.models)
 
 
-def test_the_page_is_what_the_models_say(built_in: str) -> None:
-    assert (ROOT / KEY_TABLE).read_text(encoding="utf-8") == built_in, "run python -m tests.host.config.regenerate"
+def test_the_page_is_what_the_models_say() -> None:
+    page = (ROOT / KEY_TABLE).read_text(encoding="utf-8")
+    assert page == key_table(), "run python -m tests.host.config.regenerate"
 
 
-def test_the_page_names_the_command_that_writes_it(built_in: str) -> None:
-    assert f"quartet schema --markdown --safe-mode > {KEY_TABLE}" in built_in
+def test_the_page_names_every_key_in_its_section_and_explains_repeated_keys_once(built_in: str) -> None:
+    page = key_table()
+    for printed, shown in zip(built_in.split("\n## ")[1:], page.split("\n## ")[1:], strict=True):
+        keys = [row.split()[1] for row in printed.splitlines() if row.startswith("| `")]
+        assert [key for key in keys if key not in shown] == []
+    assert page.count("| `budget_usd` |") == 1
+    assert "| `port` | whole number ≥ 0, ≤ 65,535 | `8000` |" in page
 
 
 def test_every_key_of_the_host_and_of_built_in_plugins_has_a_description(built_in: str) -> None:
