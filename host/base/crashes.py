@@ -26,7 +26,9 @@ _LACKS_ASYNCIO: Final = re.compile(
     r"no (running|current) event loop|received unrecognized yield message|should be used inside a task"
 )
 """What asyncio, Trio and aiohttp say when code for asyncio runs on Trio."""
-_ASYNCIO_HINT: Final = "plugins run on Trio: call asyncio code through host.api.AsyncioThread (docs/plugins/asyncio.md)"
+_ASYNCIO_HINT: Final = (
+    "plugins run on Trio: call asyncio code through host.api.AsyncioThread (docs/plugins/mounted-apps.md)"
+)
 
 
 def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:

@@ -1,6 +1,5 @@
 """Raft on the command line: `quartet raft sim | soak | shrink | rules`."""
 
-import json
 import platform
 import sys
 import time
@@ -12,7 +11,7 @@ from typing import Any, Final, TypeVar
 
 import trio
 
-from host.api import Command, PluginContext
+from host.api import Command, PluginContext, print_result
 from plugins.raft.sim import reports
 from plugins.raft.sim.days import LATER, plan_of
 from plugins.raft.sim.link import LinkError, decode_link, encode_link
@@ -28,11 +27,6 @@ from plugins.raft.sim.world import World
 T = TypeVar("T")
 RULE_SEEDS_MAX: Final = 10_000
 """Seeds that `rules` tries for each rule before it says that none was found."""
-
-
-def _print(document: dict[str, Any]) -> None:
-    json.dump(document, sys.stdout, indent=2)
-    sys.stdout.write("\n")
 
 
 def _count(text: str) -> int:
@@ -127,7 +121,9 @@ async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
         outcome = _run_steps(world, arguments.steps, trace=arguments.trace)
     else:
         outcome = world.run()
-    _print({"link": encode_link(plan), **_outcome_document(outcome), "faults": len(plan.faults), "nodes": plan.nodes})
+    print_result(
+        {"link": encode_link(plan), **_outcome_document(outcome), "faults": len(plan.faults), "nodes": plan.nodes}
+    )
     return 1 if outcome.violation else 0
 
 
@@ -148,7 +144,7 @@ def _soak_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--no-spec", action="store_true", help="leave the TLA+ specification out, which is quicker")
     parser.add_argument("--report", type=Path, default=None, metavar="FILE", help="write a summary as Markdown")
     _add_rule(parser)
-    parser.epilog = "example: quartet raft soak --seeds 10000 --report docs/reports/raft-soak.md"
+    parser.epilog = "example: quartet raft soak --seeds 10000 --report soak.md"
 
 
 async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
@@ -165,7 +161,7 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     run = reports.SoakRun(
         arguments.first, arguments.seeds, total, time.process_time() - started, has_spec, platform.python_version()
     )
-    _print(reports.soak_document(run))
+    print_result(reports.soak_document(run))
     if arguments.report is not None:
         await trio.Path(arguments.report).write_text(reports.soak_page(run))
     return 1 if total.failures else 0
@@ -196,7 +192,7 @@ async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
     outcome = world_of(small, spec=False).run()
     document = {"link": encode_link(small), **_outcome_document(outcome)}
     document["faults"] = [f"{fault.at_us / 1000:g} ms {fault.kind.name} {fault.a} {fault.b}" for fault in small.faults]
-    _print(document)
+    print_result(document)
     return 0
 
 
@@ -212,7 +208,7 @@ def _rules_arguments(parser: ArgumentParser) -> None:
     )
     parser.add_argument("--write", type=Path, default=None, metavar="FILE", help="write the table as Markdown")
     _add_rule(parser)
-    parser.epilog = "example: quartet raft rules --write docs/reports/raft-rules.md"
+    parser.epilog = "example: quartet raft rules --write rules.md"
 
 
 async def _rules(ctx: PluginContext, arguments: Namespace) -> int:
@@ -225,7 +221,7 @@ async def _rules(ctx: PluginContext, arguments: Namespace) -> int:
         spec = await _each(search(rule, max(1, arguments.seeds_max), spec=True))
         rows.append((promise, spec))
         sys.stderr.write(reports.rule_line(promise, spec) + "\n")
-    _print({"rules": [reports.rule_document(*row) for row in rows]})
+    print_result({"rules": [reports.rule_document(*row) for row in rows]})
     if arguments.write is not None:
         await trio.Path(arguments.write).write_text(reports.rules_page(rows, arguments.seeds_max))
     return 0 if all(promise.seeds for promise, _ in rows) else 1
@@ -254,7 +250,7 @@ async def _replay(ctx: PluginContext, arguments: Namespace) -> int:
     events = [event for frame in document["frames"] for event in frame.get("e", ())]
     lines = [f"{(event['t'] - document['from_ms']) / 1000:.3f} s  {event['text']}" for event in events]
     found = {name: document[name] for name in ("hash", "replayed_hash", "verified", "steps")}
-    _print({**found, "verdict": document["checks"]["verdict"], "events": lines})
+    print_result({**found, "verdict": document["checks"]["verdict"], "events": lines})
     return 0 if document["verified"] and document["checks"]["verdict"] == "holds" else 1
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from host import api, hookspecs, testing
+from tests.manual.pages import read
 
 REFERENCE = (Path(__file__).parents[2] / "docs" / "plugins" / "reference.md").read_text()
 
@@ -76,11 +77,12 @@ def test_every_link_within_the_page_has_its_heading() -> None:
     assert set(re.findall(r"\]\(#([^)]+)\)", REFERENCE)) <= headings
 
 
-def test_the_first_example_is_a_plugin() -> None:
-    example = re.search(r"```python\n(from host\.api.*?)```", REFERENCE, re.S)
+def test_the_example_that_it_links_is_a_plugin() -> None:
+    assert "(tutorial.md#1-start-with-one-file)" in REFERENCE
+    example = re.search(r"```python\n(from host\.api.*?)```", read("plugins/tutorial.md"), re.S)
     assert example is not None
     made: dict[str, object] = {}
     exec(example[1], made)
     assert isinstance(made["quartet_info"](), api.PluginInfo)  # type: ignore[operator]
     (mount,) = made["quartet_routes"]()  # type: ignore[operator]
-    assert [operation.path for operation in mount.operations] == ["/api/hello"]
+    assert [operation.path for operation in mount.operations] == ["/hello/{name}"]

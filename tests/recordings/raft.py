@@ -1,7 +1,5 @@
 """The runs that the Raft article shows before the first click."""
 
-import re
-from pathlib import Path
 from typing import Any
 
 from plugins.raft.figures.logs import commit, partition
@@ -11,7 +9,37 @@ from plugins.raft.sim.rules import RULES
 from plugins.raft.sim.world import World
 from tests.recordings import Recording
 
-REPORT = Path(__file__).parents[2] / "docs/reports/raft-rules.md"
+FAILING_RUNS = (
+    "v2s2.commit-own-term-only",
+    "v2s42.vote-persisted",
+    "v2s2.term-and-vote-persisted",
+    "v2s0.fsync-before-reply",
+    "v2s9.own-fsync-before-counting",
+    "v2s2.vote-up-to-date-only",
+    "v2s0.vote-once",
+    "v2s315.votes-by-identity",
+    "v2s18.old-votes-ignored",
+    "v2s55.old-answers-ignored",
+    "v2s7.truncate-on-conflict-only",
+    "v2s2.commit-up-to-last-new",
+    "v2s0.match-from-the-message",
+    "v2s0.read-after-own-commit",
+    "v2s7.read-after-round",
+    "v2s7.read-round-is-new",
+    "v2s0.followers-ask-to-read",
+    "v2s12.lease-needs-promise",
+    "v2s29.lease-promise-survives-restart",
+    "v2s29.lease-ends-at-transfer",
+    "v2s26.change-after-own-commit",
+    "v2s36.one-change-at-a-time",
+    "v2s1099511628000.successor-leaves-joint",
+    "v2s1099511627942.learners-do-not-lead",
+    "v2s1099511627779.leader-needs-its-disk",
+    "v2s11.snapshot-drops-conflict",
+    "v2s2199023255552.lost-disk-new-member",
+    "v2s5.sessions",
+)
+"""The first run that fails without each rule: the column "link" of `quartet raft rules --write FILE`."""
 
 
 async def vote() -> Any:
@@ -28,12 +56,11 @@ async def two_leaders() -> Any:
 
 async def rules() -> Any:
     """The whole search takes minutes, so this runs only the seed that `quartet raft rules` reported for each rule."""
-    links = dict(re.findall(r"^\| `([a-z-]+)` \|.*?\| `(v\S+)` \|", REPORT.read_text(), flags=re.MULTILINE))
     rows = []
-    for rule in RULES:
-        plan = decode_link(links[rule.name])
+    for rule, link in zip(RULES, FAILING_RUNS, strict=True):
+        plan = decode_link(link)
         violation = World(plan, spec=False).run().violation
-        assert violation, f"the report is out of date for {rule.name}"
+        assert violation, f"FAILING_RUNS is out of date for {rule.name}"
         row = {"name": rule.name, "without": rule.without.__doc__, "source": rule.source, "bug": rule.bug}
         rows.append(row | {"url": rule.url, "violation": violation, "seeds": plan.seed - rule.first_seed + 1})
     return rows

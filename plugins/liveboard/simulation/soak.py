@@ -62,7 +62,7 @@ def summed(parts: list[dict[str, Any]]) -> dict[str, Any]:
 def soak_page(result: Mapping[str, Any]) -> str:
     """The sum as a page of the documentation."""
     seed, seeds, counts = result["seed"], result["seeds"], result["counts"]
-    command = f"quartet liveboard soak --seed {seed} --seeds {seeds} --report docs/reports/liveboard-soak.md"
+    command = f"quartet liveboard soak --seed {seed} --seeds {seeds} --report FILE"
     rows = [
         (f"seeds, {seed:,} to {seed + seeds - 1:,}", f"{seeds:,}"),
         ("seeds that converged, with nothing acknowledged lost", f"{result['converged']:,}"),

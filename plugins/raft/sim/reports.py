@@ -17,7 +17,7 @@ etcd's semantics judges each result. The Trio code around them (HTTP, TCP, files
 | outage | Time without a leader never counts against a lease. Of a leader's pause, at most one election time-out \
 and one tick count (250 ms here). Of the time in which it is cut off, at most twice that counts. |
 | slow disk, link or processor | Every wide run has some. A third have no other fault, and must keep \
-[the bounds](../raft/store.md#slow-machines) for leases, reads and watches. |
+the bounds of docs/raft/store.md for leases, reads and watches. |
 | wrong clock | Wall clocks decide only the lifetimes that were set before the upgrade. A monotonic clock that is \
 more than 1 % fast shortens a lease in proportion. |
 | lost disk | It is injected while a majority of the voters keeps theirs. Otherwise the group needs `recover`. |
@@ -72,7 +72,7 @@ def soak_page(run: SoakRun) -> str:
     lines = [
         "# Soak of the Raft simulation",
         "",
-        f"Written by `{command} --report docs/reports/raft-soak.md`; the same seeds give the same runs anywhere.",
+        f"Written by `{command} --report FILE`; the same seeds give the same runs anywhere.",
         "",
         "| what | how many |",
         "| --- | --- |",
@@ -129,7 +129,7 @@ def rules_page(rows: Sequence[tuple[Found, Found]], seeds_max: int) -> str:
     lines = [
         "# What each rule of Raft is good for",
         "",
-        "Written by `quartet raft rules --write docs/reports/raft-rules.md`. For each rule, nodes that lack it run",
+        "Written by `quartet raft rules --write FILE`. For each rule, nodes that lack it run",
         "through the simulation, seed after seed, until a promise breaks: that many seeds it takes. The specification,",
         f"which looks at each step, often objects earlier. At most {seeds_max:,} seeds are tried. A link runs again",
         "with `quartet raft sim --link …`, and `quartet raft shrink --link …` makes it short.",

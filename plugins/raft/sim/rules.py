@@ -1,6 +1,6 @@
 """The rules of Raft that can be taken out, each with a bug that somebody had in public.
 
-`quartet raft rules` looks for the first seed whose run breaks a promise, and writes docs/reports/raft-rules.md.
+`quartet raft rules` looks for the first seed whose run breaks a promise.
 """
 
 from functools import cache

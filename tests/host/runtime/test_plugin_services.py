@@ -16,7 +16,7 @@ from tests.host.supervision import Bench, bench, clock, failing
 
 __all__ = ["bench", "clock"]
 
-PAGE = Path(__file__).parents[3] / "docs" / "plugins" / "services.md"
+PAGE = Path(__file__).parents[3] / "docs" / "plugins" / "extending.md"
 
 
 class Rates:

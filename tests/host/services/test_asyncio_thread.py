@@ -47,7 +47,7 @@ async def hang(steps):
 @pytest.mark.slow
 async def test_the_examples_work_before_and_after_a_restart(tmp_path, postgres_url):
     plugins = {}
-    for name, source in re.findall(r"`(\w+)\.py`:\n\n```python\n(.*?)```", read("plugins/asyncio.md"), re.S):
+    for name, source in re.findall(r"`(\w+)\.py`:\n\n```python\n(.*?)```", read("plugins/mounted-apps.md"), re.S):
         file = tmp_path / f"{name}.py"
         await trio.Path(file).write_text(source.replace('"http://127.0.0.1:8000/livez"', "URL"))
         plugins[name] = {"file": str(file)}

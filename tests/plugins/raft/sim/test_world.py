@@ -125,7 +125,7 @@ QUICK = {
     "followers-ask-to-read",
     "sessions",
 }
-"""Rules whose absence a few seeds show; docs/reports/raft-rules.md has them all."""
+"""Rules whose absence a few seeds show; `quartet raft rules` tries them all."""
 
 
 @pytest.mark.parametrize("name", sorted(QUICK))

@@ -1,6 +1,5 @@
 """The rules over HTTP: what there is, a search in bouts that finds what breaks, and refusals."""
 
-import re
 from pathlib import Path
 
 import pytest
@@ -11,8 +10,7 @@ from plugins.raft.sim.link import decode_link
 from plugins.raft.sim.rules import RULES, rule_named
 from plugins.raft.sim.world import World
 from tests.plugins.raft.lab.api.kit import API, lab
-
-DOCUMENT = Path(__file__).parents[5] / "docs/reports/raft-rules.md"
+from tests.recordings.raft import FAILING_RUNS
 
 
 async def test_the_rules_are_listed_with_who_paid_for_them(tmp_path: Path) -> None:
@@ -57,9 +55,8 @@ def test_a_bout_ends_without_a_finding(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (bout["found"], bout["tried"], bout["next"], bout["link"]) == (False, 1, quiet + 1, None)
 
 
-def test_the_table_of_the_documentation_has_every_rule() -> None:
-    rows = re.findall(r"^\| `([a-z-]+)` \|", DOCUMENT.read_text(), flags=re.MULTILINE)
-    assert rows == [rule.name for rule in RULES]
+def test_the_recording_of_the_article_has_a_run_for_every_rule() -> None:
+    assert [link.partition(".")[2] for link in FAILING_RUNS] == [rule.name for rule in RULES]
 
 
 def test_search_finds_the_harm_of_a_lost_disk_within_a_few_seeds() -> None:
