@@ -1,6 +1,9 @@
-"""Every benchmark in turn, and `docs/reports/benchmarks.md` with `web/benchmarks/latest.json` from what they measured.
+"""Runs benchmarks, and writes `docs/reports/benchmarks.md`, `web/benchmarks/latest.json` and the README's figures.
 
-    python -m benchmarks [--only NAME ...] [--quick | --headlines | --reread]
+    python -m benchmarks [--all | --peers | --only NAME ...] [--quick | --headlines | --reread]
+
+By default it measures the targets and the correctness counts. The benchmarks that a run leaves out keep their figures,
+each with its own date, commit and machine.
 
 Each is a process of its own with a limit of time; what it prints is in `.cache/benchmarks`. One that fails is recorded
 as failed and hides none of the others; then the exit code is 1. A missed target is in the report and no failure. The
@@ -10,34 +13,30 @@ files are written after each of them, so that an interrupted run loses nothing.
 import argparse
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from benchmarks.catalogue import CATALOGUE, Entry
 from benchmarks.catalogue.entry import headlines_of
 from benchmarks.machine import README, REPORTS, ROOT, machine, versions
 from benchmarks.reading import results_of
-from benchmarks.report import markdown, with_standings
+from benchmarks.report import machine_text, markdown
 from benchmarks.running import LOGS, run
+from benchmarks.summary import with_speed
 from host.base.errors import HostError
 from host.site.measurements import Benchmark, Measurements, figure_text, parse_measurements
 
 
 def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool, folder: Path) -> bool:
     """Run them and write what is found beside what is known; whether all went well."""
-    found = {each.name: each for each in known.benchmarks} if known else {}
     report = Measurements(machine=machine(), versions=versions(), benchmarks=())
-    elsewhere = ""
-    if known and not is_same_place(known, report):
-        changed = [f"{name} {now}" for name, now in report.versions.items() if known.versions.get(name, now) != now]
-        elsewhere = ", ".join([report.machine.cpu, f"{report.machine.cores} cores", *changed])
-        say(f"The machine or a version differs from the last whole run. The report notes it: {elsewhere}")
-        report = known
-    elif known:
+    found = {each.name: each for each in kept(known, report)} if known else {}
+    if known:
         report = report.model_copy(update={"versions": known.versions | report.versions})
     went_well = True
     for entry in entries:
         print(f"{entry.name} ... ", end="", flush=True)
-        found[entry.name] = run(entry, is_quick=is_quick).model_copy(update={"elsewhere": elsewhere})
+        found[entry.name] = run(entry, is_quick=is_quick)
         say(line_of(found[entry.name]))
         went_well = went_well and not found[entry.name].error
         ordered = tuple(found[each.name] for each in CATALOGUE if each.name in found)
@@ -46,7 +45,7 @@ def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool,
 
 
 def print_headlines(entries: list[Entry]) -> bool:
-    """Measure and print the headlines and goals, and write no report. Returns whether all benchmarks ran."""
+    """Measure and print the targets in few rounds, and write no report. Returns whether all benchmarks ran."""
     began, went_well = time.monotonic(), True
     say("Above 1× Quartet is better. These are few rounds, so confirm a narrow result with make bench.")
     for entry in filter(None, map(headlines_of, entries)):
@@ -67,10 +66,16 @@ def print_headlines(entries: list[Entry]) -> bool:
     return went_well
 
 
-def is_same_place(known: Measurements, now: Measurements) -> bool:
-    """Whether both have the same machine and versions. A peer that was installed since then changes nothing."""
-    shared = known.versions.keys() & now.versions.keys()
-    return known.machine == now.machine and all(known.versions[name] == now.versions[name] for name in shared)
+def kept(known: Measurements, now: Measurements) -> Iterator[Benchmark]:
+    """The earlier records for a file that names the machine and versions of `now`. Each notes where its own differ."""
+    changed = {name: then for name, then in known.versions.items() if now.versions.get(name, then) != then}
+    for benchmark in known.benchmarks:
+        notes = benchmark.elsewhere.split("; ") if benchmark.elsewhere else []
+        if not notes and (changed or known.machine != now.machine):
+            notes = [machine_text(known.machine)]
+        noted = {note.partition(" ")[0] for note in notes}
+        notes += [f"{name} {then}" for name, then in changed.items() if name not in noted]
+        yield benchmark.model_copy(update={"elsewhere": "; ".join(notes)})
 
 
 def reread(known: Measurements) -> Measurements:
@@ -97,13 +102,13 @@ def line_of(benchmark: Benchmark) -> str:
 
 
 def write(found: Measurements, folder: Path) -> None:
-    """Write both files, and the table in the folder's README."""
+    """Write both files, and the section on speed in the folder's README."""
     for name, text in zip(REPORTS, (markdown(found), found.model_dump_json(indent=1) + "\n"), strict=True):
         path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
     if (readme := folder / README).exists():
-        readme.write_text(with_standings(readme.read_text(encoding="utf-8"), found), encoding="utf-8")
+        readme.write_text(with_speed(readme.read_text(encoding="utf-8"), found), encoding="utf-8")
 
 
 def last_run(path: Path) -> Measurements | None:
@@ -124,27 +129,35 @@ def main() -> int:
         prog="python -m benchmarks", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     names = [entry.name for entry in CATALOGUE]
-    parser.add_argument("--only", nargs="+", choices=names, metavar="NAME", help=", ".join(names))
+    chosen = parser.add_mutually_exclusive_group()
+    chosen.add_argument("--all", action="store_true", help="every benchmark but those of --peers")
+    chosen.add_argument("--peers", action="store_true", help="the benchmarks beside LiteLLM, Portkey and pretix")
+    chosen.add_argument("--only", nargs="+", choices=names, metavar="NAME", help=", ".join(names))
     parser.add_argument("--reread", action="store_true", help="run nothing: write the last run anew by the catalogue")
     parser.add_argument(
-        "--quick", action="store_true", help="a short run that shows that all works, written to .cache/benchmarks"
+        "--quick", action="store_true", help="show in a short run that --all works; writes to .cache/benchmarks"
     )
-    parser.add_argument("--headlines", action="store_true", help="print the headline rows, and write no report")
+    parser.add_argument(
+        "--headlines", action="store_true", help="print the targets after few rounds, and write no report"
+    )
     options = parser.parse_args()
-    entries = [entry for entry in CATALOGUE if not options.only or entry.name in options.only]
+    runs = ["bench-peers"] if options.peers else ["bench", *["bench-all"] * (options.all or options.quick)]
+    entries = [entry for entry in CATALOGUE if (entry.name in options.only if options.only else entry.run in runs)]
     if options.headlines:
         if options.quick or options.reread:
             parser.error("--headlines cannot be combined with --quick or --reread")
         if options.only and (without := [entry.name for entry in entries if not headlines_of(entry)]):
-            parser.error(f"there is no headline row in {', '.join(without)}")
+            parser.error(f"--headlines has no short form of {', '.join(without)}")
         return 0 if print_headlines(entries) else 1
     folder = LOGS if options.quick else ROOT
-    known = last_run(folder / REPORTS[1]) if options.only or options.reread else None
+    known = last_run(folder / REPORTS[1])
     if options.reread:
         if known is None:
             parser.error(f"there is no run in {folder / REPORTS[1]}")
         write(reread(known), folder)
         return 0
+    if known is None and (folder / REPORTS[1]).exists():
+        say(f"{folder / REPORTS[1]} cannot be read. The new report has only the figures of this run.")
     began = time.monotonic()
     went_well = measure(entries, known, is_quick=options.quick, folder=folder)
     say(f"{(time.monotonic() - began) / 60:.1f} min; written: {', '.join(str(folder / name) for name in REPORTS)}")

@@ -1,6 +1,6 @@
 """Processor time of a WebSocket relay: one client sends, all others get it; the native engine against Node's ws.
 
-    python -m benchmarks.fanout [--seconds N] [--rounds N]
+    python -m benchmarks.fanout [--seconds N] [--rounds N] [--loads LOAD ...] [--clients N ...]
 
 Messages have 200 bytes, and go to 100 and to 1,000 clients. Each relay has one core, and the clients have the other.
 In `burst`, the sender stays up to 256 messages ahead of the average receiver. Our relay joins what has gathered, as
@@ -195,6 +195,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=0.5, help="how long each turn sends")
     parser.add_argument("--rounds", type=int, default=15)
+    parser.add_argument("--loads", nargs="+", choices=LOADS, default=list(LOADS))
+    parser.add_argument("--clients", nargs="+", type=int, default=CLIENTS)
     parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
     if options.serve:
@@ -206,14 +208,14 @@ def main() -> None:
     rounds = Rounds()
     with ExitStack() as stack:
         running = {name: stack.enter_context(served(name)) for name in relays}
-        for load, clients in product(LOADS, CLIENTS):
+        for load, clients in product(options.loads, options.clients):
             for name in rounds.turns(relays, options.rounds):
                 found = measure(*running[name], load, clients, options.seconds)
                 rounds.add_all(f"{load}.{clients}.{name}.", found)
                 print(f"{load} to {clients} clients, {name}: {found['cpu_us']:.3f} µs per delivery", flush=True)
     document: dict[str, Any] = {
         "benchmark": "fanout",
-        "clients": CLIENTS,
+        "clients": options.clients,
         "message_bytes": MESSAGE_BYTES,
         "node_ws": missing or WS_VERSION,
         "rounds": options.rounds,

@@ -1,7 +1,7 @@
 """Token streams in a steady state, through the gateway, the last release and nginx in turns.
 
     python -m benchmarks.gateway_streams [--rounds N] [--seconds N] [--streams N] [--kinds KIND ...] [--loads LOAD ...]
-        [--no-release]
+        [--light-kinds KIND ...] [--no-release]
 
 The gateway has a virtual key with limits and a budget, prices, Postgres and Redis. nginx only copies bytes. Each stream
 has 400 chunks, 50 in a second. The loads are:
@@ -165,6 +165,7 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=2.0, help="how long the steady state of a turn is measured")
     parser.add_argument("--streams", type=int, help="the full load, instead of measuring it with nginx")
     parser.add_argument("--kinds", nargs="+", choices=KINDS, default=list(KINDS))
+    parser.add_argument("--light-kinds", nargs="+", choices=KINDS, help="other kinds for the light load")
     parser.add_argument("--loads", nargs="+", choices=LOADS, default=LOADS)
     parser.add_argument("--no-release", action="store_true", help="leave out the last release")
     options = parser.parse_args()
@@ -174,14 +175,15 @@ def main() -> None:
         full = options.streams or (full_load(relays["nginx"], options.seconds) if "nginx" in relays else STREAMS_USUAL)
         for load in options.loads:
             scheme, count = {"full": ("http", full), "light": ("https", LIGHT_STREAMS), "one": ("http", 1)}[load]
-            for kind in ["text"] if load == "one" else options.kinds:
+            kinds = {"full": options.kinds, "light": options.light_kinds or options.kinds, "one": ["text"]}[load]
+            for kind in kinds:
                 for name in rounds.turns(relays, options.rounds):
                     figures = turn(relays[name], kind, scheme, count, options.seconds)
                     print(load, kind, name, {key: round(value, 2) for key, value in figures.items()}, flush=True)
                     broken += figures.pop("broken") * (name == "ours")
                     rounds.add_all(f"{name}.{load}.{kind}.", figures)
             if load != "one":
-                add_worst(rounds, list(relays), load, options.kinds)
+                add_worst(rounds, list(relays), load, kinds)
     print(json.dumps(rounds.output({"benchmark": "gateway_streams", "streams": full, "broken": broken})))
 
 

@@ -103,24 +103,6 @@ class _Client:
         self.sock.close()
 
 
-def single_puts_us(port: int, count: int) -> list[float]:
-    """The times of so many puts, one after the other. A quarter as many warm the connection up."""
-    times_us = []
-    with closing(_Client(port, puts())) as client:
-        for _ in range(count + count // 4):
-            began_ns = time.perf_counter_ns()
-            client.call()
-            while not client.read():
-                pass
-            times_us.append((time.perf_counter_ns() - began_ns) / 1e3)
-    return times_us[-count:]
-
-
-def many_puts(port: int, at_once: int, seconds: float) -> tuple[int, float]:
-    """`many_calls` for puts."""
-    return many_calls(port, puts(), at_once, seconds)
-
-
 def many_calls(port: int, load: Load, at_once: int, seconds: float, watchers: int = 0) -> tuple[int, float]:
     """How many calls were answered in how many seconds. Each of `at_once` clients calls again once it is answered.
 

@@ -153,7 +153,7 @@ def compare(rounds: Rounds, servers: list[str], workers: int, options: argparse.
         for label, port, pid, context in rounds.turns(contestants, options.rounds):
             began_s = cost_s(pid)
             rps, p99_ms = load(port, options.seconds, context)
-            cost_us = (cost_s(pid) - began_s) / (rps * options.seconds) * 1e6
+            cost_us = (cost_s(pid) - began_s) / max(rps * options.seconds, 1) * 1e6
             rounds.add_all("", {f"{label}_rps": rps, f"{label}_p99_ms": p99_ms, f"cpu_us.{label}": cost_us})
             print(f"{label:>15} {rps:8.0f} requests/s, p99 {p99_ms:.2f} ms, {cost_us:.1f} µs each", flush=True)
 

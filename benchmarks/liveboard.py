@@ -12,7 +12,7 @@ clients also send the page's reports and pings. A turn ends when every screen ha
 - `join` has a board of 10,000 strokes. `first` opens it from Postgres on a new server, and `next` joins the open board.
 
 `node` relays the same messages, and checks and stores nothing. `yjs` is Hocuspocus with its defaults, and `yjs_tick`
-merges its broadcasts for 33 ms, as we do. Both need `make bench-peers`. They store a busy board every ten seconds, so a
+merges its broadcasts for 33 ms, as we do. `make bench` installs it. Both store a busy board every ten seconds, so a
 turn leaves that work out. Prints a line for each turn, then the medians as JSON.
 """
 
@@ -209,7 +209,7 @@ def main() -> None:
         "stroke_bytes": len(Writer().operation()),
         "durable": "fsync and synchronous_commit on",
         "node_ws": missing or WS_VERSION,
-        "hocuspocus": liveboard_yjs.PACKAGES if has_yjs else "not measured: run make bench-peers",
+        "hocuspocus": liveboard_yjs.PACKAGES if has_yjs else "not measured: run make bench",
         "rounds": options.rounds,
         "seconds": options.seconds,
         "python": platform.python_version(),

@@ -2,7 +2,7 @@
 
     python -m benchmarks.liveboard_yjs
 
-installs it under `.cache/peers`. `make bench-peers` does so too, and `benchmarks.liveboard` then measures it.
+installs it under `.cache/peers`. `make bench` does so too, and `benchmarks.liveboard` then measures it.
 """
 
 import json
@@ -38,9 +38,12 @@ def running(postgres_url: str, flush_ms: int) -> AbstractContextManager[tuple[in
 
 
 def main() -> None:
-    """Install the packages, and print the outcome."""
+    """Install the packages unless they are there, and print the outcome."""
+    manifest, wanted = HOME / "package.json", json.dumps({"private": True, "dependencies": PACKAGES})
+    if (HOME / "node_modules" / ".package-lock.json").exists() and manifest.read_text() == wanted:
+        return
     HOME.mkdir(parents=True, exist_ok=True)
-    (HOME / "package.json").write_text(json.dumps({"private": True, "dependencies": PACKAGES}))
+    manifest.write_text(wanted)
     try:
         command = ["npm", "install", "--loglevel=error", "--no-audit", "--no-fund", "--ignore-scripts"]
         subprocess.run(command, cwd=HOME, check=True)

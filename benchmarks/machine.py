@@ -22,13 +22,13 @@ from tests.plugins.raft.clients.installed import ETCD
 ROOT: Final = Path(__file__).parents[1]
 PACKAGES: Final = (
     *("trio", "httptools", "httpx", "psycopg", "redis", "hiredis", "pydantic", "orjson"),
-    *("uvicorn", "uvloop", "granian", "hypercorn", "pysyncobj"),
+    *("uvicorn", "uvloop", "granian", "hypercorn"),
 )
 """Ours first, then the peers that come with the development environment."""
 PROGRAMS: Final = ("wrk", "node", "chromium")
 README: Final = "README.md"
 REPORTS: Final = ("docs/reports/benchmarks.md", "web/benchmarks/latest.json")
-"""A run writes these and a table of the README, so their changes do not mark the commit as changed."""
+"""A run writes these and a section of the README, so their changes do not mark the commit as changed."""
 _WATCH_S: Final = 1.0
 
 

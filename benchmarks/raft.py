@@ -1,4 +1,4 @@
-"""How fast the Raft is: real processes with fsync, against etcd and PySyncObj; fail-over of the live lab; simulation.
+"""How fast the Raft is: real processes with fsync, against etcd; fail-over of the live lab; simulation.
 
 `python -m benchmarks.raft [--seconds 5] [--rounds 3] [--kills 200] [--only commits,etcd,failover,sim]`
 
@@ -9,11 +9,10 @@
   two beside the release, and prints their ratios.
 - `commit_p50_ms`: the same group, one client, one command at a time.
 - `pysyncobj_commits_per_s`: three processes of PySyncObj with its defaults (in memory, nothing fsynced), called within
-  the leader's process, with the window that was the best in a trial.
+  the leader's process, with the window that was the best in a trial. Only `--only commits,pysyncobj` measures it.
 - `puts_per_cpu_s`, `etcd_puts_per_cpu_s`: durable puts of 64 bytes to new keys, per second of processor time of all
   three nodes. 64 clients send `/v3/kv/put` to the leader, each after its last answer. `puts_per_s` is by the clock.
 - `put_p50_ms`, `etcd_put_p50_ms`: the same request, one at a time. All groups run and take short turns; the median.
-- `etcd_grpc_...`: the same three figures of etcd over gRPC.
 - `failover_p50_ms`, `failover_p99_ms`: the lab's five nodes in this process, time-outs of 150–300 ms; from the end of
   the leader to the moment when another leads a majority. Their floor is `election_timeout_ms`.
 - `sim_events_per_s`: simulated events per second of processor time, with invariants and the specification checked.
@@ -176,12 +175,12 @@ def pipelined_turn(name: str, seconds: float, figures: Rounds) -> float:
     return rate
 
 
-def commits(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[str, Any]:
-    """Measure ours, the release's and the peer's in turns. The rounds are added to `figures`."""
+def commits(seconds: float, rounds: int, figures: Rounds | None = None, *, has_peer: bool = False) -> dict[str, Any]:
+    """Measure ours, the release's and, if asked, PySyncObj's in turns. The rounds are added to `figures`."""
     figures = figures or Rounds()
-    window = max(PEER_WINDOWS, key=lambda window: pysyncobj(seconds / 2, window))
+    window = max(PEER_WINDOWS, key=lambda window: pysyncobj(seconds / 2, window)) if has_peer else 0
     best = 0.0
-    for name in figures.turns([*PREFIXES, "pysyncobj"], rounds):
+    for name in figures.turns([*PREFIXES, *["pysyncobj"] * has_peer], rounds):
         if name == "pysyncobj":
             rate = pysyncobj(seconds, window)
             figures.add("pysyncobj_commits_per_s", round(rate))
@@ -193,9 +192,11 @@ def commits(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[
     others = {
         "commits_per_s_best": round(best),
         "commit_p99_ms": round(latencies[int(len(latencies) * 0.99)], 2),
-        "pysyncobj_window": window,
-        "ratio": figures.ratio("commits_per_s", "pysyncobj_commits_per_s"),
     }
+    if has_peer:
+        return figures.output(
+            others | {"pysyncobj_window": window, "ratio": figures.ratio("commits_per_s", "pysyncobj_commits_per_s")}
+        )
     return figures.output(others)
 
 
@@ -280,7 +281,7 @@ def main() -> None:
     result: dict[str, Any] = {}
     figures = Rounds()
     if "commits" in chosen:
-        result |= commits(arguments.seconds, arguments.rounds, figures)
+        result |= commits(arguments.seconds, arguments.rounds, figures, has_peer="pysyncobj" in chosen)
     if "pipelined" in chosen:
         for name in figures.turns(PREFIXES, arguments.rounds):
             pipelined_turn(name, arguments.seconds, figures)

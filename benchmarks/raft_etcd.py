@@ -1,6 +1,6 @@
-"""Real etcd as a peer of `benchmarks.raft`: three nodes of each store get the same puts.
+"""Real etcd as a peer of `benchmarks.raft`: three nodes of each store get the same puts over JSON.
 
-Ours gets them over JSON. etcd gets them over gRPC, as most of its users send them, and over the same JSON API.
+`benchmarks.raft_grpc` compares both over gRPC.
 """
 
 import base64
@@ -14,14 +14,12 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from benchmarks import grpc_load
 from benchmarks.http_load import ask, connect, many_at_once, one_at_a_time, post
 from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds
 from plugins.raft.process.local import START_TIMEOUT_S, LocalGroup
 from tests.plugins.raft.clients.installed import ETCD
 
-GRPC: Final = "etcd_grpc"
 CLIENTS: Final = 64
 TURNS: Final = 20
 TURN_PUTS: Final = 40
@@ -85,7 +83,7 @@ class Round(NamedTuple):
 
 def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> dict[str, Any]:
     """Measure the stores in turns, each round on fresh folders. The rounds are added to `figures`."""
-    stores = ["ours", "etcd", GRPC]
+    stores = ["ours", "etcd"]
     if not ETCD.exists():
         print(
             "etcd is not measured. Install it: python -m tests.plugins.raft.clients.installed --only-etcd",
@@ -99,7 +97,7 @@ def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> d
             ports = {name: ready_port(group) for name, group in groups.items()}
             latencies_ms = _single_puts(ports, seconds)
             for name in stores:
-                found = Round(*_many_puts(name, groups[name], ports[name], seconds), latencies_ms[name])
+                found = Round(*_many_puts(groups[name], ports[name], seconds), latencies_ms[name])
                 for field, value in found._asdict().items():
                     figures.add(field if name == "ours" else f"{name}_{field}", value)
                 print(f"round {number + 1}, {name}: {found}", file=sys.stderr, flush=True)
@@ -130,19 +128,14 @@ def _single_puts(ports: dict[str, int], seconds: float) -> dict[str, float]:
     ends_us: dict[str, list[float]] = {name: [] for name in ports}
     for _ in range(TURNS):
         for name, port in ports.items():
-            if name == GRPC:
-                ends_us[name] += grpc_load.single_puts_us(port, TURN_PUTS)
-            else:
-                ends_us[name] += one_at_a_time(port, PUT, TURN_PUTS, seconds, ACKNOWLEDGED)[1]
+            ends_us[name] += one_at_a_time(port, PUT, TURN_PUTS, seconds, ACKNOWLEDGED)[1]
     return {name: round(statistics.median(found) / 1000, 2) for name, found in ends_us.items()}
 
 
-def _many_puts(name: str, group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
+def _many_puts(group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
     """Puts per second of processor time, and by the clock."""
 
     def load(for_s: float) -> tuple[int, float]:
-        if name == GRPC:
-            return grpc_load.many_puts(port, CLIENTS, for_s)
         return many_at_once(port, PUT, CLIENTS, for_s, ACKNOWLEDGED, SERIAL)
 
     load(WARM_UP_S)

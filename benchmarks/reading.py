@@ -53,7 +53,12 @@ def _against(measure: Measure, value: float, beside: Beside, output: Mapping[str
     rounds = len(ours) if len(ours) == len(theirs) else 0
     ratio = _ratio(measure, ours if rounds else [value], theirs if rounds else [found], is_floor=beside.is_floor)
     return Against(
-        name=beside.name, value=found, ratio=ratio, is_floor=beside.is_floor, rounds=rounds, phrase=beside.phrase
+        name=beside.name,
+        value=found * measure.scale,
+        ratio=ratio,
+        is_floor=beside.is_floor,
+        rounds=rounds,
+        phrase=beside.phrase,
     )
 
 
@@ -61,7 +66,7 @@ def _result(measure: Measure, value: float, output: Mapping[str, Any]) -> Result
     compared = {beside.name: _against(measure, value, beside, output) for beside in measure.beside}
     result = Result(
         label=measure.label,
-        value=value,
+        value=value * measure.scale,
         unit=measure.unit,
         is_less_better=measure.is_less_better,
         against=tuple(each for each in compared.values() if each),

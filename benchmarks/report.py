@@ -1,192 +1,175 @@
 """`docs/reports/benchmarks.md`: the measurements as tables. Pure, so that a test can say when the file is stale."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
+from benchmarks import summary
+from benchmarks.catalogue import CATALOGUE
 from host.site.measurements import (
     DISAGREEMENT_MAX,
     RELEASE_RATIO_MIN,
     RULES,
     SYSTEMS,
     TOO_NOISY,
-    Against,
     Benchmark,
+    Machine,
     Measurements,
     Result,
     Target,
     figure_text,
 )
-from host.site.standings import standings
 
 _HEAD: Final = """# Benchmarks
 
-This report compares the speed of each system with other software in the same run. `make bench` writes it, and
-[latest.json](../../web/benchmarks/latest.json) with the raw output. `/benchmarks` on a running host shows the same.
+This report compares the speed of each system with other software. Both sides of a row ran in turns on the same machine.
+`/benchmarks` on a running host shows every figure. [latest.json](../../web/benchmarks/latest.json) has the raw output.
+"""
+_TARGETS: Final = """## Targets
+
+A target is a figure that a user feels, beside the program that this user would otherwise run, on the same protocol.
+**Above 1× Quartet is better, and below 1× it is worse.** 0.25× is a quarter of the rate, or four times the cost.
 """
 _METHOD: Final = f"""## Method
 
-- **Every ratio reads one way: above 1× Quartet is better, and below 1× it is worse.** 0.25× is a quarter of the rate,
-  or four times the cost.
 - A *peer* is another program that does the same work, or an earlier release. A *floor* is the bare minimum for that
-  work, such as the raw commands in one pipeline, so 1× is the best that one can expect.
-- We choose each system's headline, a figure that its users feel. "Where it is slower" is its lowest ratio of all.
+  work. Nobody could use a floor instead, so it has no target.
 - Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the rounds'
-  ratios. A ratio without a number of rounds compares two single figures of the same run.
+  ratios.
 - A comparison is *{TOO_NOISY}* if its ratio and its figures name different winners, or differ by more than
-  {DISAGREEMENT_MAX - 1:.0%}. It then shows no ratio and meets no target. A target that both readings miss stays missed.
-- A shared machine changes its speed within seconds. The same code on both sides has given ratios as low as 0.87, so
-  measure a narrow miss again before you look for its cause.
-- Only figures that a user feels have a target. Two rules cover the others, and this report lists each figure that
-  breaks one. A correctness count is a number such as the seats sold twice.
-- Every speed target is a ratio. The load generator runs on the same machine, so take absolute figures on yours.
-- Ratios to nginx depend on the machine and on how Python was built. An agent's request cost 12 times nginx's on one
-  machine, and 21 times on another with pyenv's Python.
-- In `latest.json`, the `ratio` of a cost to a floor is our cost divided by the floor's: the inverse of the ratio here.
+  {DISAGREEMENT_MAX - 1:.0%}. It then meets no target. A target that both readings miss stays missed.
+- The same code on both sides has given ratios as low as 0.87, so measure a narrow miss again.
+- The load generator runs on the same machine, so take absolute figures on yours. Ratios to nginx also depend on the
+  machine and on how Python was built.
+- In `latest.json`, the `ratio` of a cost to a floor is the inverse of the ratio here.
 
-| command | what it does |
+A run replaces the figures that it measures. The others keep their date, commit and machine.
+
+| command | what it measures |
 | --- | --- |
-| `make bench` | runs every benchmark, each in a process of its own |
-| `make bench-quick` | prints each system's headline and the main targets |
-| `make bench-peers` | installs LiteLLM, Portkey, Hocuspocus and pretix, and measures beside them |
-| `python -m benchmarks --only NAME` | measures one benchmark again, keeps the others, and notes another machine |
-| `python -m benchmarks.NAME` | prints one benchmark's figures; the first lines of its module explain them |
-| `python -m benchmarks.gateway_versions FOLDER` | measures the gateway of this checkout and of another one, in turns |
-| `python -m tests.browser.first_load` | measures how long each page takes to load |
+| `make bench` | the targets and the correctness counts, in under 20 minutes |
+| `make bench-all` | the same, the figures without a target, and the counts of workers and of the large Raft store |
+| `make bench-peers` | the comparisons with LiteLLM, Portkey and pretix, including pretix's target; it installs them |
+| `make bench-quick` | the targets of `make bench` in few rounds; it only prints them |
+| `python -m benchmarks --only NAME` | one benchmark; `--help` lists the names |
+| `python -m benchmarks.MODULE` | one module, whose first lines explain its figures; it only prints them |
 
-## This run
+No run includes the modules `idle`, `raft_page`, `best_available` and `gateway_versions`.
+`python -m tests.browser.first_load` measures how long each page takes to load.
 """
-_STANDINGS_HEAD: Final = "| system | speed | where it is slower | targets missed |"
+_ENTRIES: Final = {entry.name: entry for entry in CATALOGUE}
 
 
 def markdown(found: Measurements) -> str:
     """The page."""
-    return "\n".join([_HEAD, _standings(found), _METHOD, *_summary(found), *_tables(found), *_versions(found)])
+    top = [_HEAD, summary.table(found, is_dated=True), " ".join(_verdicts(found)) + "\n"]
+    return "\n".join([*top, _TARGETS, *_targets(found), _METHOD, *_systems(found), *_runs(found)])
 
 
-def with_standings(readme: str, found: Measurements) -> str:
-    """The README with the report's first table in place of its own. Raises ValueError if it has none."""
-    start = readme.index(_STANDINGS_HEAD)
-    return readme[:start] + _standings(found) + readme[readme.index("\n\n", start) + 1 :]
+def machine_text(machine: Machine) -> str:
+    """A machine for people."""
+    return f"{machine.cpu}, {machine.cores} cores, {machine.memory_gib:g} GiB, {machine.kernel}"
 
 
-def _standings(found: Measurements) -> str:
-    rows = [
-        f"| {SYSTEMS[each.headline.benchmark.system]} | {_cell(each.speed)} | {_cell(each.weakness)} "
-        f"| {each.missed} of {each.targets} |"
-        for each in standings(found)
-    ]
-    states = [target.is_met for _, _, target in found.targets]
-    counts = {
-        f"Figures more than {1 - RELEASE_RATIO_MIN:.0%} behind an earlier release": len(found.breaches("release")),
-        "Wrong correctness counts": len(found.breaches("count")),
-        "Undecided targets": states.count(None),
-    }
-    notes = " ".join(f"{words}: {count}." for words, count in counts.items() if count)
-    total = f"| all | | {notes} | **{states.count(False)} of {len(states)}** |"
-    return "\n".join([_STANDINGS_HEAD, "| --- | --- | --- | ---: |", *rows, total, ""])
+def _verdicts(found: Measurements) -> Iterator[str]:
+    yield summary.verdict(found, "#targets")
+    if behind := found.breaches("release"):
+        yield f"Figures more than {1 - RELEASE_RATIO_MIN:.0%} behind the release before them: {len(behind)}."
+    if wrong := found.breaches("count"):
+        yield f"**Wrong correctness counts: {len(wrong)}.**"
+    if failed := [each.title for each in found.benchmarks if each.error]:
+        yield f"**Failed to run: {'; '.join(failed)}.**"
 
 
-def _summary(found: Measurements) -> Iterator[str]:
-    machine = found.machine
-    days = sorted({each.at.date().isoformat() for each in found.benchmarks})
-    commits = sorted({each.commit for each in found.benchmarks if each.commit})
-    yield "| | |\n| --- | --- |"
-    yield f"| date | {' to '.join(dict.fromkeys((days[0], days[-1]))) if days else 'never'} |"
-    yield f"| machine | {machine.cpu}, {machine.cores} cores, {machine.memory_gib:g} GiB, {machine.kernel} |"
-    for each in found.benchmarks:
-        if each.elsewhere:
-            yield f"| machine of “{each.title}” | {each.elsewhere} |"
-    yield f"| commit | {', '.join(commits) or 'unknown'} |"
-    yield f"| last release then | {', '.join(sorted({each.release or 'unknown' for each in found.benchmarks}))} |"
-    yield f"| in use before a benchmark began | {_busy(found)} |"
-    yield f"| time | {sum(each.took_s for each in found.benchmarks) / 60:.1f} min |"
-    yield f"| targets | {_verdict(found)} |\n"
-    missed = [(each, result, target) for each, result, target in found.targets if target.is_met is False]
-    if missed:
-        yield from _misses("Missed:", missed)
+def _targets(found: Measurements) -> Iterator[str]:
+    yield _judged(found.targets)
     for rule, text in RULES.items():
         if breaches := found.breaches(rule):
-            yield from _misses(f"Rule: {text}. **Broken by:**", breaches)
+            yield f"Rule: {text}. **Broken by:**\n"
+            yield "".join(_breach(*each) for each in breaches)
         else:
             yield f"Rule: {text}. It holds.\n"
-    failed = [each for each in found.benchmarks if each.error]
-    if failed:
-        yield "Failed:\n"
-        for benchmark in failed:
-            yield f"- {benchmark.title} (`{benchmark.command}`): {_cell(benchmark.error)}"
-        yield ""
 
 
-def _misses(title: str, misses: list[tuple[Benchmark, Result, Target]]) -> Iterator[str]:
-    yield f"{title}\n"
-    for benchmark, result, target in misses:
-        yield f"- {benchmark.title}, {result.label}: {target.reached} (target: {target.text})"
-    yield ""
+def _breach(benchmark: Benchmark, result: Result, target: Target) -> str:
+    beside = f"beside Quartet {benchmark.release}" if target.rule == "release" else f"(target: {target.text})"
+    return f"- {benchmark.title}, {result.label}: {target.reached} {beside}\n"
 
 
-def _busy(found: Measurements) -> str:
-    worst = max((each.busy_share or 0 for each in found.benchmarks), default=0)
-    noisy = [each.title for each in found.benchmarks if each.is_noisy]
-    unknown = sum(each.busy_share is None for each in found.benchmarks)
-    words = f"at most {worst:.0%} of all cores{f', not kept for {unknown} of them' if unknown else ''}"
-    return f"{words}; **noisy: other programs ran before {len(noisy)} of them**" if noisy else words
+def _judged(targets: list[tuple[Benchmark, Result, Target]]) -> str:
+    rows = (
+        (
+            f"{benchmark.title}, {result.label}",
+            target.text,
+            target.reached if target.is_met is not None else "",
+            "**missed**" if target.is_met is False else target.state,
+        )
+        for benchmark, result, target in targets
+    )
+    return _table("| figure | target | reached | |\n| --- | --- | ---: | --- |", rows)
 
 
-def _verdict(found: Measurements) -> str:
-    states = [target.state for _, _, target in found.targets]
-    undecided = [f"{states.count(state)} {state}" for state in (TOO_NOISY, "not measured") if state in states]
-    return ", ".join([f"{states.count('met')} of {len(states)} met, **{states.count('missed')} missed**", *undecided])
-
-
-def _tables(found: Measurements) -> Iterator[str]:
+def _systems(found: Measurements) -> Iterator[str]:
+    details = [each for each in found.benchmarks if _is_detail(each)]
     for system, title in SYSTEMS.items():
-        benchmarks = [each for each in found.benchmarks if each.system == system]
-        if not benchmarks:
-            continue
-        yield f"## {title}\n"
-        for benchmark in benchmarks:
-            yield from _table(benchmark)
+        if benchmarks := [each for each in found.benchmarks if each.system == system and not _is_detail(each)]:
+            yield f"## {title}\n"
+            for benchmark in benchmarks:
+                yield from _section(benchmark)
+    if details:
+        yield "## Other benchmarks\n\n`make bench-all` measures these too, and `/benchmarks` shows their figures.\n"
+        for run in dict.fromkeys(map(summary.dated, details)):
+            yield f"{run}:\n"
+            yield "".join(f"- {each.title} (`{each.name}`)\n" for each in details if summary.dated(each) == run)
 
 
-def _table(benchmark: Benchmark) -> Iterator[str]:
+def _is_detail(benchmark: Benchmark) -> bool:
+    return benchmark.name in _ENTRIES and _ENTRIES[benchmark.name].is_detail and not benchmark.error
+
+
+def _section(benchmark: Benchmark) -> Iterator[str]:
+    entry = _ENTRIES.get(benchmark.name)
+    details = {each.label for each in entry.measures if each.is_detail} if entry else set()
     yield f"### {benchmark.title}\n\n{benchmark.how}\n"
     if benchmark.error:
         yield f"**FAILED**: {_cell(benchmark.error)}\n"
-    if benchmark.results:
-        yield "| | measured | beside | ratio | target | |\n| --- | ---: | --- | ---: | --- | --- |"
-        for result in benchmark.results:
-            yield _row(result)
-        yield ""
-    noisy = ", others at work" if benchmark.is_noisy else ""
-    at = f"{benchmark.at:%Y-%m-%d %H:%M} UTC"
-    load = "not kept" if benchmark.load_1m is None else f"{benchmark.load_1m:g}"
-    about = f"{at}, {benchmark.took_s:g} s, load before {load}{noisy}"
-    yield f"    {benchmark.command}\n\n{about}, commit {benchmark.commit or 'unknown'}\n"
+    if rows := [_row(result) for result in benchmark.results if result.label not in details]:
+        yield _table("| figure | Quartet | compared with |\n| --- | ---: | --- |", rows)
+    renewed = f" Part of `make {entry.run}`." if entry and entry.run != "bench" else ""
+    yield f"`{benchmark.command}`, {summary.dated(benchmark)}.{renewed}\n"
 
 
-def _row(result: Result) -> str:
-    beside = [f"{each.name}{' (floor)' * each.is_floor}: {figure_text(each.value)}" for each in result.against]
-    beside += [f"{name}: not measured" for name in result.not_measured]
-    ratios = [_ratio(result, each) for each in result.against] + ["–"] * len(result.not_measured)
-    columns = (
-        result.label,
-        f"**{result.text}**",
-        "<br>".join(beside),
-        "<br>".join(ratios),
-        "<br>".join(target.text for target in result.targets),
-        "<br>".join("**MISSED**" if target.is_met is False else target.state for target in result.targets),
-    )
-    return f"| {' | '.join(_cell(column) for column in columns)} |"
+def _row(result: Result) -> tuple[str, ...]:
+    others = [
+        f"{each.name}{' (floor)' * each.is_floor}: {figure_text(each.value)} ({result.ratio_to(each)})"
+        for each in result.against
+    ]
+    others += [f"{name}: not measured" for name in result.not_measured]
+    return result.label, result.text, "<br>".join(others)
 
 
-def _ratio(result: Result, against: Against) -> str:
-    return result.ratio_to(against) + (f" ({against.rounds} rounds)" if against.rounds > 1 else "")
+def _runs(found: Measurements) -> Iterator[str]:
+    runs: dict[tuple[str, ...], list[Benchmark]] = {}
+    for each in sorted(found.benchmarks, key=lambda each: each.at, reverse=True):
+        run = summary.dated(each), each.release or "unknown", each.elsewhere or machine_text(found.machine)
+        runs.setdefault(run, []).append(each)
+    rows = ((*run, str(len(benchmarks)), _busy(benchmarks)) for run, benchmarks in runs.items())
+    head = "| run | last release then | machine | benchmarks | in use before each |\n| --- | --- | --- | ---: | --- |"
+    yield f"## Machines and versions\n\n{_table(head, rows)}"
+    versions = ", ".join(f"{name} {version}" for name, version in found.versions.items())
+    yield f"Unless a run names another version: {versions}.\n"
+
+
+def _busy(benchmarks: list[Benchmark]) -> str:
+    worst = max(each.busy_share or 0 for each in benchmarks)
+    noisy = sum(each.is_noisy for each in benchmarks)
+    unknown = sum(each.busy_share is None for each in benchmarks)
+    words = f"at most {worst:.0%} of all cores{f', not kept for {unknown} of them' if unknown else ''}"
+    return f"{words}; **noisy: other programs ran before {noisy} of them**" if noisy else words
+
+
+def _table(head: str, rows: Iterable[Iterable[str]]) -> str:
+    return "\n".join([head, *(f"| {' | '.join(map(_cell, row))} |" for row in rows), ""])
 
 
 def _cell(text: str) -> str:
     return " ".join(text.replace("|", "\\|").split())
-
-
-def _versions(found: Measurements) -> Iterator[str]:
-    yield "## Versions\n"
-    yield ", ".join(f"{name} {version}" for name, version in found.versions.items()) + "\n"

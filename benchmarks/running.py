@@ -40,8 +40,7 @@ def run(entry: Entry, *, is_quick: bool = False) -> Benchmark:
 
     A KeyboardInterrupt ends the benchmark, with everything it has started, and goes on to the caller.
     """
-    arguments = entry.quick or entry.arguments if is_quick else entry.arguments
-    words = ["-m", f"benchmarks.{entry.name}", *arguments]
+    words = ["-m", f"benchmarks.{entry.module or entry.name}", *entry.arguments, *(entry.quick if is_quick else ())]
     at, load_1m, busy = datetime.now(UTC), os.getloadavg()[0], busy_share()
     began = time.monotonic()
     ended = execute([sys.executable, *words], entry.limit_s, LOGS / f"{entry.name}.log")

@@ -5,14 +5,17 @@ a ratio, because machines differ fourfold in speed. `Beside.times` bounds the ra
 `Measure.times` that to the best peer, and `floor_times` that to every floor. `least` and `most` bound the figure
 itself, and are for figures that are ratios already.
 
-At most thirty figures have a target: those that a user feels. Two rules need none: each `count` is exact, and no
-figure falls below `RELEASE_RATIO_MIN` of the last release.
+About twelve figures have a target: those that a user feels, each beside the program that this user would otherwise run,
+on the same protocol. Two rules need none: each `count` is exact, and no figure falls below `RELEASE_RATIO_MIN` of the
+last release.
 """
 
 from dataclasses import dataclass, replace
 from typing import Literal
 
 System = Literal["host", "frontrow", "raft", "liveboard", "gateway"]
+Run = Literal["bench", "bench-all", "bench-peers"]
+"""The target of `make` that measures an entry. `bench-all` includes `bench`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,9 +38,8 @@ class Beside:
 class Measure:
     """One figure of a benchmark. More is better, unless `is_less_better`.
 
-    Each system has one headline, which opens the report. It and the system's weakest result need a `phrase`: plain
-    words with `{}` for the figure. A time brings its unit along, and the phrase names that of a rate.
-    `make bench-quick` measures the headlines and the goals, which are the targets that matter most.
+    Each system has one headline, which opens `/benchmarks`. It needs a `phrase`: plain words with `{}` for the figure.
+    A time brings its unit along, and the phrase names that of a rate. `scale` turns the printed figures into `unit`.
     """
 
     label: str
@@ -51,14 +53,19 @@ class Measure:
     times: float | None = None
     floor_times: float | None = None
     is_headline: bool = False
-    is_goal: bool = False
+    scale: float = 1
+    is_detail: bool = False
     phrase: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Entry:
-    """A benchmark: `python -m benchmarks.NAME ARGUMENTS`, which may take `limit_s`; `quick` are the arguments of a
-    run that only shows that all works, and `brief` those of a run that measures only its headline and goals.
+    """A benchmark: `python -m benchmarks.MODULE ARGUMENTS`, which may take `limit_s`. `module` defaults to `name`.
+
+    A run replaces the records of its entries and keeps the others. So a module whose figures belong to different runs
+    has one entry for each. `quick` and `brief` follow the arguments and override them. With `quick`, a run only shows
+    that all works. An entry with `brief` is part of `make bench-quick`. `/benchmarks` shows every figure. Of an entry
+    or a measure that `is_detail`, the report shows only the misses.
     """
 
     name: str
@@ -70,6 +77,9 @@ class Entry:
     quick: tuple[str, ...] = ()
     limit_s: float = 240
     brief: tuple[str, ...] = ()
+    run: Run = "bench-all"
+    module: str = ""
+    is_detail: bool = False
 
 
 def count(label: str, path: str, exactly: float) -> Measure:
@@ -83,15 +93,5 @@ def release(path: str) -> Beside:
 
 
 def headlines_of(entry: Entry) -> Entry | None:
-    """The benchmark cut down to its headline, goals and counts. None if it has neither a headline nor a goal."""
-    measures = []
-    for measure in entry.measures:
-        if measure.is_headline or measure.is_goal:
-            first = measure.beside[0] if measure.is_headline else None
-            measures.append(
-                replace(
-                    measure, beside=tuple(each for each in measure.beside if each.times or each.phrase or each is first)
-                )
-            )
-    counts = [measure for measure in entry.measures if measure.exactly is not None]
-    return replace(entry, measures=(*measures, *counts), arguments=entry.brief) if measures else None
+    """The entry as `make bench-quick` runs it, or None if that leaves it out."""
+    return replace(entry, arguments=(*entry.arguments, *entry.brief)) if entry.brief else None

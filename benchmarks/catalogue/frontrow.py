@@ -11,43 +11,44 @@ FRONTROW: Final = (
         "stampede",
         "frontrow",
         "A stampede for one seat",
-        "1,000 buyers, from the start to the last verdict, which includes the winner's durable commit. The button is "
-        "pressed on a whole host after two idle seconds, in turns with the buyers' SET NX in one raw pipeline.",
+        "1,000 buyers inside the host, without HTTP, until the last verdict and the winner's durable commit. Each "
+        "stampede follows two idle seconds.",
         (
             Measure(
                 "median time to 1,000 verdicts",
                 "median_ms",
                 "ms",
                 is_less_better=True,
-                beside=(
-                    Beside(
-                        _RAW, "redis_floor_ms", is_floor=True, times=1.3, phrase="their Redis commands alone take {}"
-                    ),
-                    release("release.median_ms"),
-                ),
-                is_headline=True,
-                phrase="Decides among 1,000 buyers and commits the sale in {}",
+                beside=(Beside(_RAW, "redis_floor_ms", is_floor=True), release("release.median_ms")),
             ),
+            Measure("a visitor's stampede, on new connections", "visitor_ms", "ms", is_less_better=True),
+            count("seats sold twice", "oversold", 0),
+        ),
+        ("--runs", "5", "--starts", "0"),
+        quick=("--runs", "1", "--pause", "0.1"),
+        limit_s=600,
+        brief=("--runs", "2"),
+        run="bench",
+    ),
+    Entry(
+        "stampede_first",
+        "frontrow",
+        "The first stampede, and the slowest",
+        "The same stampede on a host that has just started, and then many on a running one.",
+        (
             Measure(
-                "the first press after a start",
+                "the first stampede after a start",
                 "first.median_ms",
                 "ms",
                 is_less_better=True,
                 beside=(Beside(_RAW, "first.redis_floor_ms", is_floor=True), release("release.first.median_ms")),
             ),
-            Measure(
-                "a visitor's press, on new connections",
-                "visitor_ms",
-                "ms",
-                is_less_better=True,
-                beside=(Beside(_RAW, "redis_floor_ms", is_floor=True),),
-            ),
-            Measure("p99 of all presses", "p99_ms", "ms", is_less_better=True),
-            count("seats sold twice", "oversold", 0),
+            Measure("p99 of all stampedes", "p99_ms", "ms", is_less_better=True),
         ),
-        quick=("--runs", "3", "--starts", "1", "--pause", "0.1"),
+        quick=("--runs", "1", "--starts", "1", "--pause", "0.1"),
         limit_s=600,
-        brief=("--runs", "5", "--starts", "0"),
+        module="stampede",
+        is_detail=True,
     ),
     Entry(
         "http_stampede",
@@ -61,13 +62,7 @@ FRONTROW: Final = (
                 "ms",
                 is_less_better=True,
                 beside=(
-                    Beside(
-                        "smallest answering app",
-                        "floor.total_ms",
-                        is_floor=True,
-                        times=8,
-                        phrase="an app that does nothing else takes {}",
-                    ),
+                    Beside("smallest answering app", "floor.total_ms", is_floor=True),
                     release("release.total_ms"),
                 ),
                 phrase="Answering 1,000 buyers over HTTP takes {}",
@@ -77,6 +72,7 @@ FRONTROW: Final = (
             count("seats sold of one, without Redis", "redis_down.bookings.booked", 1),
         ),
         quick=("--rounds", "2"),
+        run="bench",
     ),
     Entry(
         "arena",
@@ -87,6 +83,7 @@ FRONTROW: Final = (
         arguments=("--rounds", "1"),
         quick=("--rounds", "1", "--buyers", "5000", "--seats", "1000"),
         limit_s=800,
+        run="bench",
     ),
     Entry(
         "checkout",
@@ -112,7 +109,14 @@ FRONTROW: Final = (
                     release("release.journeys_per_s"),
                 ),
             ),
-            Measure("p99 of a purchase", "p99_ms", "ms", is_less_better=True, beside=(release("release.p99_ms"),)),
+            Measure(
+                "p99 of a purchase",
+                "p99_ms",
+                "ms",
+                is_less_better=True,
+                beside=(release("release.p99_ms"),),
+                phrase="Among 96 clients, a purchase takes {} (p99)",
+            ),
         ),
         quick=("--seconds", "1", "--rounds", "1"),
         limit_s=600,
@@ -121,20 +125,31 @@ FRONTROW: Final = (
         "pretix",
         "frontrow",
         "Beside pretix",
-        "16 clients hold, order and pay seats through each API, in five turns on one Postgres and Redis. Then 1,000 "
-        "buyers ask for the last seat, once. pretix runs with five gunicorn workers and Celery, as its manual advises. "
-        "Processor time counts every process of a side and both servers. Neither sends e-mails; only FrontRow asks a "
-        "payment provider and writes invoices. pretix does much that FrontRow does not: several organisers, add-on "
-        "products, questions to buyers, waiting lists, gift cards, memberships, customer accounts, PayPal, imports of "
-        "bank statements, badges and dozens of languages. `make bench-peers` installs it.",
+        "16 clients hold, order and pay seats through each API, on one Postgres and Redis. Then 1,000 buyers ask for "
+        "the last seat, once. pretix runs with five gunicorn workers and Celery, as its manual advises. Neither sends "
+        "e-mails; only FrontRow asks a payment provider and writes invoices. pretix does much that FrontRow does not: "
+        "several organisers, add-on products, waiting lists, gift cards, customer accounts and dozens of languages.",
         (
+            Measure(
+                "purchases",
+                "purchases_per_s",
+                "per second",
+                beside=(
+                    Beside(
+                        "pretix",
+                        "pretix.purchases_per_s",
+                        times=10,
+                        phrase="pretix, which has many more features, completes {}",
+                    ),
+                ),
+                is_headline=True,
+                phrase="Completes {} purchases per second for 16 clients",
+            ),
             Measure(
                 "purchases per second of processor time",
                 "purchases_per_cpu_s",
-                beside=(Beside("pretix", "pretix.purchases_per_cpu_s", times=10, phrase="pretix completes {}"),),
-                phrase="Completes {} purchases per second of processor time",
+                beside=(Beside("pretix", "pretix.purchases_per_cpu_s"),),
             ),
-            Measure("purchases", "purchases_per_s", "per second", beside=(Beside("pretix", "pretix.purchases_per_s"),)),
             Measure(
                 "until 1,000 have an answer and one has paid",
                 "last_seat.total_ms",
@@ -154,13 +169,14 @@ FRONTROW: Final = (
         ),
         quick=("--purchases", "16", "--rounds", "1", "--buyers", "50"),
         limit_s=900,
+        run="bench-peers",
     ),
     Entry(
         "visitors",
         "frontrow",
         "A crowd on one page",
-        "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment. The "
-        "host, the release and the floor take turns. Processor time includes Postgres and Redis.",
+        "1,000 visitors ask one host for a theatre's page, its seat map and its free seats at the same moment. "
+        "Processor time includes Postgres and Redis.",
         (
             Measure(
                 "processor time per request",
@@ -168,7 +184,7 @@ FRONTROW: Final = (
                 "µs",
                 is_less_better=True,
                 beside=(
-                    Beside("smallest answering app", "floor.request_cpu_us", is_floor=True, times=4),
+                    Beside("smallest answering app", "floor.request_cpu_us", is_floor=True),
                     release("release.request_cpu_us"),
                 ),
             ),
@@ -181,7 +197,9 @@ FRONTROW: Final = (
             ),
             count("failed requests", "failed", 0),
         ),
+        ("--rounds", "7"),
         quick=("--visitors", "100", "--rounds", "1"),
+        run="bench",
         limit_s=600,
     ),
     Entry(
@@ -195,33 +213,30 @@ FRONTROW: Final = (
                 "watched.journeys_per_s",
                 "per second",
                 beside=(
-                    Beside("watchers on another process", "control.journeys_per_s", is_floor=True, times=1 / 0.95),
+                    Beside("watchers on another process", "control.journeys_per_s", is_floor=True),
                     release("release.journeys_per_s"),
                 ),
             ),
-            Measure("share of a core spent on watchers", "watching_host_cpu_share", "", is_less_better=True),
+            Measure(
+                "processor time for the watchers",
+                "watching_host_cpu_share",
+                "% of a core",
+                is_less_better=True,
+                scale=100,
+            ),
             Measure(
                 "p99 from a hold to the map",
                 "watched.map_p99_ms",
                 "ms",
                 is_less_better=True,
                 beside=(
-                    Beside("p99 of a purchase, watchers elsewhere", "control.purchase_p99_ms", is_floor=True, times=2),
+                    Beside("p99 of a purchase, watchers elsewhere", "control.purchase_p99_ms", is_floor=True),
                     release("release.map_p99_ms"),
                 ),
-                is_goal=True,
             ),
         ),
         quick=("--seconds", "1", "--watchers", "100", "--rounds", "1"),
         limit_s=600,
-        brief=("--rounds", "2", "--seconds", "1.5", "--no-release"),
-    ),
-    Entry(
-        "best_available",
-        "frontrow",
-        "Best seats together",
-        "The search for 1 to 10 seats on an arena of 20,000, empty to sold out; the slowest of 336.",
-        (Measure("slowest search", "max_ms", "ms", is_less_better=True, beside=(release("release.max_ms"),)),),
-        quick=("--rounds", "1"),
+        is_detail=True,
     ),
 )

@@ -5,7 +5,12 @@ from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
-_RIVALS: Final = (("LiteLLM", "litellm"), ("Portkey", "portkey"))
+_SMG: Final = Beside("smg", "smg")
+_NGINX: Final = Beside("nginx", "nginx", phrase="with nginx, which only forwards, it is {}")
+_RIVALS: Final = (Beside("LiteLLM", "litellm"), Beside("Portkey", "portkey"))
+_ANSWER: Final = Beside("smallest answering app", "answer", is_floor=True)
+_RELEASE: Final = release("release")
+_QUICK: Final = ("--seconds", "0.2", "--rounds", "1")
 _STREAMS: Final = {
     "text": "text",
     "tools": "tool calls",
@@ -15,43 +20,23 @@ _STREAMS: Final = {
 }
 
 
-def _gateway(path: str) -> tuple[Beside, ...]:
-    return tuple(Beside(name, f"{key}.{path}") for name, key in _RIVALS)
+def _cost(label: str, path: str, *others: Beside, unit: str = "µs", phrase: str = "") -> Measure:
+    """A figure of ours beside the same one of `others`, whose paths are their names in the output."""
+    beside = tuple(replace(each, path=f"{each.path}.{path}") for each in others)
+    return Measure(label, f"ours.{path}", unit, is_less_better=True, beside=beside, phrase=phrase)
 
 
-def _cost(
-    label: str,
-    path: str,
-    *beside: Beside,
-    unit: str = "µs",
-    is_headline: bool = False,
-    is_goal: bool = False,
-    phrase: str = "",
-) -> Measure:
-    """A figure of `gateway_requests`. The release is always among its peers."""
-    beside = (*beside, release(f"release.{path}"))
-    return Measure(
-        label,
-        f"ours.{path}",
-        unit,
-        is_less_better=True,
-        beside=beside,
-        is_headline=is_headline,
-        is_goal=is_goal,
-        phrase=phrase,
-    )
-
-
-def _stream(label: str, path: str, times: float | None = None) -> Measure:
+def _stream(label: str, path: str, nginx_times_max: float | None = None) -> Measure:
     """A figure of `gateway_streams`, with its target as a multiple of nginx's."""
-    nginx = Beside("nginx", f"nginx.{path}", is_floor=True, times=times, phrase="nginx, which only forwards, takes {}")
+    nginx = replace(_NGINX, times=nginx_times_max and 1 / nginx_times_max)
     unit = "ms" if path.endswith("_ms") else "µs"
-    return _cost(label, path, nginx, unit=unit, is_goal=bool(times), phrase=f"{label[0].upper()}{label[1:]}: {{}}")
+    return _cost(label, path, nginx, _RELEASE, unit=unit, phrase=f"{label[0].upper()}{label[1:]}: {{}}")
 
 
-def _streams(label: str, load: str, figure: str, times: float) -> tuple[Measure, ...]:
+def _streams(label: str, load: str, figure: str, nginx_times_max: float | None = None) -> tuple[Measure, ...]:
+    """The kind of stream that is furthest behind nginx, and then each kind."""
     kinds = (_stream(f"{label} ({words})", f"{load}.{kind}.{figure}") for kind, words in _STREAMS.items())
-    return _stream(label, f"{load}.worst.{figure}", times), *kinds
+    return _stream(label, f"{load}.worst.{figure}", nginx_times_max), *(replace(each, is_detail=True) for each in kinds)
 
 
 GATEWAY: Final = (
@@ -59,103 +44,128 @@ GATEWAY: Final = (
         "gateway_requests",
         "gateway",
         "The cost of a request",
-        "Processor time of the whole process tree, with 32 connections and an upstream that answers at once. Ours has "
-        "a key with rate limits and an ample budget, a request log, Postgres and Redis. The others only forward.",
+        "The provider answers at once. Ours has a key with rate limits and a budget, a request log, Postgres and "
+        "Redis. The others only forward. Processor time is measured with 32 connections, and added time with one.",
         (
+            _cost("time added to a request", "added_us", _SMG, _RELEASE),
+            _cost("time added to the first token", "added_first_token_us", _SMG, _RELEASE),
             _cost(
-                "an agent's request of 125 kB",
+                "processor time of an agent's request of 125 kB",
                 "agent_cpu_us",
-                Beside("smg", "smg.agent_cpu_us"),
-                Beside("nginx", "nginx.agent_cpu_us", is_floor=True, times=10),
-                *_gateway("agent_cpu_us"),
-                is_goal=True,
+                _SMG,
+                replace(_NGINX, times=1 / 10),
+                _RELEASE,
+                phrase="An agent's request of 125 kB takes {} of processor time",
             ),
-            _cost("an agent's next turn on a budget of $20", "budget_cpu_us"),
+        ),
+        ("--only", "ours", "release", "smg", "nginx", "--loads", "agent", "latency", "--rounds", "3", "--starts", "0"),
+        quick=_QUICK,
+        limit_s=600,
+        brief=("--rounds", "1"),
+        run="bench",
+    ),
+    Entry(
+        "gateway_peers",
+        "gateway",
+        "Beside LiteLLM and Portkey",
+        "The same loads. Each gateway runs as one process, with its logs off.",
+        (
+            replace(
+                _cost(
+                    "time added to a request",
+                    "added_us",
+                    replace(_RIVALS[0], phrase="LiteLLM adds {}"),
+                    replace(_SMG, phrase="smg (Rust) adds {}"),
+                    _RIVALS[1],
+                    phrase="Adds {} to a request",
+                ),
+                is_headline=True,
+            ),
+            _cost("time added to the first token", "added_first_token_us", *_RIVALS),
+            _cost("processor time of an agent's request of 125 kB", "agent_cpu_us", *_RIVALS),
+            _cost("processor time of a small request", "small_cpu_us", *_RIVALS),
+            _cost("processor time of a stream of 50 chunks", "stream_cpu_us", *_RIVALS),
+        ),
+        (
+            *("--only", "ours", "smg", "litellm", "portkey"),
+            *("--loads", "agent", "small", "stream", "latency", "--starts", "0"),
+        ),
+        quick=_QUICK,
+        limit_s=1800,
+        run="bench-peers",
+        module="gateway_requests",
+    ),
+    Entry(
+        "gateway_costs",
+        "gateway",
+        "Other requests, and the start",
+        "Processor time of the whole process tree, with 32 connections and a provider that answers at once.",
+        (
+            _cost("an agent's next turn on a budget of $20", "budget_cpu_us", _RELEASE),
             _cost(
                 "a small request",
                 "small_cpu_us",
-                Beside("smg", "smg.small_cpu_us"),
-                Beside("nginx", "nginx.small_cpu_us", is_floor=True, phrase="nginx, which only forwards, takes {}"),
-                Beside("smallest forwarding app", "call.small_cpu_us", is_floor=True, times=1.5),
-                *_gateway("small_cpu_us"),
+                _SMG,
+                _NGINX,
+                Beside("smallest forwarding app", "call", is_floor=True),
+                _RELEASE,
                 phrase="A small request takes {} of processor time",
-                is_goal=True,
             ),
-            Measure(
-                "a small request without Redis",
-                "local.small_cpu_us",
-                "µs",
-                is_less_better=True,
-                beside=(Beside("smg", "smg.small_cpu_us"),),
-            ),
-            _cost(
-                "a cache hit",
-                "hit_cpu_us",
-                Beside("smallest answering app", "answer.hit_cpu_us", is_floor=True, times=3),
-                is_goal=True,
-            ),
-            Measure(
-                "a cache hit without Redis",
-                "local.hit_cpu_us",
-                "µs",
-                is_less_better=True,
-                beside=(Beside("smallest answering app", "answer.hit_cpu_us", is_floor=True),),
-            ),
-            _cost("a cache miss", "miss_cpu_us"),
-            _cost(
-                "a stream of 50 chunks at once",
-                "stream_cpu_us",
-                Beside("smg", "smg.stream_cpu_us"),
-                *_gateway("stream_cpu_us"),
-            ),
-            _cost(
-                "time added to a request",
-                "added_us",
-                Beside("LiteLLM", "litellm.added_us", phrase="LiteLLM adds {}"),
-                Beside("smg", "smg.added_us", phrase="smg (Rust) adds {}"),
-                Beside("Portkey", "portkey.added_us"),
-                is_headline=True,
-                phrase="Adds {} to a request",
-            ),
-            _cost(
-                "time added to the first token",
-                "added_first_token_us",
-                Beside("smg", "smg.added_first_token_us"),
-                *_gateway("added_first_token_us"),
-            ),
-            _cost("memory", "rss_mb", unit="MB"),
-            _cost("cold start", "cold_start_s", unit="s"),
+            replace(_cost("a small request without Redis", "small_cpu_us", _SMG), path="local.small_cpu_us"),
+            _cost("a cache hit", "hit_cpu_us", _ANSWER, _RELEASE),
+            replace(_cost("a cache hit without Redis", "hit_cpu_us", _ANSWER), path="local.hit_cpu_us"),
+            _cost("a cache miss", "miss_cpu_us", _RELEASE),
+            _cost("a stream of 50 chunks at once", "stream_cpu_us", _SMG, _RELEASE),
+            _cost("memory", "rss_mb", _RELEASE, unit="MB"),
+            _cost("cold start", "cold_start_s", _RELEASE, unit="s"),
         ),
-        quick=("--seconds", "0.2", "--rounds", "1", "--starts", "1"),
+        (
+            *("--only", "ours", "release", "local", "smg", "nginx", "call", "answer"),
+            *("--loads", "budget", "small", "stream", "hit", "miss"),
+        ),
+        quick=(*_QUICK, "--starts", "1"),
         limit_s=2400,
-        brief=(
-            *("--seconds", "0.5", "--rounds", "3", "--starts", "0"),
-            *("--loads", "agent", "small", "hit", "latency"),
-            *("--only", "ours", "smg", "nginx", "call", "answer"),
-        ),
+        module="gateway_requests",
+        is_detail=True,
     ),
     Entry(
         "gateway_streams",
         "gateway",
         "Token streams",
-        "A steady state of streams with 400 chunks, 50 a second, from a simulated provider. The full load is as many "
-        "as take 60 % of a core in nginx. Ours has a key with limits and a budget, Postgres and Redis. Each target is "
-        "for the kind of stream that is furthest behind nginx. The delays under load are what the tick costs.",
+        "Streams of 400 chunks, 50 per second, from a simulated provider. The full load is as many as take 60 % of a "
+        "core in nginx. Each target is for the one of five kinds of stream that is furthest behind nginx. Under load "
+        "the gateway sends in batches, which causes the delays.",
         (
             Measure("streams of the full load", "streams"),
             *_streams("first token at full load", "full", "first_token_ms", 10),
             *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms", 6),
-            *_streams("processor time per chunk, 100 streams over TLS", "light", "chunk_cpu_us", 2.5),
             replace(
-                _stream("a chunk's delay with 100 streams, median", "light.worst.delay_p50_ms"),
-                phrase="Among 100 streams, a chunk waits {} for the next tick",
+                _stream("a chunk's delay with 100 streams of text, median", "light.text.delay_p50_ms"),
+                phrase="Among 100 streams, a chunk's median delay is {}",
             ),
+            count("streams that lacked a chunk or their end", "broken", 0),
+        ),
+        ("--loads", "full", "light", "--light-kinds", "text", "--seconds", "1.5"),
+        quick=("--rounds", "1", "--streams", "50"),
+        limit_s=1200,
+        brief=("--rounds", "1", "--no-release"),
+        run="bench",
+    ),
+    Entry(
+        "gateway_streams_light",
+        "gateway",
+        "Few token streams",
+        "The same streams, 100 at once over TLS and one alone. The first figure is for the kind furthest behind nginx.",
+        (
+            *_streams("processor time per chunk, 100 streams over TLS", "light", "chunk_cpu_us"),
             _stream("a chunk's delay with one stream, median", "one.text.delay_p50_ms"),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
-        quick=("--rounds", "1", "--seconds", "0.5", "--streams", "50"),
-        limit_s=2400,
-        brief=("--rounds", "3", "--no-release", "--kinds", "tools", "--loads", "full", "light"),
+        ("--loads", "light", "one", "--streams", "100"),
+        quick=("--rounds", "1"),
+        limit_s=1200,
+        module="gateway_streams",
+        is_detail=True,
     ),
     Entry(
         "gateway",
@@ -178,20 +188,23 @@ GATEWAY: Final = (
             Measure("streams of 50 chunks", "streams_per_s", "per second"),
         ),
         ("--seconds", "0.8", "--rounds", "2", "--no-peers"),
-        quick=("--seconds", "0.5", "--rounds", "1", "--no-peers"),
+        quick=("--seconds", "0.5", "--rounds", "1"),
         limit_s=1200,
+        is_detail=True,
     ),
     Entry(
         "gateway_kill",
         "gateway",
         "The primary provider killed",
-        "200 requests per second for 30 s, one in four a stream; SIGKILL for the primary after 10 s.",
+        "200 requests per second, one in four a stream. The primary gets SIGKILL after a third of the time.",
         (
             count("requests failed before the first token", "failed", 0),
             count("streams cut that looked whole", "streams_silent", 0),
             Measure("p99 around the kill", "p99_ms_around_the_kill", "ms", is_less_better=True),
         ),
+        ("--seconds", "15"),
         quick=("--seconds", "3"),
+        run="bench",
     ),
     Entry(
         "gateway_cancel",
@@ -209,5 +222,6 @@ GATEWAY: Final = (
         ),
         ("--rounds", "5"),
         quick=("--rounds", "1"),
+        is_detail=True,
     ),
 )

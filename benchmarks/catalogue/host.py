@@ -4,6 +4,35 @@ from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
+
+def _requests(label: str, case: str, *, uvicorn: float | None = None, granian: float | None = None) -> Measure:
+    """A rate of `http_lane`, with its target as a multiple of uvicorn's or granian's."""
+    beside = (
+        Beside("uvicorn", f"uvicorn{case}_rps", times=uvicorn, phrase="on uvicorn, it answers {}"),
+        Beside("granian", f"granian{case}_rps", times=granian),
+        Beside("Hypercorn", f"hypercorn{case}_rps"),
+        release(f"release{case}_rps"),
+    )
+    phrase = "" if case else "A bare ASGI app answers {} HTTP requests per second on one core"
+    return Measure(label, f"native{case}_rps", "per second", beside=beside, is_headline=not case, phrase=phrase)
+
+
+def _delivery(load: str, clients: int, times: float | None = None) -> Measure:
+    """A cost of `fanout`."""
+    words = "bursts" if load == "burst" else "single messages"
+    return Measure(
+        f"processor time per delivery, {words} to {clients:,} clients",
+        f"{load}.{clients}.native.cpu_us",
+        "µs",
+        is_less_better=True,
+        beside=(
+            Beside("Node's ws", f"{load}.{clients}.node_ws.cpu_us", times=times, phrase="Node's ws takes {}"),
+            release(f"{load}.{clients}.release.cpu_us"),
+        ),
+        phrase=f"Sending {words} to {clients:,} WebSockets takes {{}} per delivery",
+    )
+
+
 HOST: Final = (
     Entry(
         "start_up",
@@ -20,29 +49,11 @@ HOST: Final = (
                 "help_ms.plugin",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("quartet --help", "help_ms.host", is_floor=True, times=3),),
+                beside=(Beside("quartet --help", "help_ms.host", is_floor=True),),
             ),
         ),
         quick=("--rounds", "1"),
         limit_s=480,
-    ),
-    Entry(
-        "idle",
-        "host",
-        "An idle host",
-        "All four plugins on embedded Postgres and Redis, with no requests; the processor time of all their processes. "
-        "The release runs beside it, and each round reads both over the same ten seconds.",
-        (
-            Measure(
-                "processor time of an idle host",
-                "ours.core_percent",
-                "% of a core",
-                is_less_better=True,
-                beside=(release("release.core_percent"),),
-            ),
-        ),
-        quick=("--rounds", "1", "--seconds", "1", "--settle-seconds", "0"),
-        limit_s=600,
     ),
     Entry(
         "fairness",
@@ -57,13 +68,13 @@ HOST: Final = (
                 is_less_better=True,
                 beside=(
                     Beside("an idle host", "idle_longest_ms", is_floor=True),
-                    Beside("Quartet", "release.longest_ms", times=2, is_release=True),
+                    release("release.longest_ms"),
                 ),
-                is_goal=True,
             ),
             Measure("longer than on the idle host", "more_ms", "ms", is_less_better=True),
         ),
         quick=("--rounds", "1", "--boards", "2", "--operations", "1000", "--seats", "5000", "--strokes", "500"),
+        is_detail=True,
         limit_s=1200,
     ),
     Entry(
@@ -89,36 +100,11 @@ HOST: Final = (
         "http_lane",
         "host",
         "HTTP/1.1 requests",
-        "One bare ASGI app on each server, 32 connections. One worker has its own core; two share with the load.",
+        "One bare ASGI app on each server, without the host's dispatcher and guards. The server has its own core, and "
+        "32 connections. uvicorn uses uvloop and httptools.",
         (
-            *(
-                Measure(
-                    label,
-                    f"native{case}_rps",
-                    "per second",
-                    beside=(
-                        Beside(
-                            "uvicorn (uvloop, httptools)",
-                            f"uvicorn{case}_rps",
-                            times=None if case else 1.2,
-                            phrase="uvicorn answers {}",
-                        ),
-                        Beside("granian", f"granian{case}_rps", times=1.2 if case == "_tls" else None),
-                        Beside("hypercorn", f"hypercorn{case}_rps"),
-                        release(f"release{case}_rps"),
-                    ),
-                    is_headline=not case,
-                    phrase="" if case else "Answers {} HTTP requests per second on one core",
-                )
-                for label, case in (
-                    ("requests answered", ""),
-                    ("requests answered over TLS", "_tls"),
-                    ("requests answered by two workers", "_2"),
-                    ("requests answered by two workers over TLS", "_tls_2"),
-                )
-            ),
-            Measure("the rate over TLS, as a share of that without", "tls_share"),
-            Measure("the rate over TLS, as a multiple of hypercorn's", "tls_times_hypercorn"),
+            _requests("requests answered", "", uvicorn=1.2),
+            _requests("requests answered over TLS", "_tls", granian=1.2),
             Measure(
                 "p99",
                 "native_p99_ms",
@@ -127,9 +113,23 @@ HOST: Final = (
                 beside=(Beside("uvicorn", "uvicorn_p99_ms"), Beside("granian", "granian_p99_ms")),
             ),
         ),
+        ("--workers", "1", "--rounds", "7"),
         quick=("--rounds", "1"),
-        limit_s=1200,
-        brief=("--rounds", "3", "--workers", "1", "--only", "native", "--only", "uvicorn"),
+        limit_s=600,
+        brief=("--rounds", "3"),
+        run="bench",
+    ),
+    Entry(
+        "http_lane_workers",
+        "host",
+        "HTTP/1.1 requests with two workers",
+        "One bare ASGI app on each server, and 32 connections. The workers share two cores with the load.",
+        (_requests("requests answered", "_2"), _requests("requests answered over TLS", "_tls_2")),
+        ("--workers", "2"),
+        quick=("--rounds", "1"),
+        limit_s=900,
+        module="http_lane",
+        is_detail=True,
     ),
     Entry(
         "workers",
@@ -145,37 +145,30 @@ HOST: Final = (
         ),
         quick=("--rounds", "1", "--seconds", "1"),
         limit_s=800,
+        is_detail=True,
     ),
     Entry(
         "fanout",
         "host",
         "WebSocket fan-out",
-        "One client sends messages of 200 bytes to all others, and each relay has one core. Ours uses the calls of "
-        "Liveboard and the seat maps. It joins a burst once for all clients, as Node's does. A single message costs "
-        "one write per client, like a change of a seat map.",
-        tuple(
-            Measure(
-                f"processor time per delivery, {words} to {clients:,} clients",
-                f"{load}.{clients}.native.cpu_us",
-                "µs",
-                is_less_better=True,
-                beside=(
-                    Beside("Node's ws", f"{load}.{clients}.node_ws.cpu_us", times=times, phrase="Node's ws takes {}"),
-                    release(f"{load}.{clients}.release.cpu_us"),
-                ),
-                is_goal=times is not None,
-                phrase=f"Sending {words} to {clients:,} WebSockets takes {{}} per delivery",
-            )
-            for load, words, clients, times in (
-                ("burst", "bursts", 100, 1 / 1.2),
-                ("burst", "bursts", 1000, None),
-                ("single", "single messages", 100, None),
-                ("single", "single messages", 1000, None),
-            )
-        ),
+        "One client sends messages of 200 bytes to all others, and each relay has one core. Both relays join a burst "
+        "once for all clients.",
+        (_delivery("burst", 100, 1 / 1.2),),
+        ("--loads", "burst", "--clients", "100", "--rounds", "7"),
+        quick=("--rounds", "1"),
+        brief=("--rounds", "3"),
+        run="bench",
+    ),
+    Entry(
+        "fanout_more",
+        "host",
+        "Other loads of WebSockets",
+        "The same relays. A single message costs one write per client, like a change of a seat map.",
+        (_delivery("burst", 1000), _delivery("single", 100), _delivery("single", 1000)),
         quick=("--rounds", "1"),
         limit_s=600,
-        brief=("--rounds", "3"),
+        module="fanout",
+        is_detail=True,
     ),
     Entry(
         "http_client",
@@ -193,6 +186,7 @@ HOST: Final = (
             for words, number in (("one at a time", "1"), ("32 at once", "32"))
         ),
         quick=("--rounds", "1", "--requests", "320"),
+        is_detail=True,
     ),
     Entry(
         "soak_http",
@@ -206,7 +200,6 @@ HOST: Final = (
                 "ms",
                 is_less_better=True,
                 beside=(Beside("alone", "busy_alone.p99_ms", is_floor=True),),
-                floor_times=2,
             ),
             Measure(
                 "from a disconnect to the end of its handler, p99",
@@ -219,6 +212,7 @@ HOST: Final = (
         ),
         quick=("--seconds", "8"),
         limit_s=360,
+        run="bench",
     ),
     Entry(
         "redis",
@@ -233,14 +227,8 @@ HOST: Final = (
                 beside=(
                     Beside("redis-py on asyncio", "clients.redis_py.calls_per_s"),
                     Beside("redis-py on uvloop", "clients.redis_py_uvloop.calls_per_s"),
-                    Beside(
-                        "one prepared buffer",
-                        "clients.raw.calls_per_s",
-                        is_floor=True,
-                        phrase="a prepared buffer of commands reaches {}",
-                    ),
+                    Beside("one prepared buffer", "clients.raw.calls_per_s", is_floor=True),
                 ),
-                phrase="Makes {} Redis calls per second",
             ),
             Measure(
                 "a call, one at a time",
@@ -254,6 +242,7 @@ HOST: Final = (
             ),
         ),
         quick=("--rounds", "1"),
+        is_detail=True,
     ),
     Entry(
         "postgres",
@@ -280,5 +269,6 @@ HOST: Final = (
         ),
         ("--rounds", "15"),
         quick=("--rounds", "1"),
+        is_detail=True,
     ),
 )

@@ -52,7 +52,7 @@ def view(found: Measurements) -> dict[str, Any]:
     return {
         "from_day": f"{days[0].day} {days[0]:%B %Y}",
         "to_day": f"{days[-1].day} {days[-1]:%B %Y}",
-        "minutes": round(sum(each.took_s for each in found.benchmarks) / 60, 1),
+        "minutes": round(sum({each.at: each.took_s for each in found.benchmarks}.values()) / 60, 1),
         "machine": found.machine.model_dump(),
         "versions": found.versions,
         "commits": sorted({each.commit for each in found.benchmarks if each.commit}),
@@ -84,7 +84,7 @@ def _card(standing: Standing) -> dict[str, Any]:
     benchmark, result, against = standing.headline
     headline = _comparison(benchmark, result.model_copy(update={"against": standing.rivals}), against)
     for bar, value in zip(headline["bars"], (result.value, *(each.value for each in standing.rivals)), strict=True):
-        bar["text"] = amount(value, result.unit)
+        bar["text"] = amount(value, result.unit).removesuffix(" of a core")
     words = {"figure": amount(result.value, result.unit), "speed": standing.speed, "weakness": standing.weakness}
     counts = {"targets": standing.targets, "missed": standing.missed}
     return headline | words | counts | {"weakest": _comparison(*standing.weakest)}

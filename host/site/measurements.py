@@ -167,7 +167,7 @@ class Machine(_Record):
 
 
 class Measurements(_Record):
-    """All benchmarks, each as it was run last, with the machine and versions of the last whole run."""
+    """All benchmarks, each as it was run last, with the machine and versions of the last run."""
 
     format: Literal[1] = 1
     machine: Machine

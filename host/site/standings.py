@@ -1,4 +1,4 @@
-"""Where each system stands in the benchmarks. The README, the report and `/benchmarks` all open with this."""
+"""Where each system stands in the benchmarks. `/benchmarks` opens with this."""
 
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
@@ -15,7 +15,7 @@ class Comparison(NamedTuple):
 
 
 class Standing(NamedTuple):
-    """The catalogue chooses a system's `headline`. Nobody chooses `weakest`: it has the lowest ratio of all."""
+    """The catalogue chooses a system's `headline`. Nobody chooses `weakest`: it has the lowest ratio to a peer."""
 
     headline: Comparison
     weakest: Comparison
@@ -51,7 +51,7 @@ def standings(found: Measurements) -> Iterator[Standing]:
 
 def amount(value: float, unit: str) -> str:
     """A figure for a sentence. A rate gets no unit, because the sentence says what is counted."""
-    if unit == "µs":
+    if unit == "µs" and value >= 100:
         value, unit = value / 1000, "ms"
     number = f"{value / 1e6:.1f} million" if value >= 1e6 else figure_text(value)
     return number if unit in ("", "per second") else f"{number} {unit}"
@@ -64,7 +64,7 @@ def _sentence(benchmark: Benchmark, result: Result, others: Sequence[Against]) -
     return "; ".join(filter(None, parts)) + "."
 
 
-def _rank(comparison: Comparison) -> float:
+def _rank(comparison: Comparison) -> tuple[bool, float]:
     _, result, against = comparison
     times = result.times_as_good(against)
-    return float("inf") if times is None or result.is_too_noisy(against) else times
+    return against.is_floor, float("inf") if times is None or result.is_too_noisy(against) else times

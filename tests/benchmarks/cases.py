@@ -4,8 +4,9 @@ from datetime import UTC, datetime
 from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
+from benchmarks.machine import REPORTS, ROOT
 from benchmarks.reading import results_of
-from host.site.measurements import Benchmark, Machine, Measurements
+from host.site.measurements import Benchmark, Machine, Measurements, parse_measurements
 
 ENTRY = Entry(
     "fanout",
@@ -44,6 +45,12 @@ def printed() -> dict[str, Any]:
         "alone_ms": 1.6,
         "lost": 0,
     }
+
+
+def recorded() -> Measurements:
+    """The measurements in the repository."""
+    path = ROOT / REPORTS[1]
+    return parse_measurements(path.read_text(encoding="utf-8"), path)
 
 
 def measured(output: dict[str, Any], *, error: str = "", busy_share: float = 0.02) -> Measurements:

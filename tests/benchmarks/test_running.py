@@ -6,6 +6,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
@@ -14,7 +15,7 @@ from benchmarks import __main__ as command
 from benchmarks import running
 from benchmarks.machine import commit, machine, versions
 from benchmarks.running import execute, last_object
-from host.site.measurements import Benchmark, Machine, parse_measurements
+from host.site.measurements import Benchmark, Machine, Measurements, parse_measurements
 from tests.benchmarks.cases import ENTRY, measured, printed
 from tests.waiting import wait_until
 
@@ -96,7 +97,7 @@ def test_a_failure_hides_no_other_and_both_files_are_written(
     assert "**FAILED**: it broke" in (tmp_path / "docs/reports/benchmarks.md").read_text()
 
 
-def test_what_is_not_measured_again_stays_and_another_machine_is_named(
+def test_what_is_not_measured_again_keeps_its_figures_date_commit_and_machine(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first, second = command.CATALOGUE[:2]
@@ -104,19 +105,34 @@ def test_what_is_not_measured_again_stays_and_another_machine_is_named(
     monkeypatch.setattr(command, "run", _run_all_but(""))
     monkeypatch.setattr(command, "machine", lambda: here.machine)
     monkeypatch.setattr(command, "versions", lambda: here.versions)
-    known = here.model_copy(
-        update={"benchmarks": (here.benchmarks[0].model_copy(update={"name": first.name, "title": "kept"}),)}
+    old = here.benchmarks[0].model_copy(
+        update={"name": first.name, "at": datetime(2025, 3, 4, tzinfo=UTC), "commit": "01d", "release": "0.0.7"}
     )
-    known = known.model_copy(update={"versions": here.versions | {"a peer that is gone": "1"}})
-    path = tmp_path / "web/benchmarks/latest.json"
+    known = Measurements(
+        machine=Machine(cpu="other", cores=64, memory_gib=1, kernel="x"),
+        versions=here.versions | {"a peer that is gone": "1"},
+        benchmarks=(old,),
+    )
     assert command.measure([second], known, is_quick=False, folder=tmp_path) is True
-    assert [each.title for each in parse_measurements(path.read_text(), path).benchmarks] == ["kept", ENTRY.title]
-    assert parse_measurements(path.read_text(), path).versions == known.versions
-    elsewhere = known.model_copy(update={"machine": Machine(cpu="other", cores=64, memory_gib=1, kernel="x")})
-    command.measure([second], elsewhere, is_quick=False, folder=tmp_path)
+    path = tmp_path / "web/benchmarks/latest.json"
     mixed = parse_measurements(path.read_text(), path)
-    assert (mixed.machine.cpu, [each.elsewhere for each in mixed.benchmarks]) == ("other", ["", "A processor, 2 cores"])
-    assert "| machine of “A relay” | A processor, 2 cores |" in (tmp_path / "docs/reports/benchmarks.md").read_text()
+    assert (mixed.machine, mixed.versions) == (here.machine, known.versions)
+    assert mixed.benchmarks[0] == old.model_copy(update={"elsewhere": "other, 64 cores, 1 GiB, x"})
+    assert mixed.benchmarks[1].elsewhere == ""
+    report = (tmp_path / "docs/reports/benchmarks.md").read_text()
+    assert "`python -m benchmarks.fanout`, 2025-03-04, commit 01d." in report
+    assert "| 2025-03-04, commit 01d | 0.0.7 | other, 64 cores, 1 GiB, x |" in report
+    assert "| 2026-11-22, commit 0feec4eb8b71 | unknown | A processor, 2 cores," in report
+
+
+def test_a_kept_benchmark_names_its_own_versions_through_several_upgrades() -> None:
+    found = measured(printed()).model_copy(update={"versions": {"Python": "3.11", "trio": "1"}})
+    notes = []
+    for now in ({"Python": "3.11", "LiteLLM": "1"}, {"Python": "3.12"}, {"Python": "3.13", "trio": "2"}):
+        benchmarks = tuple(command.kept(found, found.model_copy(update={"versions": now})))
+        found = found.model_copy(update={"versions": found.versions | now, "benchmarks": benchmarks})
+        notes.append(benchmarks[0].elsewhere.removeprefix("A processor, 2 cores, 23.5 GiB, Linux 6"))
+    assert notes == ["", "; Python 3.11", "; Python 3.11; trio 1"]
 
 
 def test_a_run_is_read_again_by_the_catalogue_of_today(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -126,12 +142,6 @@ def test_a_run_is_read_again_by_the_catalogue_of_today(monkeypatch: pytest.Monke
     (found,) = command.reread(known.model_copy(update={"benchmarks": (gone, *known.benchmarks)})).benchmarks
     assert (found.title, [result.label for result in found.results]) == ("Another", ["deliveries"])
     assert (found.at, found.output) == (known.benchmarks[0].at, printed())
-
-
-def test_a_peer_installed_since_is_the_same_place_and_another_version_is_not() -> None:
-    known = measured(printed())
-    assert command.is_same_place(known, known.model_copy(update={"versions": {"Python": "3.11.7", "LiteLLM": "1"}}))
-    assert not command.is_same_place(known, known.model_copy(update={"versions": {"Python": "3.12.1"}}))
 
 
 def _run_all_but(broken: str) -> object:

@@ -1,4 +1,4 @@
-"""Few figures have a target, two rules cover the others, and a short run measures the goals."""
+"""Few figures have a target, two rules cover the others, and each run measures its own share."""
 
 from dataclasses import replace
 
@@ -9,16 +9,58 @@ from benchmarks import running
 from benchmarks.catalogue import CATALOGUE, Measure
 from benchmarks.catalogue.entry import release
 from benchmarks.live_map import shown_to_all
-from benchmarks.machine import REPORTS, ROOT
 from benchmarks.report import markdown
-from tests.benchmarks.cases import ENTRY, measured, printed
+from tests.benchmarks.cases import ENTRY, measured, printed, recorded
 
 
-def test_at_most_thirty_figures_have_a_target_and_each_goal_is_among_them():
-    found = command.reread(command.last_run(ROOT / REPORTS[1]))
-    assert len(found.targets) <= 30
-    goals = {each.label for entry in CATALOGUE for each in entry.measures if each.is_goal}
-    assert goals <= {result.label for _, result, _ in found.targets}
+def test_about_twelve_figures_have_a_target_and_each_stands_beside_another_program():
+    assert len(command.reread(recorded()).targets) <= 15
+    for entry in CATALOGUE:
+        for measure in entry.measures:
+            assert (measure.least, measure.most, measure.times, measure.floor_times) == (None,) * 4
+            for beside in (each for each in measure.beside if each.times):
+                assert not beside.is_floor
+                assert not beside.is_release
+                assert entry.run != "bench-all"
+
+
+@pytest.fixture
+def commands(monkeypatch):
+    """The commands that ran, by entry. Each prints what the repository has recorded for it."""
+    outputs, ran = {each.name: each.output for each in recorded().benchmarks}, {}
+
+    def execute(words, limit_s, log):
+        ran[log.stem] = " ".join(words)
+        return running.Ended(outputs[log.stem], "")
+
+    monkeypatch.setattr(running, "execute", execute)
+    monkeypatch.setattr(running, "busy_share", lambda: 0)
+    monkeypatch.setattr(running, "commit", lambda: "new")
+    monkeypatch.setattr(command, "versions", dict)
+    return ran
+
+
+@pytest.mark.parametrize(
+    ("flags", "runs"), [([], {"bench"}), (["--all"], {"bench", "bench-all"}), (["--peers"], {"bench-peers"})]
+)
+def test_a_run_renews_its_own_benchmarks_and_keeps_the_others(flags, runs, commands, monkeypatch):
+    written = []
+    monkeypatch.setattr(command, "write", lambda found, folder: written.append(found))
+    monkeypatch.setattr("sys.argv", ["benchmarks", *flags])
+    assert command.main() == 0
+    for entry, before, after in zip(CATALOGUE, recorded().benchmarks, written[-1].benchmarks, strict=True):
+        if entry.run in runs:
+            assert after.commit == "new"
+        else:
+            assert after.model_copy(update={"elsewhere": before.elsewhere}) == before
+
+
+def test_only_the_run_of_the_peers_starts_them():
+    for entry in CATALOGUE:
+        if (entry.module or entry.name) == "gateway_requests":
+            assert "--only" in entry.arguments
+        has_peers = bool({"litellm", "portkey", "pretix"} & {entry.name, *entry.arguments})
+        assert has_peers == (entry.run == "bench-peers")
 
 
 @pytest.mark.parametrize(
@@ -41,29 +83,27 @@ def test_a_figure_behind_the_release_is_listed_with_the_version_of_its_run(
     known = measured({"ours": ours[0], "theirs": theirs[0], "rounds_of": {"ours": ours, "theirs": theirs}})
     earlier = known.benchmarks[0].model_copy(update={"release": "0.0.7"})
     found = command.reread(known.model_copy(update={"benchmarks": (earlier,)}))
-    line = f"**Broken by:**\n\n- A relay, work: {listed} (target: at least 0.90× as good as Quartet 0.0.7)"
+    line = f"**Broken by:**\n\n- A relay, work: {listed} beside Quartet 0.0.7"
     assert f"the last release. {line if listed else 'It holds.'}" in markdown(found)
     assert found.targets == []
 
 
-def test_a_wrong_count_is_flagged_in_the_first_table_the_list_and_its_row():
+def test_a_wrong_count_is_flagged_at_the_top_and_listed():
     text = markdown(measured(printed() | {"lost": 2}))
-    assert "Wrong correctness counts: 1. |" in text
+    assert "**Wrong correctness counts: 1.**" in text
     assert "**Broken by:**\n\n- A relay, lost: 2 (target: exactly 0)" in text
-    assert "| exactly 0 | **MISSED** |" in text
 
 
-def test_the_short_run_prints_every_goal_and_headline_and_writes_no_report(monkeypatch, capsys):
-    outputs = {each.name: each.output for each in command.last_run(ROOT / REPORTS[1]).benchmarks}
-    monkeypatch.setattr(running, "execute", lambda words, limit_s, log: running.Ended(outputs[log.stem], ""))
-    monkeypatch.setattr(running, "busy_share", lambda: 0)
+def test_the_quick_run_prints_every_target_of_make_bench_and_writes_no_report(commands, monkeypatch, capsys):
     monkeypatch.setattr(command, "write", lambda *_: pytest.fail("it wrote a report"))
     monkeypatch.setattr("sys.argv", ["benchmarks", "--headlines"])
     assert command.main() == 0
     said = capsys.readouterr().out
-    wanted = [each.label for entry in CATALOGUE for each in entry.measures if each.is_goal or each.is_headline]
+    short = {entry.name for entry in CATALOGUE if entry.run == "bench"}
+    wanted = [result.label for each, result, _ in recorded().targets if each.name in short]
     assert [label for label in wanted if f"  {label}: " not in said] == []
-    assert "cold start" not in said
+    assert commands.keys() < short
+    assert commands["http_lane"].endswith("--rounds 3")
 
 
 def test_a_seat_is_on_the_map_when_the_last_watcher_has_it():

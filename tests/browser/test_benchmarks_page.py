@@ -53,3 +53,5 @@ def test_a_figure_beside_its_peers_leads_to_its_row(open_page: Open) -> None:
     expect(page.locator(".results:visible")).to_have_count(0)
     link.click()
     expect(row).to_be_in_viewport()
+    page.get_by_role("link", name="speed targets").click()
+    expect(page.locator(".chart")).to_be_in_viewport()
