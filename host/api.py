@@ -63,6 +63,7 @@ from host.base.passwords import hash_password as hash_password
 from host.base.passwords import is_password as is_password
 from host.base.polling import OutageLog as OutageLog
 from host.base.polling import run_polling as run_polling
+from host.base.results import print_result as print_result
 from host.base.secret import Secret as Secret
 from host.base.text_files import decode_text as decode_text
 from host.base.ticks import next_tick as next_tick

@@ -6,6 +6,7 @@ import os
 import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Sequence
+from io import StringIO
 from pathlib import Path
 
 from host.base.errors import ConfigError, HostError, PluginError
@@ -110,7 +111,13 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
     if arguments.command is None:
         terminal.note(parser.format_help().rstrip())
         return Exit.USAGE
-    code: int = arguments.run(arguments, terminal)
+    is_long = arguments.command in ("schema", "routes") or getattr(arguments, "show_effective", False)
+    pages = StringIO() if is_long and terminal.out.isatty() else None
+    code: int = arguments.run(arguments, terminal if pages is None else Terminal(pages, terminal.err))
+    if pages is not None and pages.tell():
+        from pydoc import pager
+
+        pager(pages.getvalue())
     return code
 
 

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Command, PluginContext
+from host.api import Command, PluginContext, print_result
 from plugins.liveboard.certificates import CertificateError, verify
 from plugins.liveboard.simulation.soak import play, soak_page, summed
 
@@ -34,7 +34,7 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
         sys.stderr.flush()
     sys.stderr.write("\n")
     result = summed(parts)
-    sys.stdout.write(json.dumps(result, indent=2) + "\n")
+    print_result(result)
     if arguments.report is not None:
         await trio.Path(arguments.report).write_text(soak_page(result))
     return 1 if result["faults"] else 0
@@ -54,7 +54,7 @@ async def _verify(ctx: PluginContext, arguments: Namespace) -> int:
     except (CertificateError, ValueError) as error:
         sys.stdout.write(f"does not hold: {error}\n")
         return 1
-    sys.stdout.write(json.dumps(found, indent=2) + "\n")
+    print_result(found)
     return 0
 
 

@@ -121,9 +121,8 @@ async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
         outcome = _run_steps(world, arguments.steps, trace=arguments.trace)
     else:
         outcome = world.run()
-    print_result(
-        {"link": encode_link(plan), **_outcome_document(outcome), "faults": len(plan.faults), "nodes": plan.nodes}
-    )
+    document = {"link": encode_link(plan), **_outcome_document(outcome)}
+    print_result(document | {"faults": len(plan.faults), "nodes": plan.nodes})
     return 1 if outcome.violation else 0
 
 

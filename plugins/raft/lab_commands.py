@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 import httpx
 import trio
 
-from host.api import Command, PluginContext, open_client
+from host.api import Command, PluginContext, open_client, print_result
 
 API: Final = "/api/raft"
 ON_NODE: Final = {
@@ -25,6 +25,7 @@ ON_NODE: Final = {
     "snapshot": "let a node take a snapshot",
 }
 SCENARIO_TIMEOUT_S: Final = 60.0
+_SUMMARIES: Final = {"state": "cluster leader term commit voters learners lost", "topologies": "name title"}
 
 
 class _Request(NamedTuple):
@@ -206,8 +207,8 @@ async def _lab(ctx: PluginContext, given: Namespace) -> int:
     if given.order == "branch":
         # Its frames are for a page.
         document = {key: value for key, value in document.items() if key not in ("frames", "state", "checks")}
-    json.dump(document["scenario"] if getattr(given, "wait", False) else document, sys.stdout, indent=2)
-    sys.stdout.write("\n")
+    shown = document["scenario"] if getattr(given, "wait", False) else document
+    print_result(shown, summary=_SUMMARIES.get(given.order, ""))
     return 0
 
 

@@ -1,7 +1,6 @@
 """The operators' commands: `quartet frontrow sale`, `block`, `refund`, `audit` and others."""
 
 import getpass
-import json
 import sys
 import uuid
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
@@ -9,11 +8,11 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import httpx
 
-from host.api import Command, HostError, HttpProblem, PluginContext
+from host.api import Command, HostError, HttpProblem, PluginContext, print_result
 from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.office.operator_routes import RECONCILIATION, RECONCILIATION_S
 from plugins.frontrow.office.operators import SALE_STATES
@@ -56,11 +55,6 @@ class _OfficeCommand:
         return Command(self.name, self.help, run, with_example)
 
 
-def _print(document: Any) -> None:
-    json.dump(document, sys.stdout, indent=2, default=str)
-    sys.stdout.write("\n")
-
-
 def _complain(text: str) -> int:
     sys.stderr.write(f"{text}\n")
     return 1
@@ -80,7 +74,7 @@ def _places(text: str) -> int:
 
 
 async def _events(office: Office, given: Namespace) -> int:
-    _print(await office.seats.inventory.all_events())
+    print_result(await office.seats.inventory.all_events())
     return 0
 
 
@@ -96,7 +90,7 @@ async def _import(office: Office, given: Namespace) -> int:
     try:
         plan, warnings = await read_plan_file(given.plan)
         venue_id = await office.sale.venues.import_plan(plan)
-        _print({"id": venue_id, "name": plan.name, "warnings": warnings})
+        print_result({"id": venue_id, "name": plan.name, "warnings": warnings})
     except VenueExists as error:
         return _complain(f"{given.plan}: {error}")
     except HostError as error:
@@ -124,7 +118,7 @@ async def _put_on_sale(office: Office, given: Namespace) -> int:
     state = "draft" if given.draft else "open"
     most = given.places_per_buyer
     event_id = await office.sale.venues.create_event(venue_id, plan, given.name, state=state, places_per_buyer_max=most)
-    _print({"id": event_id, "name": given.name, "state": state})
+    print_result({"id": event_id, "name": given.name, "state": state})
     return 0
 
 
@@ -141,7 +135,7 @@ async def _sale(office: Office, given: Namespace) -> int:
     if before is None:
         return _complain(f"there is no event {given.event}")
     over = {"is_over": True} if await office.operators.is_sale_over(given.event) else {}
-    _print({"event": given.event, "before": before, "state": given.state} | over)
+    print_result({"event": given.event, "before": before, "state": given.state} | over)
     return 0
 
 
@@ -156,7 +150,7 @@ async def _block(office: Office, given: Namespace) -> int:
     changed = await office.operators.set_blocked(given.event, given.seats, is_blocked, getpass.getuser())
     if changed is None:
         return _complain(f"there is no event {given.event}")
-    _print({"event": given.event, "blocked": is_blocked, "seats": changed})
+    print_result({"event": given.event, "blocked": is_blocked, "seats": changed})
     return 0 if len(changed) == len(set(given.seats)) else 1
 
 
@@ -170,7 +164,7 @@ async def _refund(office: Office, given: Namespace) -> int:
         order, _ = await office.operators.refund(str(uuid.UUID(given.order)), given.reason, getpass.getuser())
     except (NoOrder, ValueError) as error:
         return _complain(str(error))
-    _print({"order": order.id, "state": order.state, "refunded": order.refunded})
+    print_result({"order": order.id, "state": order.state, "refunded": order.refunded})
     return 0 if order.state in ("refunding", "refunded") else 1
 
 
@@ -187,7 +181,7 @@ async def _orders(office: Office, given: Namespace) -> int:
 async def _audit(office: Office, given: Namespace) -> int:
     audit = await office.auditor.check("command")
     doubtful = await office.auditor.doubtful_repeats()
-    _print(audit | {"doubtful_repeats": doubtful})
+    print_result(audit | {"doubtful_repeats": doubtful}, summary="verdict invariants name holds found expected")
     for each in doubtful:
         _complain(
             f"check the prices and kept-back seats of event {each['event']} ({each['name']}): "
@@ -198,7 +192,7 @@ async def _audit(office: Office, given: Namespace) -> int:
 
 async def _reconcile(office: Office, given: Namespace) -> int:
     found = await office.operators.reconcile(given.event)
-    _print(found.document())
+    print_result(found.document())
     return 1 if found.differences else 0
 
 
@@ -210,7 +204,7 @@ async def _reconcile_in_host(ctx: PluginContext, given: Namespace) -> int:
         return _complain(f"only a running host can ask the payment plugin, and none answers: {error}")
     if not answer.is_success:
         return _complain(f"the host answered {answer.status_code}: {answer.text}")
-    _print(found := answer.json())
+    print_result(found := answer.json())
     return 1 if found["differences"] else 0
 
 
@@ -224,12 +218,12 @@ async def _cancel(office: Office, given: Namespace) -> int:
         order = await office.orders.free_bookings.cancel(order_id) or await office.orders.checkout.cancel(order_id)
     except (NoOrder, ValueError) as error:
         return _complain(str(error))
-    _print({"order": order.id, "state": order.state})
+    print_result({"order": order.id, "state": order.state})
     return 0 if order.state == "cancelled" else 1
 
 
 async def _operations(office: Office, given: Namespace) -> int:
-    _print(await office.operators.trail(given.event, None, 100))
+    print_result(await office.operators.trail(given.event, None, 100))
     return 0
 
 

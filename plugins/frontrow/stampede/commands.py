@@ -1,12 +1,11 @@
 """`quartet frontrow stampede`, `compare` and `controls`."""
 
-import json
 import sys
 from argparse import ArgumentParser, Namespace
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import AbstractAsyncContextManager, aclosing
 
-from host.api import Command, PluginContext
+from host.api import Command, PluginContext, print_result
 from plugins.frontrow.stampede.models import BUYERS_MAX, RUN_SEATS_MAX, ComparisonRequest, StampedeRequest
 from plugins.frontrow.stampede.negative_controls import open_bench, run_all
 from plugins.frontrow.stampede.service import Stampedes
@@ -28,7 +27,7 @@ def commands(open_stampedes: Open) -> Iterator[Command]:
 
         return open_and_run
 
-    yield Command("stampede", "Run one stampede and print its result as JSON.", opened(_stampede), _stampede_arguments)
+    yield Command("stampede", "Run one stampede and print its result.", opened(_stampede), _stampede_arguments)
     yield Command(
         "compare", "Try every strategy on one trace and print the figures.", opened(_compare), _compare_arguments
     )
@@ -44,12 +43,11 @@ def _stampede_arguments(parser: ArgumentParser) -> None:
 
 
 async def _stampede(stampedes: Stampedes, given: Namespace) -> int:
-    """Run one stampede and print its result as JSON. Exit code 0 when every invariant holds, else 1."""
+    """Run one stampede and print its result. Exit code 0 when every invariant holds, else 1."""
     request = StampedeRequest(buyers=given.buyers, seats=given.seats, seed=given.seed, fault=None)
     live = await stampedes.runs.start(request.buyers, request.seats, request.seed)
     await live.finished.wait()
-    json.dump(live.document, sys.stdout, indent=2)
-    sys.stdout.write("\n")
+    print_result(live.document, summary="verdict buyers seats booked rejected unknown oversold elapsed_ms seed url")
     return 0 if live.document is not None and live.document["verdict"] == "holds" else 1
 
 
@@ -67,8 +65,7 @@ async def _compare(stampedes: Stampedes, given: Namespace) -> int:
     request = ComparisonRequest(**{name: getattr(given, name) for name in ComparisonRequest.model_fields})
     live = await stampedes.comparisons.start(terms_of(request))
     await live.finished()
-    json.dump(live.document, sys.stdout, indent=2)
-    sys.stdout.write("\n")
+    print_result(live.document, summary="state seed strategies title booked rejected oversold undersold elapsed_ms")
     ours = [each for each in live.document["strategies"] if each["name"].startswith("two_layers")]
     return 0 if len(ours) == 2 and not any(each["oversold"] or each["undersold"] for each in ours) else 1
 

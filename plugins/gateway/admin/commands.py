@@ -1,6 +1,5 @@
 """The commands of `quartet gateway`. All but `import-litellm` use the API of a running gateway."""
 
-import json
 import os
 import sys
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
@@ -11,7 +10,7 @@ from urllib.parse import quote, urlencode
 
 import httpx
 
-from host.api import Command, PluginContext, open_client
+from host.api import Command, PluginContext, open_client, print_result
 
 API: Final = "/api/gateway"
 _LIMITS: Final = (
@@ -199,8 +198,7 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
     if answer.headers.get("content-type", "").startswith("text/csv"):
         sys.stdout.write(answer.text)
     elif answer.content:
-        document = answer.json()
-        sys.stdout.write(f"{json.dumps(document, indent=2)}\n")
+        print_result(document := answer.json())
         if "warning" in document:
             sys.stderr.write(f"{document['warning']}\n")
     return 0

@@ -1,6 +1,5 @@
 """`quartet raft backup` and `quartet raft restore`."""
 
-import json
 import sys
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
@@ -9,7 +8,7 @@ from typing import Final
 import httpx
 import trio
 
-from host.api import Command, PluginContext, sync_file
+from host.api import Command, PluginContext, print_result, sync_file
 from plugins.raft.process.command import peers_of
 from plugins.raft.process.member_commands import (
     HOPS_MAX,
@@ -56,8 +55,7 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
     except (httpx.TransportError, httpx.InvalidURL, OSError, StorageError) as error:
         sys.stderr.write(f"no backup was made: {error}\n")
         return 1
-    json.dump({"file": str(given.file), "index": snapshot.index, "bytes": len(snapshot.data)}, sys.stdout)
-    sys.stdout.write("\n")
+    print_result({"file": str(given.file), "index": snapshot.index, "bytes": len(snapshot.data)}, indent=None)
     return 0
 
 
@@ -89,8 +87,7 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
-    json.dump({"id": given.id, "index": index}, sys.stdout)
-    sys.stdout.write("\n")
+    print_result({"id": given.id, "index": index}, indent=None)
     return 0
 
 

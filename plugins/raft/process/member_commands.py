@@ -1,6 +1,5 @@
 """`quartet raft member` and `quartet raft recover`: change the members of a group."""
 
-import json
 import secrets
 import ssl
 import sys
@@ -12,7 +11,7 @@ from typing import Any, Final
 import httpx
 import trio
 
-from host.api import Command, PluginContext, open_client
+from host.api import Command, PluginContext, open_client, print_result
 from plugins.raft.process.command import address, secret_of, users_of
 from quartet_raft.core.store.history import BUMP
 
@@ -127,8 +126,7 @@ async def _member(ctx: PluginContext, given: Namespace) -> int:
     if status >= 400:
         sys.stderr.write(f"{document.get('detail', status)}\n")
         return 1
-    json.dump(document, sys.stdout, indent=2)
-    sys.stdout.write("\n")
+    print_result(document)
     return 0
 
 
@@ -186,8 +184,7 @@ async def _recover(ctx: PluginContext, given: Namespace) -> int:
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
-    json.dump({"id": given.id, "last": last}, sys.stdout)
-    sys.stdout.write("\n")
+    print_result({"id": given.id, "last": last}, indent=None)
     return 0
 
 
