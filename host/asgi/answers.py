@@ -8,6 +8,7 @@ from pydantic_core import to_json
 
 from host.base.asgi_types import Send
 from host.base.errors import HttpProblem, OutcomeUnknown, ServiceUnavailable
+from host.base.redaction import for_visitors, server_in
 
 RawHeaders = list[tuple[bytes, bytes]]
 Headers = Mapping[str, str] | Iterable[tuple[bytes, bytes]]
@@ -100,9 +101,11 @@ def problem_from(error: BaseException) -> HttpProblem | None:
     if isinstance(error, HttpProblem):
         return error
     if isinstance(error, ServiceUnavailable):
-        return HttpProblem(503, str(error), headers={"Retry-After": str(SERVICE_RETRY_AFTER_S)})
+        return HttpProblem(503, for_visitors(str(error)), headers={"Retry-After": str(SERVICE_RETRY_AFTER_S)})
     if isinstance(error, OutcomeUnknown):
-        return HttpProblem(503, str(error), type="unknown", title="Outcome unknown")
+        server = server_in(str(error))
+        detail = f"{server} did not answer, so this may or may not have been done" if server else str(error)
+        return HttpProblem(503, detail, type="unknown", title="Outcome unknown")
     if isinstance(error, BaseExceptionGroup):
         problems = [problem_from(leaf) for leaf in error.exceptions]
         if None not in problems:

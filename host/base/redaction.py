@@ -17,12 +17,28 @@ _KNOWN_PARAMETER: Final = re.compile(r"[\w-]+=")
 # A colon that no port follows begins a password.
 _PASSWORD_BEFORE_HOST: Final = re.compile(r"[^:/?\[]*:(?!\d+[,/?]).*@")
 _SECRET_HEADER: Final = re.compile(r"authorization|cookie|key|token|secret|password", re.IGNORECASE)
+# How the errors of `host.services.postgres` and `host.services.redis` name their server.
+_SERVER_ERROR: Final = re.compile(
+    r"postgres '[^']*': |(connection to|nodes of the) Redis"
+    r"|Redis (at |refuses |closed |did not answer|\S+ is not there|\S+: )"
+)
 # Drawn at random to be known by: a UUID, 16 letters and digits in a row, or as many of base64url with all three kinds.
 _RANDOM: Final = re.compile(
     r"[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}"
     r"|.*[A-Za-z0-9]{16}.*"
     r"|(?=.*[a-z])(?=.*[A-Z])(?=.*[0-9])[A-Za-z0-9._-]{16,}"
 )
+
+
+def server_in(text: str) -> str:
+    """The server whose error the text quotes: "Postgres", "Redis", or nothing."""
+    found = _SERVER_ERROR.search(text)
+    return "" if found is None else "Redis" if "Redis" in found[0] else "Postgres"
+
+
+def for_visitors(text: str) -> str:
+    """The text, unless it quotes a server's error, which may hold addresses, user names and paths."""
+    return f"{server} cannot do this now; try again later" if (server := server_in(text)) else text
 
 
 def redact_url(url: str) -> str:

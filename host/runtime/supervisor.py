@@ -22,6 +22,7 @@ import trio
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.extensions import Extensions
+from host.base.redaction import server_in
 from host.base.restart_policy import SERVICE_BACKOFF_MAX_S, RestartSchedule, backoff_s
 from host.descriptors import Card, Mount, Page
 from host.loader.discovery import LoadedPlugin
@@ -91,6 +92,11 @@ class Supervised:
     @property
     def name(self) -> str:
         return self.plugin.name
+
+    @property
+    def awaited(self) -> str:
+        """`waits_for` as visitors may read it: without the service's error."""
+        return server_in(self.waits_for) or self.waits_for.partition(":")[0]
 
     @property
     def fails_a_check(self) -> bool:
@@ -163,7 +169,7 @@ class Supervisor:
         if unit is None:
             raise ServiceUnavailable(f"plugin {name!r} is not enabled, or could not be loaded")
         if unit.state not in UP or unit.run is None:
-            raise ServiceUnavailable(f"plugin {name!r} is down ({unit.state}{unit.reason and f': {unit.reason}'})")
+            raise ServiceUnavailable(f"plugin {name!r} is down ({unit.state})")
         return unit.run.shared.use(hook)
 
     def with_dependents(self, names: set[str]) -> set[str]:

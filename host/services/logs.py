@@ -9,16 +9,18 @@ import sys
 from collections.abc import MutableMapping
 from functools import partial
 from pathlib import Path
-from typing import Any, Literal, TextIO
+from time import monotonic
+from typing import Any, Final, Literal, TextIO
 
 import structlog
 
 from host.base.colour import wants_colour
-from host.base.redaction import redact_text
+from host.base.redaction import redact_text, server_in
 from host.services import crash_log
 
 LogFormat = Literal["auto", "console", "json"]
 LogLevel = Literal["debug", "info", "warning", "error"]
+_REMINDER_S: Final = 60.0
 
 
 class _WithoutPasswords(structlog.stdlib.ProcessorFormatter):
@@ -26,6 +28,38 @@ class _WithoutPasswords(structlog.stdlib.ProcessorFormatter):
 
     def format(self, record: logging.LogRecord) -> str:
         return redact_text(super().format(record))
+
+
+class _Outages(logging.Filter):
+    """Shows an outage of Postgres or Redis as two lines, whichever tasks and health checks of this process meet it.
+
+    The first warning that quotes the server's error begins it. The first health check or connection that recovers ends
+    it, or a task if none of them fails. Another warning passes after `_REMINDER_S`, so a missed end hides little.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._quiet_until_s: dict[str, float] = {}
+        self._servers: dict[tuple[str, object], str] = {}
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        if not isinstance(event := record.msg, dict):
+            return True
+        watcher = event.get("check") or event.get("service")
+        source = (str(event.get("plugin")), watcher) if watcher else ("", event.get("after") or event.get("event"))
+        text = f"{event.get('event')} {event.get('error') or event.get('reason')}"
+        if record.levelno == logging.WARNING and (server := server_in(text)):
+            self._servers[source] = server
+            if monotonic() < self._quiet_until_s.get(server, 0):
+                return False
+            self._quiet_until_s[server] = monotonic() + _REMINDER_S
+            record.msg = event | {"event": f"calls to {server} fail", "noticed_as": event.get("event")}
+        elif record.levelno == logging.INFO and (server := self._servers.pop(source, "")):
+            is_watched = any(plugin and failing == server for (plugin, _), failing in self._servers.items())
+            if (is_watched and not watcher) or self._quiet_until_s.pop(server, None) is None:
+                return False
+            record.msg = event | {"event": f"calls to {server} work again"}
+        return True
 
 
 def _named(worker: int, _logger: Any, _method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
@@ -48,7 +82,8 @@ def configure_logging(
 ) -> None:
     """Send all logs to `stream` (standard error by default). "auto" is console on a terminal, JSON elsewhere.
 
-    A crash is one line, unless `level` is debug; its traceback goes to `crash_file`. Each line names the `worker`.
+    Unless `level` is debug, a crash is one line and an outage two. Tracebacks go to `crash_file`. Each line names the
+    `worker`.
     """
     out = stream or sys.stderr
     console = is_for_people(format, out)
@@ -82,6 +117,8 @@ def configure_logging(
 
     handler = logging.StreamHandler(out)
     handler.setFormatter(formatter(crash_log.summarise if level == "debug" else crash_log.shorten, *renderer))
+    if level != "debug":
+        handler.addFilter(_Outages())
     root = logging.getLogger()
     root.handlers[:] = [handler]
     if crash_file is not None:

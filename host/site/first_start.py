@@ -15,5 +15,5 @@ def refuse_while_starting(supervisor: Supervisor, home: Path, path: str) -> None
         if is_coming and unit.start_duration_s is None:
             if path[1:].partition("/")[0] in ("", *(each.name for each in home.iterdir())):
                 return
-            why = f": it waits for {unit.waits_for}" if unit.waits_for else ""
+            why = f": it waits for {unit.awaited}" if unit.waits_for else ""
             raise HttpProblem(503, f"{unit.name} has not started yet{why}", headers={"Retry-After": "1"})

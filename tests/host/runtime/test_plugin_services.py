@@ -52,7 +52,7 @@ async def test_a_consumer_that_keeps_running_gets_the_service_of_each_run(bench:
     with shop.borrow("rates", Rates) as rates:
         assert rates.start == 0
     await bench.until("rates", PluginState.BACKOFF)
-    with pytest.raises(ServiceUnavailable, match=r"'rates' is down \(backoff: RuntimeError: crash 1\)"):
+    with pytest.raises(ServiceUnavailable, match=r"'rates' is down \(backoff\)"):
         shop.borrow("rates", Rates).__enter__()
     await bench.until("rates", PluginState.READY)
     with shop.borrow("rates", Rates) as rates:
@@ -106,7 +106,7 @@ async def test_a_plugin_that_is_not_there_was_given_up_or_offers_something_else_
         with pytest.raises(error, match=message):
             shop.borrow(name, kind).__enter__()
     await bench.until("rates", PluginState.FAILED)
-    with pytest.raises(HostError, match=r"failed: RuntimeError: crash 1"):
+    with pytest.raises(HostError, match=r"is down \(failed\)"):
         shop.borrow("rates", Rates).__enter__()
 
 

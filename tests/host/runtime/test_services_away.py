@@ -175,7 +175,7 @@ async def test_a_plugin_whose_start_needs_a_service_waits_for_it_and_says_so(
             await until(host, PluginState.BACKOFF)
             answer = await host.http.get("/api/shop")
             assert (answer.status_code, answer.headers["retry-after"]) == (503, "1")
-            assert names in answer.json()["detail"]
+            assert answer.json()["detail"].endswith(f"it waits for {names.split()[0].title()}")
             ready = await host.http.get("/readyz?verbose")
             assert ready.status_code == 200
             assert f"waits for a service: {names}" in ready.text

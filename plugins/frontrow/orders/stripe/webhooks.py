@@ -124,7 +124,8 @@ class StripeWebhooks:
             try:
                 await self._checkout.refunds.compare(order_id)
             except (Refused, OutcomeUnknown) as error:
-                raise HttpProblem(503, f"the payment cannot be read now: {error}") from None
+                self._log.warning("a disputed payment cannot be read", order=order_id, error=str(error))
+                raise HttpProblem(503, "the payment cannot be read now") from None
         return True
 
 

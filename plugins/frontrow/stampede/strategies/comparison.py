@@ -209,11 +209,11 @@ class Comparisons:
             kept = {"kept": TRIALS_KEPT, "kept_each": VISITORS_TRIALS_KEPT}
             await self._postgres.execute(_PRUNE, kept)
         except ServiceError as error:
-            live.document["state"] = live.error = f"cut short: {error}"
+            live.document["state"] = live.error = "cut short: Postgres or Redis was unavailable"
             self._log.warning("comparison was cut short", comparison=comparison_id, error=str(error))
-        except Exception as error:
+        except Exception:
             # One comparison's fault must not end the plugin.
-            live.document["state"] = live.error = f"failed: {error}"
+            live.document["state"] = live.error = "failed: the log of the host has the reason"
             self._log.exception("comparison failed", comparison=comparison_id)
         finally:
             live.is_over = True
