@@ -49,6 +49,10 @@ def with_services(checks: Iterable[HealthCheck], lent: Lent, *, needs_postgres: 
         else:
             own[name] = HealthCheck(name, check, interval_s=INTERVAL_S)
     if lent.postgres is not None:
+        from host.services.postgres.client import require_writes
+
+        writes = HealthCheck("postgres_writes", partial(require_writes, lent.postgres), REACHABLE_INTERVAL_S)
+        own.setdefault(writes.name, writes)
         # This check waits for no connection of the pool, so an overloaded host stays ready.
         reachable = HealthCheck(
             "postgres_reachable",

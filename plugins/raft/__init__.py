@@ -96,8 +96,9 @@ def quartet_tasks(ctx: PluginContext, state: RaftLab) -> Iterable[Task]:
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: RaftLab) -> Iterable[HealthCheck]:
-    """The promises hold."""
+    """The promises hold, and the disk has room."""
     yield HealthCheck("promises", state.check_promises)
+    yield HealthCheck("disk", state.check_disk)
 
 
 @hookimpl

@@ -1,12 +1,13 @@
 """The state that the plugin's routes, tasks, health check and card share during one run."""
 
+import shutil
 import time
 from collections.abc import Sequence
 from typing import Final
 
 import trio
 
-from host.api import Figure, PluginContext, Receive, Router, Scope, Send
+from host.api import Figure, HostError, PluginContext, Receive, Router, Scope, Send
 from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.lab.api.routes import API, LabRoutes
@@ -86,6 +87,11 @@ class RaftLab:
             found: dict[str, str | None] = {**self.cluster.watch.found}
             found = found or {"Linearizability": self.cluster.history.found}
             raise RuntimeError("; ".join(f"{name} is broken: {detail}" for name, detail in found.items()))
+
+    async def check_disk(self) -> None:
+        """The real disk has room. A visitor's simulated fault does not count."""
+        if (await trio.to_thread.run_sync(shutil.disk_usage, self.ctx.data_dir)).free < 2**20:
+            raise HostError("writes fail, because the disk of the data folder is full")
 
     async def _keep(self) -> None:
         """Once per second, heal the lab if it is idle, and let it rest if it is unused."""

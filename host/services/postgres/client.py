@@ -7,7 +7,7 @@ when that cannot be known, psycopg's own errors when the server refused it.
 import os
 import re
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import asdict, replace
 from functools import partial
 from typing import Any, Self, TypeVar
@@ -18,7 +18,7 @@ from psycopg.abc import Params, Query
 from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from psycopg.rows import TupleRow
 
-from host.base.errors import HostError, OutcomeUnknown, ServiceUnavailable
+from host.base.errors import HostError, OutcomeUnknown, ServiceError, ServiceUnavailable
 from host.services.postgres.connection import TrioConnection
 from host.services.postgres.exchange import RESPONSE_TIMEOUT_S, PGresult, ResponseTimeout, row_count
 from host.services.postgres.pool import (
@@ -31,7 +31,13 @@ from host.services.postgres.pool import (
     one_line,
 )
 from host.services.postgres.replication import UnconfirmedCommit
-from host.services.postgres.unavailable import OUTCOME_UNKNOWN, READ_ONLY, ended_without_effect, means_unavailable
+from host.services.postgres.unavailable import (
+    OUTCOME_UNKNOWN,
+    READ_ONLY,
+    cannot_write,
+    ended_without_effect,
+    means_unavailable,
+)
 
 T = TypeVar("T")
 
@@ -243,6 +249,16 @@ def withhold(postgres: Postgres, reason: str) -> None:
         pool.replace_all()
 
 
+async def require_writes(postgres: Postgres) -> None:
+    """Raise `ServiceUnavailable` from a write that the disk refused until a trial write of a megabyte succeeds."""
+    if postgres._pool.has_failed_write or postgres._session_pool.has_failed_write:
+        postgres._pool.has_failed_write = postgres._session_pool.has_failed_write = False
+        # While the disk is full, the trial sets the flag again. A temporary table adds almost nothing to the WAL.
+        with suppress(psycopg.Error, ServiceError):
+            await postgres.execute("CREATE TEMP TABLE quartet_check ON COMMIT DROP AS SELECT generate_series(1, 30000)")
+        raise ServiceUnavailable("writes to Postgres fail, because its disk is full or broken")
+
+
 def renamed(postgres: Postgres, name: str) -> Postgres:
     """A new pool of one connection, which the server lists as `name` whatever the URL says. The caller closes it."""
     return postgres._make_apart(make_conninfo(postgres._conninfo, application_name=name), connections_max=1)
@@ -281,6 +297,7 @@ async def _release_failed(
         return
     was_lost, was_committing = connection.closed, connection.is_committing
     is_unavailable = means_unavailable(error)
+    pool.has_failed_write |= cannot_write(error)
     if error.sqlstate == READ_ONLY and not was_lost:
         is_unavailable = await pool.is_read_only(connection)
     pool.release(connection)

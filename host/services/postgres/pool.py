@@ -144,6 +144,7 @@ class ConnectionPool:
         self._acquired = self._opened = self._closed = self._lost = 0
         self._connect_failures = self._timeouts = self._refused = 0
         self.cancelled_total = 0
+        self.has_failed_write = False
         self.refusal = ""
         """Why no connection is lent for now. See `client.withhold`."""
 

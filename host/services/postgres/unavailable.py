@@ -56,7 +56,12 @@ _PREFIXES: Final = ("53", "57P0", "58000", "58030", READ_ONLY)
 
 def means_unavailable(error: psycopg.Error) -> bool:
     """Whether the answer means "not now". For `READ_ONLY` that is so only if the server is, see `IS_READ_ONLY`."""
-    return error.sqlstate is not None and error.sqlstate.startswith(_PREFIXES)
+    return (error.sqlstate or "").startswith(_PREFIXES) or cannot_write(error)
+
+
+def cannot_write(error: psycopg.Error) -> bool:
+    """Whether the server's disk is full or broken. A quota has no SQLSTATE, so only its English text is recognised."""
+    return error.sqlstate in ("53100", "58030") or str(error).startswith("could not extend file")
 
 
 def has_no_room(error: psycopg.Error) -> bool:

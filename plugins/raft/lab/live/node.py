@@ -117,7 +117,7 @@ class LabNode:
             with self._scope:
                 await runner.run(task_status=task_status)
         except* StorageFailed as group:
-            self.reason = str(first_error(group))
+            self.note_failure(first_error(group))
         finally:
             runner.storage.close()
             self.state = "down"
@@ -132,6 +132,10 @@ class LabNode:
         self.reason = reason
         self._scope.cancel(reason=reason)
         await self._is_over.wait()
+
+    def note_failure(self, error: BaseException) -> None:
+        """Keep the disk's error as the reason. Visitors read it, so paths begin at the node's folder."""
+        self.reason = str(error).replace(str(self.folder), self.folder.name)
 
     def tear(self) -> None:
         """Leave half a frame at the end of the log, as a power cut in the middle of a write does. Blocks."""
@@ -181,8 +185,7 @@ async def open_disk(
     """Open a node's disk in a thread; None, with the reason noted on the node, when that cannot be."""
     try:
         return await trio.to_thread.run_sync(lab_node.open, durable, limiter=threads)
-    except StorageDamaged as error:
-        lab_node.state, lab_node.reason = "damaged", str(error)
     except StorageError as error:
-        lab_node.state, lab_node.reason = "down", str(error)
+        lab_node.state = "damaged" if isinstance(error, StorageDamaged) else "down"
+        lab_node.note_failure(error)
     return None
