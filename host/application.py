@@ -39,6 +39,7 @@ from host.runtime.external_servers import refuse_unusable_servers
 from host.runtime.host_metrics import HostCollector
 from host.runtime.plugin_run import HostServices
 from host.runtime.plugin_services import Lender
+from host.runtime.served_folders import refuse_private_folders
 from host.runtime.status import Site
 from host.runtime.supervisor import Supervisor
 from host.services.embedded import Endpoint
@@ -187,6 +188,7 @@ class Application:
                         services.start_soon(collect_after_growth)
                     if not self._stop.is_set():
                         self._announce(trio.current_time() - began_s)
+                    self.watchdog.end_start()
                     task_status.started(self)
                     await self._change_until_stopped(services)
                     grace_ends = trio.current_time() + self.settings.server.drain_delay + limits.grace_s
@@ -222,9 +224,10 @@ class Application:
             worker_dir=None if link is None else link.data_dir(data_dir),
             siblings_of=self._siblings_of,
             is_postgres_embedded=settings.postgres.url.is_embedded,
+            check_routes=lambda routes: refuse_private_folders(routes, self.settings),
         )
         self.supervisor = Supervisor(host_services, plugins, self._run_ended)
-        self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.waits_for))
+        self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.awaited))
         self.dispatcher.check_unclaimed = partial(refuse_while_starting, self.supervisor, WEB / "home")
         self.site = Site(version(HOST_DISTRIBUTION), self.supervisor)
         self._proofs = StartProofs(self.dispatcher, self.site, server.allowed_hosts)
@@ -250,6 +253,7 @@ class Application:
         services.start_soon(self.dispatcher.run_clock)
         services.start_soon(run_loop_lag, metrics.host, self._note_lag)
         if self.options.owns_process:
+            self.watchdog.is_starting = True
             services.start_soon(self.watchdog.run)
         return engine
 
@@ -383,7 +387,9 @@ class Application:
             return False
 
         async def prepare(new: Settings, inventory: Inventory) -> None:
-            changed_by(self.settings, new)
+            # A new secret may lie in the folder of a plugin that does not restart.
+            for name in self.supervisor.units.keys() - changed_by(self.settings, new):
+                refuse_private_folders(self.supervisor.units[name].routes, new)
             if self.options.link is None:
                 await self._servers.start(services, new, inventory)
 

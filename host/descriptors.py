@@ -204,7 +204,8 @@ class Page:
     `path` may hold parameters (`/frontrow/runs/{run_id}`). `context` is awaited at each request with those parameters
     and returns what the template sees, so that the page says something before its script runs; it may raise
     `HttpProblem`. `request_context` is awaited with the whole request instead, for a page that depends on who asks.
-    The template extends `layout.html`. `nav` puts the page into the site's navigation.
+    The template extends `layout.html`. `nav` puts the page into the site's navigation. The host refuses a folder that
+    holds the configuration, a secret's file or the data folder.
 
     `problem_template` replaces the site's `problem.html` at `problem_paths` and below, whoever reports the problem.
     It sees `problem` and what `problem_context` returns. That is also awaited while the plugin is down; if it raises,

@@ -50,14 +50,14 @@ class _WholeApp:
 
     def __init__(self, path: str, app: ASGIApp) -> None:
         self._path = path
-        self._app = app
+        self.app = app
         self._state: dict[str, Any] = {}
         pages = (getattr(app, name, None) for name in ("docs_url", "redoc_url", "swagger_ui_oauth2_redirect_url"))
         self._api_pages = {path + page for page in pages if isinstance(page, str)}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan":
-            await self._app({**scope, "state": self._state}, receive, send)
+            await self.app({**scope, "state": self._state}, receive, send)
             return
         if scope["type"] == "http" and scope["path"] == self._path:
             # Relative links of the app's first page would lead out of it.
@@ -82,7 +82,7 @@ class _WholeApp:
                 message = {**message, "headers": given + added}
             await send(message)
 
-        await self._app(self._scope_of(scope), watched_receive, watched_send)
+        await self.app(self._scope_of(scope), watched_receive, watched_send)
         if has_left and not has_answered:
             # Frameworks return without an answer then, which the host would count as a crash.
             raise ClientDisconnected("the client left before the answer")

@@ -12,7 +12,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from host.base.errors import PluginError
+from host.base.errors import HostError, PluginError
 from host.commands import Exit
 from host.commands.dry_run import Offer, offer_of
 from host.commands.options import add_config_options, add_json_option, settings_from
@@ -22,6 +22,7 @@ from host.config.settings import Settings
 from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, suggestion
 from host.loader.inventory import Inventory, take_inventory
 from host.runtime.external_servers import users_of
+from host.runtime.served_folders import refuse_private_folders
 
 EXAMPLE = "quartet plugins list\nquartet plugins check frontrow\nquartet plugins install ./weather"
 
@@ -211,6 +212,10 @@ def check_plugin(settings: Settings, name: str) -> list[Step]:
         steps.append(Step("services", problem='a singleton task needs "postgres" in PluginInfo.services'))
     if plugin.info.breaking_migrations and plugin in users_of("postgres", inventory):
         steps += _pending_stop(settings, plugin)
+    try:
+        refuse_private_folders(offer.routes, settings)
+    except HostError as refused:
+        steps.append(Step("folders", problem=str(refused)))
     return [*steps, *_offered(offer, route_problems(name, offer, enabled))]
 
 

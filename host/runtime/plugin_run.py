@@ -68,6 +68,7 @@ class HostServices:
     worker_dir: Path | None = None
     siblings_of: Callable[[str], Siblings] = lambda plugin: Siblings()
     is_postgres_embedded: bool = False
+    check_routes: Callable[[list[Mount | Page]], None] = lambda routes: None
 
 
 @dataclass(frozen=True, slots=True)
@@ -241,8 +242,8 @@ class PluginRun:
             origin = self.plugin.candidate.origin
             raise PluginError(self.plugin.name, "migrations", unusable.cause, origin=origin, hint=unusable.remedy)
         breaking, watch_s = self.plugin.info.breaking_migrations, 0 if self._services.is_postgres_embedded else WATCH_S
-        for applied in await migrate(lent.postgres, self.plugin.name, folder, breaking, watch_s):
-            self._log.info("migrated", migration=applied)
+        if applied := await migrate(lent.postgres, self.plugin.name, folder, breaking, watch_s):
+            self._log.info("migrated", count=len(applied), migration=applied[-1])
 
     async def _migrate_now_or_later(self, nursery: trio.Nursery, folder: Path, state: Any) -> None:
         try:
@@ -324,6 +325,7 @@ class PluginRun:
     def _mount(self, routes: list[Mount | Page]) -> None:
         admin_routes = AdminRoutes(self.plugin.name, self.plugin.info.requires_api, self._services.authorize)
         try:
+            self._services.check_routes(routes)
             self._services.routes.mount(self.plugin.name, admin_routes.guard(routes))
         except HostError as error:
             raise self.plugin.error("quartet_routes", error) from error

@@ -29,6 +29,8 @@ CHECK_S: Final = 0.25
 BEAT_S: Final = 0.2
 BLOCKED_S: Final = 1.0
 """A loop that has not run for so long is reported."""
+_STARTING_S: Final = 10.0
+"""The same until the host is ready. A slow machine needs seconds to import libraries and to compile templates."""
 SIGNAL_S: Final = 3.0
 """How long after a signal a loop that is still blocked ends with the process."""
 _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
@@ -42,6 +44,7 @@ class LoopWatchdog:
 
     def __init__(self, modules: Callable[[], Mapping[str, str]]) -> None:
         self.blocked: dict[str, int] = {}
+        self.is_starting = False
         self._modules = modules
         self._loop_thread = threading.get_ident()
         self._last_beat_s = time.monotonic()
@@ -55,6 +58,10 @@ class LoopWatchdog:
             while True:
                 self._last_beat_s = time.monotonic()
                 await next_tick(BEAT_S)
+
+    def end_start(self) -> None:
+        """Report blocks of `BLOCKED_S` from now on."""
+        self._last_beat_s, self.is_starting = time.monotonic(), False
 
     @contextmanager
     def _thread(self) -> Iterator[None]:
@@ -91,7 +98,7 @@ class LoopWatchdog:
                     log.warning("the event loop runs again")
                 signalled_s, is_reported = None, False
                 continue
-            if not is_reported:
+            if not is_reported and (blocked_s >= _STARTING_S or not self.is_starting):
                 is_reported = True
                 self._report()
             if signalled_s is not None and now_s - signalled_s > SIGNAL_S:

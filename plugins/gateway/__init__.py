@@ -7,7 +7,7 @@ import os
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from host.api import (
     Card,
@@ -26,12 +26,28 @@ from host.api import (
     hookimpl,
     operations_of,
 )
+from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
+from plugins.gateway.admin.provider_routes import ProviderRoutes
+from plugins.gateway.admin.routes import BASE, AdminRoutes
+from plugins.gateway.admin.settle_routes import SettleRoutes
+from plugins.gateway.admin.spend_routes import SpendRoutes
+from plugins.gateway.api.model_service import ModelService
+from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
+from plugins.gateway.api.sdk_paths import with_sdk_paths
+from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
 from plugins.gateway.config.settings import Settings
+from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
+from plugins.gateway.demo.sandbox import SIMULATED
 from plugins.gateway.extension import Hooks, Models
+from plugins.gateway.figures import routes as figures
+from plugins.gateway.providers.price_list import REMEDY
+from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
 from plugins.gateway.providers.proxies import proxy_of
-
-if TYPE_CHECKING:
-    from plugins.gateway.service import Gateway
+from plugins.gateway.providers.targets import Targets
+from plugins.gateway.request_log.routes import RequestLogRoutes
+from plugins.gateway.service import Gateway
+from plugins.gateway.shared_redis import CHECK_INTERVAL_S
+from plugins.gateway.telemetry.counters import metrics
 
 WEB: Final = Path(__file__).parents[2] / "web" / "gateway"
 KEY_CHARS_MIN: Final = 20
@@ -64,11 +80,6 @@ def _notes(config: Settings) -> Iterable[str]:
     paying = {name for name, team in config.teams.items() if team.budget_usd is not None}
     budgets = [name for name, key in config.virtual_keys.items() if key.budget_usd is not None or key.team in paying]
     if config.models or any(provider.models for provider in config.providers.values()):
-        # Read only for those who name models: it takes as long as all else that checks a configuration.
-        from plugins.gateway.demo.sandbox import SIMULATED
-        from plugins.gateway.providers.price_list import REMEDY
-        from plugins.gateway.providers.targets import Targets
-
         targets = Targets(config, ())
         simulated = () if config.simulated.enabled == "off" else dict(SIMULATED)
         for name, group in config.models.items():
@@ -112,44 +123,24 @@ def quartet_info() -> PluginInfo:
 @hookimpl
 def quartet_metrics() -> Iterable[Metric]:
     """Counters, histograms and gauges of requests, upstreams, tokens and the cache."""
-    from plugins.gateway.telemetry.counters import metrics
-
     return metrics()
 
 
 @hookimpl
-def quartet_setup(ctx: PluginContext) -> "Gateway":
+def quartet_setup(ctx: PluginContext) -> Gateway:
     """Put the parts together; nothing is opened or asked yet."""
-    # What it needs is loaded only by a host that runs it, and not by one that checks its configuration.
-    from plugins.gateway.service import Gateway
-
     return Gateway(ctx)
 
 
 @hookimpl
-def quartet_service(state: "Gateway") -> Models:
+def quartet_service(state: Gateway) -> Models:
     """Other plugins call models through this."""
-    from plugins.gateway.api.model_service import ModelService
-
     return ModelService(state.serve_v1, state.admission)
 
 
 @hookimpl
-def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Page]:
+def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]:
     """The API of OpenAI's clients, and the gateway's own."""
-    from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
-    from plugins.gateway.admin.provider_routes import ProviderRoutes
-    from plugins.gateway.admin.routes import BASE, AdminRoutes
-    from plugins.gateway.admin.settle_routes import SettleRoutes
-    from plugins.gateway.admin.spend_routes import SpendRoutes
-    from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
-    from plugins.gateway.api.sdk_paths import with_sdk_paths
-    from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
-    from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
-    from plugins.gateway.figures import routes as figures
-    from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
-    from plugins.gateway.request_log.routes import RequestLogRoutes
-
     slow_s = state.settings.clocks.total + 30
     # The apps check the type and the size of a body themselves, so that errors have the shape that clients read.
     request_bytes_max = state.settings.body_bytes_max + 2**20
@@ -211,7 +202,7 @@ def quartet_routes(ctx: PluginContext, state: "Gateway") -> Iterable[Mount | Pag
 
 
 @hookimpl
-def quartet_tasks(ctx: PluginContext, state: "Gateway") -> Iterable[Task]:
+def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
     """One task that holds the work of all requests, and one that makes those of batches."""
     yield Task("gateway", state.serve, stop_timeout_s=0)
     # Ended first, while requests are still answered.
@@ -227,7 +218,7 @@ def quartet_commands() -> Iterable[Command]:
 
 
 @hookimpl
-def quartet_health(ctx: PluginContext, state: "Gateway") -> Iterable[HealthCheck]:
+def quartet_health(ctx: PluginContext, state: Gateway) -> Iterable[HealthCheck]:
     """Checks of prices, filters, standbys, stored keys and Redis. None is required."""
     yield HealthCheck("prices", state.prices.check, interval_s=PRICE_CHECK_INTERVAL_S)
     yield HealthCheck("filters", state.filters.check)
@@ -235,13 +226,11 @@ def quartet_health(ctx: PluginContext, state: "Gateway") -> Iterable[HealthCheck
     if state.starts_without_postgres:
         yield HealthCheck("keys", state.keys.check_loaded)
     if state.redis is not None:
-        from plugins.gateway.shared_redis import CHECK_INTERVAL_S
-
         yield HealthCheck("redis", state.redis.check, interval_s=CHECK_INTERVAL_S)
 
 
 @hookimpl
-def quartet_card(ctx: PluginContext, state: "Gateway") -> Card:
+def quartet_card(ctx: PluginContext, state: Gateway) -> Card:
     """The failover, on the overview."""
     return Card(
         title="Gateway",
@@ -256,6 +245,6 @@ def quartet_card(ctx: PluginContext, state: "Gateway") -> Card:
 
 
 @hookimpl
-def quartet_reconfigure(ctx: PluginContext, state: "Gateway", config: Settings) -> bool:
+def quartet_reconfigure(ctx: PluginContext, state: Gateway, config: Settings) -> bool:
     """Go on with the new configuration, and without dropping a token: see `Gateway.reconfigure`."""
     return state.reconfigure(config)

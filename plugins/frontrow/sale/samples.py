@@ -2,6 +2,8 @@
 
 from typing import Final
 
+import trio
+
 from host.api import OutcomeUnknown
 from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.sale.venue_plan import VenuePlan
@@ -27,7 +29,7 @@ def hidden_samples(settings: Settings) -> list[str]:
 
 async def sample_venue(venues: Venues, sample: str) -> tuple[int, VenuePlan, bool]:
     """The venue of a sample, imported if it is not there; its id, its plan, and whether it is new."""
-    plan = VenuePlan.model_validate(SAMPLES[sample]())
+    plan = await trio.to_thread.run_sync(lambda: VenuePlan.model_validate(SAMPLES[sample]()))
     known = await venues.venue_named(plan.name)
     if known is not None:
         return known, plan, False

@@ -85,8 +85,8 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
 async def _put_samples_on_sale(ctx: PluginContext, venues: Venues) -> None:
     while True:
         try:
-            for name in await put_samples_on_sale(venues):
-                ctx.log.info("a sample is on sale", venue=name)
+            if names := await put_samples_on_sale(venues):
+                ctx.log.info("the samples are on sale", venues=names)
             return
         except ServiceError as error:
             ctx.log.warning("the samples are not on sale yet", error=str(error))

@@ -36,6 +36,7 @@ FILES = {
 DATA = "(Operation('GET', '/tide/runs/{id}/data', 'Data'),)"
 FAULTS = {
     "routes = [Page('/tide', 'T', HERE), Page('/tide/{rest:path}', 'T', HERE), Mount('/api/tide', Router())]": "",
+    "routes = [Page('/tide', 'T', HERE.parent, 'tide/index.html')]": "would publish",
     "routes = [Page('/tide', 'T', HERE, 'absent.html')]": "no template absent.html",
     "routes = [Page('/tide', 'T', HERE, 'child.html')]": "no template base.html",
     "routes = [Page('/tide', 'T', HERE, problem_paths=('/tide',), problem_template='p.html')]": "no template p.html",
@@ -58,11 +59,11 @@ FAULTS = {
 @pytest.fixture
 def settings_with(tmp_path, monkeypatch):
     def make(line, *others):
-        install(tmp_path, "tide", PLUGIN.format(line))
-        (tmp_path / "sql").mkdir()
-        for name, text in {**FILES, "config.toml": "[plugins.tide]\nenabled = true"}.items():
-            (tmp_path / name).write_text(text)
-        monkeypatch.syspath_prepend(tmp_path)
+        (tmp_path / "tide/sql").mkdir(parents=True)
+        install(tmp_path / "tide", "tide", PLUGIN.format(line))
+        for name, text in {**FILES, "../config.toml": "[plugins.tide]\nenabled = true"}.items():
+            (tmp_path / "tide" / name).write_text(text)
+        monkeypatch.syspath_prepend(tmp_path / "tide")
         disabled = {"frontrow", "raft", "liveboard", "gateway"} - set(others)
         return load_settings(tmp_path / "config.toml", {}, [f"plugins.{name}.enabled=false" for name in disabled])
 
