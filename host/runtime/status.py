@@ -5,7 +5,7 @@ Everything here is read off the running supervisor at the moment of asking.
 
 import os
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import structlog
@@ -21,6 +21,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.site")
 
 FIGURES_TIMEOUT_S = 1.0
 """How long one plugin may take to measure its figures for the overview."""
+_HIDDEN = "Only administrators see the reason."
 
 
 class Site:
@@ -47,6 +48,8 @@ class Site:
         """Whether visitors come here: not to a worker that still starts beside others."""
         self.proofs: dict[str, dict[str, Any]] = {}
         """The proofs that ran after the start, by plugin: `measured_at` and `result`."""
+        self.proof_states: dict[str, str] = {}
+        """Whether each of those proofs is "waiting" or "running", until it has a verdict."""
         self._began_s = trio.current_time()
         self._has_started = False
         self._without_figures: dict[str, str] = {}
@@ -113,7 +116,7 @@ class Site:
             pages.sort(key=lambda page: places.get(page["plugin"], len(places)))
             plugins += [plugin["record"] for plugin in self.elsewhere.values()]
             plugins.sort(key=lambda record: places.get(record["name"], len(places)))
-        return {"name": "Quartet", "version": self.version, "pages": pages, "plugins": plugins}
+        return {"name": "Quartet", "version": self.version, "pages": pages, "plugins": _without_details(plugins)}
 
     def mounts(self) -> dict[str, list[Mount]]:
         """The mounts of the plugins that run, by plugin."""
@@ -132,7 +135,8 @@ class Site:
             card = unit.card
             if card is not None:
                 figures = await self._figures(unit.name, card) if unit.state in UP else []
-                cards.append(_card(unit, card, figures) | {"proof": self.proofs.get(unit.name)})
+                proof = {"proof": self.proofs.get(unit.name), "proof_state": self.proof_states.get(unit.name)}
+                cards.append(_card(unit, card, figures) | proof)
                 if for_merging:
                     for shown, figure in zip(cards[-1]["figures"], figures, strict=True):
                         shown["adds_up"] = figure.adds_up
@@ -193,6 +197,23 @@ class Site:
                 for name, result in checks.items()
             ],
         }
+
+
+def as_seen(document: Mapping[str, Any], is_admin: bool) -> Mapping[str, Any]:
+    """A document with the member `host`, as an administrator or a visitor may see it."""
+    host = document["host"]
+    return document if is_admin else {**document, "host": host | {"plugins": _without_details(host["plugins"])}}
+
+
+def _without_details(plugins: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Plugins' records as visitors see them: each state and each failing check, but not why."""
+    records = [dict(record) for record in plugins]
+    for record in records:
+        if record["enabled"] and record["reason"]:
+            record["reason"] = _HIDDEN
+        if "checks" in record:
+            record["checks"] = [check | {"error": check["error"] and "failing"} for check in record["checks"]]
+    return records
 
 
 def _card(unit: Supervised, card: Card, figures: Sequence[Figure]) -> dict[str, Any]:

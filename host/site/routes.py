@@ -1,7 +1,6 @@
 """The host's own routes: health, metrics, the API document and the overview."""
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +12,7 @@ from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, Page, Scope
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.static import StaticFolder
+from host.runtime.status import as_seen
 from host.services.metrics import CONTENT_TYPE
 from host.site.benchmarks_page import benchmarks_page
 from host.site.openapi import openapi_document
@@ -45,7 +45,7 @@ class _SystemRoutes:
         if self._document is not None and self._site.mounts() != self._documented:
             self._document, self._documented = None, {}
 
-    @Operation("GET", "/livez", "Whether the event loop turns", responses={200: "alive"})
+    @Operation("GET", "/livez", "Whether the event loop runs", responses={200: "alive"})
     async def livez(self, request: Request) -> Response:
         return text_response("ok\n")
 
@@ -72,6 +72,9 @@ class _SystemRoutes:
             lines = ["[+] the host has started and is not draining" if is_ready else "[-] the host starts or drains"]
         else:
             is_ready, lines = await self._whole.readiness(plugin)
+        if "verbose" in request.query and not self._is_admin(request):
+            # The reason stands in brackets.
+            lines = [line.partition(" (")[0] if line.startswith("[-]") else line for line in lines]
         verdict = "ready" if is_ready else "not ready"
         body = "\n".join([*lines, verdict]) if "verbose" in request.query else verdict
         return text_response(body + "\n", status=200 if is_ready else 503)
@@ -101,33 +104,45 @@ class _SystemRoutes:
 
     @Operation("GET", "/-/plugins.json", "Plugins and their states", responses={200: "the host's state"})
     async def plugins(self, request: Request) -> Response:
-        return json_response(await _host_only(self._whole))
+        return json_response(await self.plugins_page(request))
 
     @Operation("GET", "/-/overview.json", "Live figures of every plugin", responses={200: "the overview"})
     async def overview(self, request: Request) -> Response:
-        return json_response(await self._whole.overview())
+        return json_response(as_seen(await self._whole.overview(), self._is_admin(request)))
 
     @Operation("GET", "/-/events", "The overview as server-sent events", responses={200: "event stream"})
     async def events(self, request: Request) -> None:
+        is_admin = self._is_admin(request)
         async with EventStream(request.scope, request.receive, request.send, self._draining) as stream:
             while True:
                 changed = self._site.supervisor.next_change()
-                await stream.send(await self._whole.overview(), event="overview")
+                await stream.send(as_seen(await self._whole.overview(), is_admin), event="overview")
                 await trio.sleep(OVERVIEW_PAUSE_S)
                 with trio.move_on_after(OVERVIEW_INTERVAL_S - OVERVIEW_PAUSE_S):
                     await changed.wait()
 
-    @Operation("GET", "/-/admin", "Whether you are an administrator", responses={200: "you are"}, admin=True)
+    @Operation(
+        "GET", "/-/admin", "Whether you are an administrator", responses={200: "You are an administrator"}, admin=True
+    )
     async def admin(self, request: Request) -> Response:
         self._authorize(request.scope)
         return json_response({"administrator": True})
 
     async def api_page(self, request: Request) -> Mapping[str, Any]:
+        return {"is_admin": self._is_admin(request)}
+
+    async def overview_page(self, request: Request) -> Mapping[str, Any]:
+        return as_seen(await overview_or_redirect(self._whole, request), self._is_admin(request))
+
+    async def plugins_page(self, request: Request) -> Mapping[str, Any]:
+        return as_seen({"host": await self._whole.host()}, self._is_admin(request))
+
+    def _is_admin(self, request: Request) -> bool:
         try:
             self._authorize(request.scope)
         except HttpProblem:
-            return {"is_admin": False}
-        return {"is_admin": True}
+            return False
+        return True
 
 
 def system_routes(
@@ -147,10 +162,10 @@ def system_routes(
     return [
         *(Mount(path, router) for path in (*(each.path for each in operations_of(routes)), *undocumented)),
         Mount("/assets", StaticFolder(web / "assets", "/assets")),
-        Page("/", "Overview", web / "home", request_context=partial(overview_or_redirect, whole)),
+        Page("/", "Overview", web / "home", request_context=routes.overview_page),
         *writing_pages(whole, web),
         benchmarks_page(web),
-        Page("/-/plugins", "Plugins", web / "plugins", context=lambda _: _host_only(whole)),
+        Page("/-/plugins", "Plugins", web / "plugins", request_context=routes.plugins_page),
         Page("/-/docs", "API", web / "docs", request_context=routes.api_page),
     ]
 
@@ -158,7 +173,3 @@ def system_routes(
 def described() -> Mount:
     """The host's operations, for the API document and the list of routes. This mount serves nothing."""
     return Mount("/", Router(), operations_of(_SystemRoutes))
-
-
-async def _host_only(whole: WholeHost) -> Mapping[str, Any]:
-    return {"host": await whole.host()}

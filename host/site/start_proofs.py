@@ -69,13 +69,16 @@ class StartProofs:
 
     async def _prove(self, plugin: str) -> None:
         """Try until the proof gives a verdict. A machine is often busiest just after its start."""
+        states = self._site.proof_states
         for pause_s in (0, *ATTEMPT_PAUSES_S):
+            states[plugin] = "waiting"
             await trio.sleep(pause_s)
             await self._wait_for_card(plugin)
             async with self._one_at_a_time:
-                card = self._card_to_prove(plugin)
+                card, states[plugin] = self._card_to_prove(plugin), "running"
                 if card is not None and await self._attempt(plugin, card):
-                    return
+                    break
+        del states[plugin]
 
     async def _wait_for_card(self, plugin: str) -> None:
         while self._card_to_prove(plugin) is None:

@@ -15,6 +15,7 @@ import trio
 
 from host.base.errors import HttpProblem
 from host.descriptors import Page
+from host.runtime.status import as_seen
 from host.site.excerpts import excerpt
 from host.site.listings import Line, Listing, coloured, is_sql, language_of
 from host.workers.whole_host import WholeHost
@@ -145,7 +146,7 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
             material = materials[article.slug]
             listings = {key: Listing(f"code{at}", lines) for at, (key, lines) in enumerate(material.code.items(), 1)}
             parts = {"listings": listings, "recordings": material.recordings, "absent_files": absent}
-            return {"article": article, "following": following, **parts, **await whole.overview()}
+            return {"article": article, "following": following, **parts, **as_seen(await whole.overview(), False)}
 
         return Page(f"/writing/{article.slug}", article.title, folder, template=f"{article.slug}.html", context=context)
 

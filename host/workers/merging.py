@@ -82,8 +82,8 @@ def merged_metrics(texts: Mapping[int, bytes]) -> bytes:
 
 
 def _merged_card(cards: Sequence[Document]) -> dict[str, Any]:
-    proof = next((card["proof"] for card in cards if card.get("proof")), None)
-    return {**_worst(cards), "figures": _merged_figures([card["figures"] for card in cards]), "proof": proof}
+    proof = {key: next((card[key] for card in cards if card.get(key)), None) for key in ("proof", "proof_state")}
+    return {**_worst(cards), "figures": _merged_figures([card["figures"] for card in cards]), **proof}
 
 
 def _merged_plugins(documents: Mapping[int, Sequence[Document]]) -> list[dict[str, Any]]:

@@ -23,6 +23,7 @@ import { notify, Stream } from "./stream.js";
  * @property {string} [proof_url]
  * @property {Record<string, unknown>} [proof_body]
  * @property {{measured_at: number, result: any} | null} [proof] the proof that the host ran after its start
+ * @property {"waiting" | "running" | null} [proof_state] of that proof, until it has a verdict
  * @property {string} state
  * @property {Figure[]} figures
  */

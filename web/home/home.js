@@ -17,6 +17,10 @@ for (const card of document.querySelectorAll("proof-card")) {
   const removeNumber = () => number.parentElement?.remove();
   if (card.hasProof) card.addEventListener("proofless", removeNumber);
   else removeNumber();
+  card.addEventListener("proving", (event) => {
+    const line = number.parentElement;
+    if (line?.dataset.waits !== undefined) line.dataset.waits = /** @type {CustomEvent} */ (event).detail;
+  });
   card.addEventListener("proved", (event) => {
     const result = /** @type {CustomEvent} */ (event).detail;
     const cache = card.querySelector("cache-proof");

@@ -4,6 +4,7 @@ import { EventLog } from "/assets/components/event-log.js";
 import "/assets/components/host-score.js";
 import { SparkLine } from "/assets/components/spark-line.js";
 import { writeIn } from "/assets/dom.js";
+import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
 import "/assets/host-figures.js";
 import { follow } from "/assets/overview.js";
@@ -13,8 +14,16 @@ import { follow } from "/assets/overview.js";
 /** @type {Map<string, PluginState>} */
 const before = new Map();
 
+// The event stream cannot carry the admin token, so an administrator's page asks for the reasons at each event.
+let showsReasons = false;
+document.getElementById("reasons")?.addEventListener("click", async () => {
+  showsReasons = (await requestJson("/-/admin").catch(() => null)) !== null;
+});
+
 follow({
-  onOverview: ({ host }) => {
+  onOverview: async (overview) => {
+    const answer = showsReasons ? await requestJson("/-/plugins.json").catch(() => null) : null;
+    const { host } = answer?.data ?? overview;
     const line = document.getElementById("lag-line");
     if (line instanceof SparkLine) line.push(host.loop_lag_ms ?? Number.NaN);
     for (const plugin of host.plugins) {

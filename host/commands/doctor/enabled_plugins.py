@@ -35,7 +35,7 @@ def check_health(settings: Settings) -> Iterator[Finding]:
 
     async def ask() -> httpx.Response:
         with trio.fail_after(TIMEOUT_S):
-            async with open_host_client(settings, headers={}) as client:
+            async with open_host_client(settings) as client:
                 return await client.get("/-/plugins.json")
 
     try:

@@ -111,3 +111,18 @@ def test_public_host_with_workers_runs_all_four_proofs(tmp_path, postgres_url, r
             assert "did not run" not in "".join(host.output)
             time.sleep(0.1)
         assert [proof["result"]["verdict"] for proof in proofs] == ["holds"] * 4
+
+
+async def test_the_overview_says_which_proof_runs_and_which_waits(tmp_path, monkeypatch):
+    plugins = {name: {} for name in ("first", "manual", "second")}
+    for name in plugins:
+        install(tmp_path, name, PLUGIN.replace('ctx.name == "patient"', "True"))
+    monkeypatch.syspath_prepend(tmp_path)
+    async with running_host(plugins, data_dir=tmp_path, sets=(ON,)) as host:
+        with trio.fail_after(30):
+            for expected in ({None, "running", "waiting"}, {None, "running"}, {None}):
+                cards = []
+                while {card["proof_state"] for card in cards} != expected:
+                    cards = (await host.http.get("/-/overview.json")).json()["cards"]
+                for name in [card["plugin"] for card in cards if card["proof_state"] == "running"]:
+                    await host.http.get(f"/api/{name}/end")

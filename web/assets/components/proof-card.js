@@ -47,6 +47,7 @@ export class ProofCard extends HTMLElement {
         this.#showState(found?.state ?? this.#card?.state ?? "off", found?.reason ?? "");
         if (this.#card !== null) this.#showFigures(this.#card);
         const proof = this.#card?.proof;
+        this.dispatchEvent(new CustomEvent("proving", { detail: this.#isBusy ? "running" : (this.#card?.proof_state ?? "") }));
         if (this.stage && this.hasProof && !this.#wasPressed && proof && proof.measured_at > this.#measuredAt) {
           this.#measuredAt = proof.measured_at;
           this.#showResult(proof.result, "At the host’s start: ");
