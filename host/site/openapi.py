@@ -31,7 +31,7 @@ HOST = "host"
 _TOO_MANY = "Too many requests from this address; Retry-After says when to try again"
 _RATE_LIMIT_HEADERS: Mapping[str, Any] = {
     "Retry-After": {"description": "Seconds to wait", "schema": {"type": "integer"}},
-    "RateLimit": {"description": "What is left, and when all of it is back", "schema": {"type": "string"}},
+    "RateLimit": {"description": "The remaining requests, and the seconds until a reset", "schema": {"type": "string"}},
     "RateLimit-Policy": {"description": "The limit: requests in a number of seconds", "schema": {"type": "string"}},
 }
 

@@ -61,10 +61,10 @@ _SESSION: Final = (
     {"name": "Raft-Session", "in": "header", "schema": {"type": "integer"}, "description": "The session"},
     {"name": "Raft-Sequence", "in": "header", "schema": {"type": "integer"}, "description": "The command's number"},
 )
-_BAD: Final = {422: "Not a key, a node or a session", 429: "Too much", 503: _UNAVAILABLE}
+_BAD: Final = {422: "Not a key, a node or a session", 429: "Too many requests", 503: _UNAVAILABLE}
 _DOWN: Final = {409: "The node is down"}
 _CONFLICT: Final = {
-    409: "The session is not known or has gone on, the node is down, or the expected value is not there"
+    409: "The session is unknown or has a later command, the node is down, or the expected value is not there"
 }
 
 

@@ -173,7 +173,7 @@ class DoorRoutes:
             400: "Malformed JSON",
             403: _NOBODY,
             404: "No such event",
-            422: "No scan",
+            422: "Not a scan",
             503: _AWAY,
         },
     )
@@ -202,7 +202,7 @@ class DoorRoutes:
             400: "Malformed JSON",
             403: _NOBODY,
             404: "No such event",
-            422: "No words",
+            422: "Not a search",
             503: _AWAY,
         },
     )
@@ -221,14 +221,14 @@ class DoorRoutes:
     @Operation(
         "POST",
         SYNC,
-        "What a phone at the door has done, and what the others have; waits for news",
+        "Send a phone's admissions, and wait for those of the other phones",
         request=SyncRequest,
         responses={
             200: "Changes",
             400: "Malformed JSON",
             403: _NOBODY,
             404: "No such event",
-            422: "No such thing",
+            422: "Not a sync request",
             503: _AWAY,
         },
     )

@@ -30,7 +30,7 @@ _ANSWERS: Final[dict[int, str | type[FigureOutcome]]] = {
     404: "The demo is switched off",
     422: "An unknown move, or too many",
     429: "Too many runs from your address",
-    503: "Postgres or Redis is away",
+    503: "Postgres or Redis is unavailable",
 }
 _Wanted = TypeVar("_Wanted", SaleMoves, ClaimMoves)
 

@@ -13,7 +13,7 @@ INVARIANTS: Final = "/api/frontrow/invariants"
 FRESH_S: Final = 5.0
 """A visitor gets the newest audit instead of a new one while it is younger than this."""
 _LIMIT: Final = {"type": "integer", "minimum": 1, "maximum": 100, "default": 10}
-_AWAY: Final = "The database is away"
+_AWAY: Final = "The database is unavailable"
 
 
 class _Query(BaseModel):

@@ -23,7 +23,7 @@ OPERATIONS_LOG: Final = "/api/frontrow/operations"
 RECONCILIATION: Final = "/api/frontrow/reconciliation"
 RECONCILIATION_S: Final = 3600.0
 
-_AWAY: Final = "The database is away"
+_AWAY: Final = "The database is unavailable"
 Actor = Annotated[str, StringConstraints(min_length=1, max_length=64, pattern=r"^[\x21-\x7e]+$")]
 
 
@@ -32,13 +32,13 @@ class _Strict(StrictBody):
 
 
 class SaleRequest(_Strict):
-    """Whether new holds are given."""
+    """Whether buyers can hold seats."""
 
     state: Literal["draft", "open", "paused", "closed"]
 
 
 class BlocksRequest(_Strict):
-    """Seats to keep back, or to give free."""
+    """Seats to block or unblock."""
 
     seats: list[Annotated[int, Field(ge=1, le=2**63 - 1)]] = Field(min_length=1, max_length=SEATS_MAX)
     blocked: bool
@@ -105,7 +105,7 @@ class OperatorRoutes:
     @Operation(
         "POST",
         BLOCKS,
-        "Keep seats back, or give them free; sold seats do not change",
+        "Block or unblock seats; sold seats do not change",
         request=BlocksRequest,
         responses={200: "The seats that changed", 404: "No such event", 422: "Not seats", 503: _AWAY},
         admin=True,
@@ -122,7 +122,7 @@ class OperatorRoutes:
     @Operation(
         "POST",
         REFUND,
-        "Give an order's money back, and its seats on sale",
+        "Refund an order, and put its seats on sale again",
         request=RefundRequest,
         responses={
             200: OrderAnswer,
@@ -171,7 +171,11 @@ class OperatorRoutes:
         RECONCILIATION,
         "Compare the orders with the payment provider's records",
         parameters=(_EVENT_ID,),
-        responses={200: "The differences", 422: "Not an event's id", 503: "The database or the provider is away"},
+        responses={
+            200: "The differences",
+            422: "Not an event's id",
+            503: "The database or the provider is unavailable",
+        },
         admin=True,
     )
     async def reconciliation(self, request: Request) -> Response:

@@ -115,7 +115,7 @@ class Operators:
         return bool(await self._postgres.fetch_value(_IS_OVER, [event_id]))
 
     async def set_blocked(self, event_id: int, seats: list[int], is_blocked: bool, actor: str) -> list[int] | None:
-        """Keep seats back, or give them free; those that changed, None when there is no such event.
+        """Block or unblock seats; those that changed, None when there is no such event.
 
         A sold seat does not change.
 

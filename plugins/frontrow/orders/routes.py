@@ -4,7 +4,6 @@ import uuid
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, Final
 
-import trio
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 from pydantic_core import from_json
 
@@ -16,20 +15,20 @@ from host.api import (
     Scope,
     ServiceError,
     json_response,
+    problem_from,
     problem_response,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.signature import HEADER, problem_of
-from plugins.frontrow.core.tokens import BadToken, Hold, decode
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.models import OrderAnswer, OrderRequest, PaymentRequest, QuoteAnswer, QuoteRequest
 from plugins.frontrow.orders.payment_reports import Report
 from plugins.frontrow.orders.store import NoOrder, Order
-from plugins.frontrow.sale.booking_routes import BOOKINGS, KEEP_ANSWER_S, KEY_HEADER, key_of
+from plugins.frontrow.sale.booking_routes import BOOKINGS, KEY_HEADER, hold_of, kept_answer, key_of, try_to_keep
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.idempotency import IdempotencyKeys, Key
@@ -108,12 +107,12 @@ class OrderRoutes:
     )
     async def quote(self, request: Request) -> Response:
         wanted = await request.json(QuoteRequest)
-        return json_response(await self._checkout.pricing.quote(self._hold(wanted.token), wanted))
+        return json_response(await self._checkout.pricing.quote(hold_of(wanted.token, self._secret), wanted))
 
     @Operation(
         "POST",
         ORDERS,
-        "Make the order of a hold: it is lengthened once, by the time to pay",
+        "Create an order from a hold, which is extended once by the time to pay",
         request=OrderRequest,
         parameters=(KEY_HEADER,),
         responses=_KEYED
@@ -128,7 +127,7 @@ class OrderRoutes:
     async def make(self, request: Request) -> Response:
         key = key_of(request)
         wanted = await request.json(OrderRequest)
-        hold = self._hold(wanted.token)
+        hold = hold_of(wanted.token, self._secret)
 
         async def work(order_id: str) -> Response:
             return _made(await self._checkout.open(hold, order_id, wanted))
@@ -160,8 +159,8 @@ class OrderRoutes:
     @Operation(
         "DELETE",
         f"{ORDERS}/{{order_id}}",
-        "Give up an order that is not paid, or a booking that cost nothing",
-        responses={200: OrderAnswer, 404: "No such order", 409: "It is past that", 503: _AWAY},
+        "Cancel an unpaid order, or a booking that cost nothing",
+        responses={200: OrderAnswer, 404: "No such order", 409: "The order's state does not allow it", 503: _AWAY},
     )
     async def cancel(self, request: Request) -> Response:
         order_id = _id_of(request)
@@ -264,12 +263,6 @@ class OrderRoutes:
         failed = [_not_taken(answer) for answer in answers if isinstance(answer, Exception)]
         return max(failed, key=lambda answer: answer[0]) if failed else (200, {"noted": answers.count(True)})
 
-    def _hold(self, token: str) -> Hold:
-        try:
-            return decode(token, self._secret)
-        except BadToken as error:
-            raise HttpProblem(404, str(error)) from None
-
     async def _once(
         self, key: Key, asked: dict[str, Any], order_id: str, work: Callable[[str], Awaitable[Response]]
     ) -> Response:
@@ -287,31 +280,23 @@ class OrderRoutes:
             raise problems.in_flight()
         if taken.decision == "answer":
             assert taken.answer is not None
-            return _answer(taken.status, taken.answer)
+            return kept_answer(taken.status, taken.answer)
         try:
             response = await work(taken.booking_id)
         except HttpProblem as problem:
             if problem.status < 500:
-                await self._try(self._keys.finish(key, problem.status, problem.body()))
+                await try_to_keep(self._keys.finish(key, problem.status, problem.body()))
             else:
-                await self._try(self._keys.leave(key))
+                await try_to_keep(self._keys.leave(key))
             raise
         except BaseException:
-            await self._try(self._keys.leave(key))
+            await try_to_keep(self._keys.leave(key))
             raise
         if response.status == 202:
-            await self._try(self._keys.leave(key))
+            await try_to_keep(self._keys.leave(key))
         else:
-            await self._try(self._keys.finish(key, response.status, _document_of(response)))
+            await try_to_keep(self._keys.finish(key, response.status, _document_of(response)))
         return response
-
-    async def _try(self, keeping: Awaitable[Any]) -> None:
-        try:
-            with trio.move_on_after(KEEP_ANSWER_S, shield=True):
-                await keeping
-        except ServiceError:
-            # A retry finds the order.
-            pass
 
     async def _known(self, asking: Awaitable[Order]) -> Order:
         try:
@@ -331,8 +316,8 @@ def _report(said: ReportBody) -> Report:
 def _not_taken(error: Exception) -> tuple[int, dict[str, Any]]:
     if isinstance(error, NoOrder):
         return 404, {"reason": str(error)}
-    if isinstance(error, ServiceError):
-        return 503, {"reason": str(error)}
+    if isinstance(error, ServiceError) and (problem := problem_from(error)):
+        return 503, {"reason": problem.detail}
     raise error
 
 
@@ -370,11 +355,3 @@ def _paid(order: Order) -> Response:
 def _document_of(response: Response) -> dict[str, Any]:
     document: dict[str, Any] = from_json(response.body)
     return document
-
-
-def _answer(status: int, document: dict[str, Any]) -> Response:
-    """A kept answer, given again."""
-    if status < 400:
-        return json_response(document, status, {"Location": document["url"]})
-    body = json_response(document).body
-    return Response(status, body, [(b"content-type", b"application/problem+json"), (b"cache-control", b"no-store")])

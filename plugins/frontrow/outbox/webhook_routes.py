@@ -16,7 +16,7 @@ from host.api import (
 from plugins.frontrow.outbox.webhooks import Webhooks
 
 SUBSCRIPTIONS: Final = "/api/frontrow/subscriptions"
-_AWAY: Final = "The database is away"
+_AWAY: Final = "The database is unavailable"
 
 Kind = Literal[
     "booking.confirmed",
@@ -41,7 +41,7 @@ Kind = Literal[
 
 
 class SubscriptionRequest(BaseModel):
-    """Where to send which kinds of events; none is all of them."""
+    """A webhook and the kinds of events that it gets. An empty list means all kinds."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -64,7 +64,7 @@ class WebhookRoutes:
     @Operation(
         "POST",
         SUBSCRIPTIONS,
-        "Subscribe a webhook to what becomes of bookings",
+        "Subscribe a webhook to changes of bookings",
         request=SubscriptionRequest,
         responses={
             201: "The subscription, with its secret, shown this once",

@@ -1,6 +1,8 @@
 """HTTP routes to list, hold, release and book seats."""
 
 import uuid
+from collections.abc import Awaitable
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any, Final
 
@@ -54,7 +56,7 @@ KEY_HEADER: Final = {
     "description": "Chosen by the client before it asks; a retry with it gets the same answer.",
     "schema": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[\\x21-\\x7e]+$"},
 }
-_AWAY: Final = "The database is away; nothing was done"
+_AWAY: Final = "The database is unavailable; nothing was done"
 SHARE_USED_UP: Final = "This address has used up its share of a sample event"
 
 
@@ -159,11 +161,11 @@ class BookingRoutes:
     @Operation(
         "DELETE",
         f"{HOLDS}/{{token}}",
-        "Give a hold back",
+        "Release a hold",
         responses={204: "Nobody holds the seats by this token any more", 404: "Not a token of this box office"},
     )
     async def release(self, request: Request) -> Response:
-        hold = self._decode(request.params["token"])
+        hold = hold_of(request.params["token"], self._secret)
         await self._hold_service.release(hold)
         if self._shares:
             await self._shares.drop_hold(request.scope, hold)
@@ -190,7 +192,7 @@ class BookingRoutes:
     async def book(self, request: Request) -> Response:
         given_key = key_of(request)
         wanted = await request.json(BookingRequest)
-        hold = self._decode(wanted.token)
+        hold = hold_of(wanted.token, self._secret)
         if price_of(await self._event(hold.event_id), hold):
             text = "these have a price: make an order at /api/frontrow/orders"
             raise HttpProblem(402, text, type="payment-required", orders="/api/frontrow/orders")
@@ -204,7 +206,7 @@ class BookingRoutes:
             raise problems.in_flight()
         if taken.decision == "answer":
             assert taken.answer is not None
-            return _repeat(taken.status, taken.answer)
+            return kept_answer(taken.status, taken.answer)
         return await self._book(hold, wanted.buyer, key, taken.booking_id, is_repeated=taken.decision == "take_over")
 
     @Operation(
@@ -233,7 +235,7 @@ class BookingRoutes:
         except HttpProblem as problem:
             return await self._keep(key, problem.status, problem.body())
         except ServiceError as error:
-            await self._try(self._keys.leave(key) if is_repeated else self._keys.forget(key))
+            await try_to_keep(self._keys.leave(key) if is_repeated else self._keys.forget(key))
             raise ServiceUnavailable("the booking could not be made now; try again") from error
         try:
             verdict = await self._office.book(hold, buyer, booking_id, is_repeated=is_repeated)
@@ -262,22 +264,14 @@ class BookingRoutes:
             event = await self._event(hold.event_id)
             return await self._keep(key, 409, problems.limit(event.places_per_buyer_max or 0, 0).body())
         if verdict == box_office.UNKNOWN:
-            await self._try(self._keys.leave(key))
+            await try_to_keep(self._keys.leave(key))
             return _unknown(booking_id)
-        await self._try(self._keys.forget(key))
+        await try_to_keep(self._keys.forget(key))
         raise ServiceUnavailable("the booking could not be made now; nothing was done")
 
     async def _keep(self, key: Key, status: int, document: dict[str, Any]) -> Response:
-        await self._try(self._keys.finish(key, status, document))
-        return _repeat(status, document)
-
-    async def _try(self, keeping: Any) -> None:
-        """Keep what became of a request, even if the client has left. Failing is no harm: a retry finds the booking."""
-        try:
-            with trio.move_on_after(KEEP_ANSWER_S, shield=True):
-                await keeping
-        except ServiceError:
-            pass
+        await try_to_keep(self._keys.finish(key, status, document))
+        return kept_answer(status, document)
 
     async def _sold_of(self, hold: Hold) -> list[int]:
         try:
@@ -291,11 +285,19 @@ class BookingRoutes:
             raise problems.no_event(event_id)
         return event
 
-    def _decode(self, token: str) -> Hold:
-        try:
-            return decode(token, self._secret)
-        except BadToken as error:
-            raise HttpProblem(404, str(error)) from None
+
+def hold_of(token: str, secret: bytes) -> Hold:
+    """The hold of a token. Raises `HttpProblem` 404 for a false one."""
+    try:
+        return decode(token, secret)
+    except BadToken as error:
+        raise HttpProblem(404, str(error)) from None
+
+
+async def try_to_keep(keeping: Awaitable[Any]) -> None:
+    """Store a request's result, even if the client has left. After a failure, a retry finds the booking or order."""
+    with suppress(ServiceError), trio.move_on_after(KEEP_ANSWER_S, shield=True):
+        await keeping
 
 
 def key_of(request: Request) -> str:
@@ -348,7 +350,7 @@ def _unknown(booking_id: str) -> Response:
     return json_response({"id": booking_id, "url": url, "state": "unknown"}, 202, {"Location": url, "Retry-After": "1"})
 
 
-def _repeat(status: int, document: dict[str, Any]) -> Response:
+def kept_answer(status: int, document: dict[str, Any]) -> Response:
     """The answer, given for the first time or again."""
     if status < 400:
         return json_response(document, status, {"Location": document["url"]})

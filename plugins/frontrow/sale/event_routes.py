@@ -47,7 +47,7 @@ TRIES_MAX: Final = 12
 """Maximum seat blocks to try before a search reports that other buyers were faster."""
 _ID_DIGITS_MAX: Final = 18
 
-_AWAY: Final = "The database is away; nothing was done"
+_AWAY: Final = "The database is unavailable; nothing was done"
 _KEY: Final = {"name": "Idempotency-Key", "in": "header", "required": False, "schema": {"type": "string"}}
 
 
@@ -252,7 +252,7 @@ class EventRoutes:
     @Operation(
         "GET",
         f"{EVENTS}/{{event_id}}/state",
-        "How each seat stands: a letter each, in order of position",
+        "The state of each seat as one letter, in order of position",
         responses={200: "f free, h held, s sold, b blocked", 404: "No such event", 503: _AWAY},
     )
     async def state(self, request: Request) -> Response:
@@ -269,7 +269,11 @@ class EventRoutes:
         f"{EVENTS}/{{event_id}}/changes",
         "The seats as they are held, sold and freed, and the places that areas have left: event “state”, then "
         "“change”; resumes by Last-Event-ID",
-        responses={200: "text/event-stream", 404: "No such event", 503: "The database is away, or too many watch"},
+        responses={
+            200: "text/event-stream",
+            404: "No such event",
+            503: "The database is unavailable, or too many watch",
+        },
     )
     async def changes(self, request: Request) -> None:
         live = await self._find(request)

@@ -214,7 +214,7 @@ class HoldService:
         return result
 
     async def release(self, hold: Hold) -> None:
-        """Give a hold back with all that is counted of it."""
+        """Release a hold with all that is counted of it."""
         if await self.holds.release(hold):
             self._update_map(hold, FREE)
         await self.drop_counts(hold)

@@ -132,7 +132,7 @@ class AreaPlan(_Strict):
 
 
 class VenuePlan(_Strict):
-    """A venue. `stage` is what everybody wants to be near to."""
+    """A venue. Seats nearer to `stage` count as better."""
 
     format: Literal["frontrow-venue/1"] = FORMAT
     name: Name

@@ -28,7 +28,7 @@ QUEUE: Final = f"{EVENTS}/{{event_id}}/queue"
 PUSH_S: Final = 1.0
 """The interval at which watchers are sent their queue position."""
 
-_AWAY: Final = "The database is away"
+_AWAY: Final = "The database is unavailable"
 
 
 class EnterRequest(BaseModel):
@@ -40,7 +40,7 @@ class EnterRequest(BaseModel):
 
 
 class RoomRequest(BaseModel):
-    """A room: when it opens (Unix seconds), how many go in at once then, and how many a second."""
+    """A waiting room: when it opens (Unix seconds), how many buyers it admits at first, and how many per second."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -50,7 +50,7 @@ class RoomRequest(BaseModel):
 
 
 class RateRequest(BaseModel):
-    """How many go in a second from now on; 0 stops it."""
+    """How many buyers are admitted per second from now on; 0 admits nobody."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
@@ -107,7 +107,7 @@ class WaitingRoomRoutes:
     @Operation(
         "DELETE",
         QUEUE,
-        "Take the waiting room away: everybody may hold seats",
+        "Remove the waiting room: everybody may hold seats",
         responses={204: "There is no waiting room any more", 404: "No such event or room", 503: _AWAY},
         admin=True,
     )
@@ -158,8 +158,13 @@ class WaitingRoomRoutes:
     @Operation(
         "GET",
         f"{QUEUE}/lottery",
-        "Everything to draw the lottery again",
-        responses={200: "Seed, hashes and places", 404: "No such event or room", 409: "Not drawn yet", 503: _AWAY},
+        "The data to verify the lottery",
+        responses={
+            200: "Seed, hashes and places",
+            404: "No such event or room",
+            409: "The lottery has not been drawn yet",
+            503: _AWAY,
+        },
     )
     async def lottery(self, request: Request) -> Response:
         event_id = await self._event_id(request)
@@ -181,7 +186,7 @@ class WaitingRoomRoutes:
     @Operation(
         "GET",
         f"{QUEUE}/{{ticket}}/events",
-        "A place as it moves: event “place”",
+        "Updates of a place in the queue: event “place”",
         responses={200: "text/event-stream", 404: "No such ticket", 503: _AWAY},
     )
     async def events(self, request: Request) -> None:

@@ -243,7 +243,7 @@ class SeatHolds:
         return await self._give_back(script, self._keys(hold), hold.nonce) or 0
 
     def release_later(self, hold: Hold) -> None:
-        """Give a hold back with all that is counted of it, without waiting for it."""
+        """Release a hold with all that is counted of it, without waiting for it."""
         script = "drop_places" if hold.area else "release"
         self._releases.add(Release(hold.event_id, script, tuple(self._keys(hold)), hold.nonce))
         self._releases.add(Release(hold.event_id, "drop_places", (self.buyer_key(hold),), hold.nonce))

@@ -12,7 +12,7 @@ RUN_SEATS_MAX = 1000
 
 
 class StampedeRequest(StrictBody):
-    """How large a stampede. With the same seed, the same buyers want the same seats."""
+    """The size of a stampede. With the same seed, the same buyers want the same seats."""
 
     buyers: int = Field(1000, ge=1, le=BUYERS_MAX)
     seats: int = Field(1, ge=1, le=RUN_SEATS_MAX)
@@ -58,7 +58,7 @@ class RunsQuery(BaseModel):
 
 
 class StrategyAnswer(BaseModel):
-    """How one strategy fared. Times in milliseconds, from a buyer's arrival to the verdict."""
+    """The result of one strategy. Times in milliseconds, from a buyer's arrival to the verdict."""
 
     name: str
     title: str
@@ -117,7 +117,7 @@ class ChaosAnswer(BaseModel):
 
 
 class RunStarted(BaseModel):
-    """A run under way: its page, and where it reports."""
+    """A started run, with the addresses of its page and its events."""
 
     run_id: str
     url: str

@@ -33,7 +33,7 @@ HISTORY_BYTES: Final = RateLimit(per_s=200_000, burst=20_000_000)
 """A visitor's downloads. The history of 100,000 buyers has about 2 MB."""
 
 _CHECKER_SOURCE: Final = Path(check_run.__file__).read_bytes()
-_AWAY: Final = "The database is away"
+_AWAY: Final = "The database is unavailable"
 _NO_RUN: Final = "No such run, or it is older than those that are kept"
 _PREFER: Final = {
     "name": "Prefer",
@@ -117,7 +117,7 @@ class RunRoutes:
     @Operation(
         "GET",
         f"{RUNS}/{{run_id}}/history",
-        "What each buyer asked and heard: JSON lines, gzip",
+        "Each buyer's requests and answers: JSON lines, gzip",
         responses={200: "application/gzip", 404: _NO_RUN, 429: "Too many downloads from this address", 503: _AWAY},
     )
     async def history(self, request: Request) -> Response:

@@ -18,7 +18,7 @@ RECENT: Final = timedelta(days=1)
 """A model without a price is reported for so long after its last use."""
 NAMES_SHOWN: Final = 5
 _STATE: Final = {200: "The prices in use"}
-_CHANGED: Final = _STATE | {422: "The list cannot be had or read; nothing has changed"}
+_CHANGED: Final = _STATE | {422: "The list cannot be fetched or read; nothing has changed"}
 
 
 class PriceRoutes:

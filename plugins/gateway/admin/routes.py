@@ -94,7 +94,7 @@ class AdminRoutes:
     @Operation(
         "GET",
         f"{BASE}/events",
-        "The same as it changes: events “stats”, “requests” with what has finished since, “steps” of those under way",
+        "The dashboard's updates: events “stats”, “requests” (finished ones) and “steps” (of running ones)",
         responses={200: "text/event-stream"},
     )
     async def events(self, request: Request) -> None:

@@ -65,7 +65,7 @@ V1: Final = (
     _stored("GET", "/input_items", "List the input of a stored response"),
     _stored("POST", "/cancel", "Cancel a background response"),
     _post("/v1/moderations", "Moderations", _INPUT),
-    _post("/v1/rerank", "Rerank, as Jina and Cohere have it", _RANKING),
+    _post("/v1/rerank", "Rerank, in the format of Jina and Cohere", _RANKING),
     *(
         _post(f"/v1{path}", f"{path[1:].replace('/', ', ').capitalize()}: relayed", _RELAYED.get(path))
         for path in PATHS

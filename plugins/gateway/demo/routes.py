@@ -123,7 +123,12 @@ class DemoRoutes:
         visit = await self.visits.of(self._admit(request))
         return json_response(await visit.dashboard.document(), headers={"Cache-Control": "no-store"})
 
-    @Operation("GET", f"{DEMO}/events", "The same as it changes", responses={200: "text/event-stream", **_REFUSALS})
+    @Operation(
+        "GET",
+        f"{DEMO}/events",
+        "Updates of your demo gateway's figures",
+        responses={200: "text/event-stream", **_REFUSALS},
+    )
     async def events(self, request: Request) -> None:
         """The figures as they change, until the visit ends."""
         visit = await self.visits.of(self._admit(request))

@@ -66,7 +66,11 @@ class Faults:
         "POST",
         CRASH_PATH,
         "Kill the service, to see that nothing saved is lost; the host starts it again.",
-        responses={202: "It dies now.", 403: "This host does not allow it.", 429: "The plugin started too recently."},
+        responses={
+            202: "The service crashes now.",
+            403: "This host does not allow it.",
+            429: "The plugin started too recently.",
+        },
     )
     async def crash(self, request: Request) -> Response:
         require_demo(self.settings)
@@ -108,7 +112,7 @@ class BoardFaults:
         "/api/liveboard/rooms/{room}/crash",
         "Drop a demo board's memory, unsaved operations and sockets in every worker. This needs the edit role.",
         responses={
-            202: "It dies now.",
+            202: "The service crashes now.",
             403: "It is no demo board, the caller may not draw on it, or this host does not allow crashes.",
             404: "The room does not exist.",
             429: "Too many crashes from this address.",

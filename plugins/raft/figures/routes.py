@@ -15,7 +15,7 @@ RUNS_OF_A_VISITOR: Final = RateLimit(per_s=10, burst=400)
 
 
 class VoteRequest(BaseModel):
-    """How long the deciding vote is under way."""
+    """The delay of the deciding vote."""
 
     model_config = ConfigDict(extra="forbid", strict=True)
 

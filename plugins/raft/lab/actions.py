@@ -23,7 +23,7 @@ class _Strict(BaseModel):
 
 
 class OnNode(_Strict):
-    """Something that is done to one node."""
+    """An action on one node."""
 
     action: Literal["kill", "restart", "pause", "resume", "isolate", "remove", "transfer", "campaign", "snapshot"]
     node: Target
@@ -59,7 +59,7 @@ class Cut(_Strict):
 
 
 class LinkChange(_Strict):
-    """How messages fare from one node to another; without nodes, on all links. `loss`, `duplicate` in permille."""
+    """Set the delay, loss and duplication on one link, or without nodes on all. Rates are in permille."""
 
     action: Literal["link"]
     from_: Target | None = Field(None, alias="from")
@@ -87,7 +87,7 @@ class LinkChange(_Strict):
 
 
 class Whole(_Strict):
-    """Something that is done to all of it."""
+    """An action on the whole cluster."""
 
     action: Literal["heal", "reset"]
 
@@ -101,7 +101,7 @@ class Skew(_Strict):
 
 
 class DiskChange(_Strict):
-    """A node's disk is full, slow, or well again; "torn" and "flipped" damage that of a node that is down."""
+    """Make a node's disk full, slow or healthy. "torn" and "flipped" damage the disk of a stopped node."""
 
     action: Literal["disk"]
     node: Target

@@ -235,9 +235,3 @@ export function draftOf(body) {
   const operation = { site: "", seq: 0, lamport: 0, ...body };
   return { operation, dx: 0, dy: 0, color, size, opacity, fill: body.fill ?? null, removed: [], features: null };
 }
-
-/** @param {Shown} shown @param {number} turn @returns {Shown} */
-export function withRotation(shown, turn) {
-  const features = shown.features ?? { by: {}, values: {}, words: "", points: null, start: null, end: null, said: [] };
-  return { ...shown, features: { ...features, values: { ...features.values, turn } } };
-}

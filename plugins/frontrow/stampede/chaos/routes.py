@@ -31,10 +31,10 @@ class ChaosRoutes:
         responses={
             200: ChaosAnswer,
             404: "No such fault",
-            409: "The servers are not this host's own to break",
+            409: "This host may not break its servers",
             422: "Not a stampede that this host runs",
             429: "Another fault, or too many stampedes, are under way",
-            503: "The database is away",
+            503: "The database is unavailable",
         },
         admin=True,
     )

@@ -22,7 +22,7 @@ from plugins.frontrow.stampede.models import ComparisonAnswer, ComparisonRequest
 from plugins.frontrow.stampede.strategies.comparison import Comparisons, LiveComparison, Terms
 
 COMPARISONS: Final = "/api/frontrow/comparisons"
-_AWAY: Final = "The database is away"
+_AWAY: Final = "The database is unavailable"
 _NONE: Final = "No such comparison, or it is older than those that are kept"
 _LIMIT: Final = {"type": "integer", "minimum": 1, "maximum": 50, "default": 5}
 
@@ -54,7 +54,7 @@ class ComparisonRoutes:
     @Operation(
         "POST",
         COMPARISONS,
-        "Try every strategy on one trace; answers at once, and the events tell the rest",
+        "Start a comparison of all strategies on one trace; its event stream reports the results",
         request=ComparisonRequest,
         responses={
             202: ComparisonAnswer,
@@ -91,7 +91,7 @@ class ComparisonRoutes:
     @Operation(
         "GET",
         f"{COMPARISONS}/{{comparison_id}}/events",
-        "A comparison as it goes: an event “comparison” after each strategy, the last when it is over",
+        "A comparison's progress: an event “comparison” after each strategy, the last when it is over",
         responses={200: "text/event-stream", 404: _NONE, 503: _AWAY},
     )
     async def events(self, request: Request) -> None:

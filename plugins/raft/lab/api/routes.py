@@ -151,7 +151,7 @@ class LabRoutes:
     @Operation(
         "GET",
         f"{API}/events",
-        "The lab as it goes on: event “state”, then “delta”; resumes by Last-Event-ID",
+        "The lab's updates: event “state”, then “delta”; resumes by Last-Event-ID",
         responses={200: "text/event-stream"},
     )
     async def events(self, request: Request) -> None:
@@ -161,7 +161,7 @@ class LabRoutes:
     @Operation(
         "POST",
         f"{API}/actions",
-        "Break the lab, mend it, or use it",
+        "Add a fault to the lab, repair it, or read and write a key",
         request=actions.Wish,
         responses={
             200: actions.ActionResult,

@@ -15,7 +15,7 @@ class _Later(BaseModel):
 
 
 class OnNodeLater(actions.OnNode, _Later):
-    """Something that is done to one node."""
+    """An action on one node."""
 
     action: Literal["kill", "restart", "pause", "resume", "isolate", "transfer", "campaign", "snapshot"]
 
@@ -25,15 +25,15 @@ class PartitionLater(actions.Partition, _Later):
 
 
 class CutLater(actions.Cut, _Later):
-    """One link is cut, or passes again."""
+    """Cut or restore one link."""
 
 
 class LinkChangeLater(actions.LinkChange, _Later):
-    """How messages fare."""
+    """Set the delay, loss and duplication of messages."""
 
 
 class HealLater(actions.Whole, _Later):
-    """Everything is well again."""
+    """Repair all faults."""
 
     action: Literal["heal"]
 
@@ -43,7 +43,7 @@ class SkewLater(actions.Skew, _Later):
 
 
 class DiskChangeLater(actions.DiskChange, _Later):
-    """A disk is full, slow, or well again."""
+    """Make a disk full, slow or healthy."""
 
     state: Literal["ok", "full", "slow"]
 
@@ -77,8 +77,10 @@ class BranchRequest(BaseModel):
 
     model_config = ConfigDict(extra="forbid", strict=True)
 
-    step: int = Field(ge=0, description="After which step of the recording it begins.")
-    seed: int = Field(0, ge=0, lt=1 << 53, description="The luck of its network and of its nodes' restarts.")
-    ms: int = Field(2000, ge=1, le=MS_MAX, description="How much time passes in it.")
+    step: int = Field(ge=0, description="The step of the recording after which the branch begins.")
+    seed: int = Field(0, ge=0, lt=1 << 53, description="The random seed for the network and for restarts of nodes.")
+    ms: int = Field(2000, ge=1, le=MS_MAX, description="The branch's duration.")
     to_outcome: bool = Field(False, description="Go on until the nodes settle, and end with an `outcome` event.")
-    actions: list[Later] = Field([], max_length=ACTIONS_MAX, description="In the order in which equal times happen.")
+    actions: list[Later] = Field(
+        [], max_length=ACTIONS_MAX, description="Actions with the same time run in this order."
+    )
