@@ -58,10 +58,10 @@ def amount(value: float, unit: str) -> str:
 
 
 def _sentence(benchmark: Benchmark, result: Result, others: Sequence[Against]) -> str:
-    ours = result.phrase.replace("{}", amount(result.value, result.unit))
+    plain = f"{benchmark.title}, {result.label}: {{}}" + " per second" * (result.unit == "per second")
+    ours = (result.phrase or plain).replace("{}", amount(result.value, result.unit))
     theirs = [(each.phrase or f"{each.name}: {{}}").replace("{}", amount(each.value, result.unit)) for each in others]
-    parts = (ours or f"{benchmark.title}, {result.label}: {result.text}", ", and ".join(theirs))
-    return "; ".join(filter(None, parts)) + "."
+    return "; ".join(filter(None, (ours, ", and ".join(theirs)))) + "."
 
 
 def _rank(comparison: Comparison) -> tuple[bool, float]:
