@@ -8,11 +8,13 @@ from pathlib import Path
 
 import httpx
 import psycopg
+from aiosmtpd.controller import Controller
 
 from host.testing import started_host
 from plugins.raft.process.local import LocalGroup, local_group
 from tests.archives import unpack
-from tests.released.reading import CENTURY, known_part, pdf_texts, quartet
+from tests.plugins.liveboard.conftest import Client
+from tests.released.reading import CENTURY, board_as_page_reads_it, known_part, pdf_texts, quartet
 from tests.waiting import wait_until
 
 API, OFFICE = "/api/frontrow", "/frontrow/office"
@@ -101,6 +103,29 @@ class Samples:
         assert (keys["main"]["spent_usd"], keys["main"]["team"]) == (self.host["main_spent_usd"], "crew")
         assert site.get("/v1/models", headers=self.bearer("revoked")).status_code == 401
 
+    async def check_board(self, site: httpx.Client, name: str) -> Client:
+        """Returns the client that has loaded the board and drawn on it."""
+        board = self.host["boards"][name]
+
+        def get(path):
+            return site.get(
+                f"/api/liveboard/rooms/{board['room']}/{path}", headers={"x-liveboard-key": board["owner_key"]}
+            )
+
+        certificate = json.loads((self.files / f"certificate-{name}.json").read_bytes())
+        assert known_part(get("certificate").json(), certificate) == certificate
+        assert known_part(get("archive/0").json(), board["archive"]) == board["archive"]
+        assert get(f"images/{board['image']}").status_code == board["image_status"]
+        async with Client(version=3).connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
+            assert client.board.digest.hex() == board["digest"]
+            await client.draw()
+            await client.saved()
+        return client
+
+    def check_page(self, name: str) -> None:
+        released = self.host["boards"][name]["page"]
+        assert known_part(board_as_page_reads_it(self.files, name), released) == released
+
     def check_raft_group(self, folder: Path) -> None:
         unpack(self.files / "raft-group.tar.gz", folder)
         with ExitStack() as stack:
@@ -118,28 +143,41 @@ class Samples:
             wait_until(lambda: roles() == ["voter"] * 4)
             # The other two are a majority only with the new node.
             group.kill(1)
-            assert _stored(group.urls[4]) == self.group["kvs"]
-            _ask(f"{group.urls[4]}/v3/lease/revoke", {"ID": self.group["lease"]})
-            assert _stored(group.urls[4]) == [item for item in self.group["kvs"] if "lease" not in item]
+            assert stored(group.urls[4]) == self.group["kvs"]
+            ask(f"{group.urls[4]}/v3/lease/revoke", {"ID": self.group["lease"]})
+            assert stored(group.urls[4]) == [item for item in self.group["kvs"] if "lease" not in item]
 
     def check_raft_backup(self, folder: Path) -> None:
         node = ("--id", 1, "--peers", "1=127.0.0.1:0", "--data-dir", folder / "n1")
         quartet("raft", "restore", self.files / "raft-store.backup", *node, "--set", f"data.dir={folder / 'host'}")
         with local_group(folder, size=1) as group:
-            assert _stored(group.urls[1]) == self.group["kvs"]
+            assert stored(group.urls[1]) == self.group["kvs"]
 
 
-def send_form(site: httpx.Client, page: str, **fields: object) -> None:
-    """Send the form of a page of the office, which must accept it."""
+def mail_settings(server: Controller) -> list[str]:
+    return [
+        f"plugins.frontrow.mail_server=127.0.0.1:{server.port}",
+        "plugins.frontrow.mail_security=none",
+        "plugins.frontrow.mail_from=tickets@example.org",
+        "plugins.frontrow.public_url=https://tickets.example.org",
+    ]
+
+
+def hold(site: httpx.Client, event: int, *seats: int) -> httpx.Response:
+    return site.post(f"{API}/holds", json={"event_id": event, "seats": seats})
+
+
+def send_form(site: httpx.Client, page: str, action: str = "", **fields: object) -> None:
+    """Send a form of a page of the office, which must accept it. `action` is the form's path below the page."""
     token = site.get(OFFICE + page).text.split('name="form_token" value="')[1].partition('"')[0]
-    assert site.post(OFFICE + page, data={"form_token": token, **fields}).status_code == 303
+    assert site.post(OFFICE + page + action, data={"form_token": token, **fields}).status_code == 303
 
 
-def _stored(url):
-    return _ask(f"{url}/v3/kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]
+def stored(url):
+    return ask(f"{url}/v3/kv/range", {"key": "AA==", "range_end": "AA=="})["kvs"]
 
 
-def _ask(url, body):
+def ask(url, body):
     """Call etcd's API of a node, and repeat that while the group has no leader."""
     answer = wait_until(lambda: (given := httpx.post(url, json=body, timeout=60)).status_code != 503 and given)
     return answer.raise_for_status().json()

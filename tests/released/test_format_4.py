@@ -7,16 +7,13 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import psycopg
 import pytest
-from aiosmtpd.controller import Controller
 
 from plugins.frontrow.core import signature
 from plugins.raft.sim.link import decode_link
 from plugins.raft.sim.wide.world import WideWorld
-from tests.plugins.frontrow.mail_server import MailServer, free_port
 from tests.plugins.gateway.budgets.meter import question, running_meter
-from tests.plugins.liveboard.conftest import Client
-from tests.released.kit import API, OFFICE, Samples, send_form
-from tests.released.reading import CENTURY, board_as_page_reads_it, known_part, quartet
+from tests.released.kit import API, OFFICE, Samples, hold, mail_settings, send_form
+from tests.released.reading import CENTURY, quartet
 from tests.waiting import wait_until
 
 SAMPLES = Samples(4)
@@ -45,24 +42,13 @@ def receiver():
 
 
 @pytest.fixture(scope="module")
-def mail():
-    server = Controller(MailServer(), "127.0.0.1", free_port(), ready_timeout=60)
-    server.start()
-    yield server
-    server.stop()
-
-
-@pytest.fixture(scope="module")
 def site(module_postgres_url, redis_server_url, tmp_path_factory, mail, receiver):
     sql = SAMPLES.more_time("not paid yet")
     sql += f"UPDATE frontrow.subscriptions SET url = 'http://127.0.0.1:{receiver.server_port}/'"
     with running_meter() as meter:
         sets = (
             "overview.prove_at_start=false",
-            f"plugins.frontrow.mail_server=127.0.0.1:{mail.port}",
-            "plugins.frontrow.mail_security=none",
-            "plugins.frontrow.mail_from=tickets@example.org",
-            "plugins.frontrow.public_url=https://tickets.example.org",
+            *mail_settings(mail),
             "plugins.gateway.simulated.enabled=on",
             f"plugins.gateway.providers.openai.base_url={meter.url}",
             f"plugins.liveboard.room_ttl={CENTURY}",
@@ -148,24 +134,12 @@ def test_interrupted_request_is_settled_at_its_likely_cost(site):
 
 @pytest.mark.parametrize("name", BOARDS)
 async def test_board_has_its_certificate_history_and_image_and_takes_a_stroke(site, name):
-    board = BOARDS[name]
-
-    def get(path):
-        return site.get(f"/api/liveboard/rooms/{board['room']}/{path}", headers={"x-liveboard-key": board["owner_key"]})
-
-    certificate = json.loads((SAMPLES.files / f"certificate-{name}.json").read_bytes())
-    assert known_part(get("certificate").json(), certificate) == certificate
-    assert known_part(get("archive/0").json(), board["archive"]) == board["archive"]
-    assert get(f"images/{board['image']}").status_code == board["image_status"]
-    async with Client(version=3).connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
-        assert client.board.digest.hex() == board["digest"]
-        await client.draw()
-        await client.saved()
+    await SAMPLES.check_board(site, name)
 
 
 @pytest.mark.parametrize("name", BOARDS)
 def test_page_shows_the_same_marks_and_votes_and_imports_the_export(name):
-    assert known_part(board_as_page_reads_it(SAMPLES.files, name), BOARDS[name]["page"]) == BOARDS[name]["page"]
+    SAMPLES.check_page(name)
 
 
 @pytest.mark.slow
@@ -187,10 +161,6 @@ def test_raft_backup_is_restored_with_its_revisions_and_lease(tmp_path):
 def test_links_of_the_simulation_give_the_same_runs():
     released = SAMPLES.group["links"]
     assert {link: WideWorld(decode_link(link)).run().trace_hash for link in released} == released
-
-
-def hold(site, event, *seats):
-    return site.post(f"{API}/holds", json={"event_id": event, "seats": seats})
 
 
 def key_named(site, name):

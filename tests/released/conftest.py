@@ -1,0 +1,14 @@
+"""Servers that the hosts of several formats need."""
+
+import pytest
+from aiosmtpd.controller import Controller
+
+from tests.plugins.frontrow.mail_server import MailServer, free_port
+
+
+@pytest.fixture(scope="module")
+def mail():
+    server = Controller(MailServer(), "127.0.0.1", free_port(), ready_timeout=60)
+    server.start()
+    yield server
+    server.stop()
