@@ -369,7 +369,8 @@ def _check_distribution(candidate: Candidate) -> None:
             requirement.marker and not requirement.marker.evaluate()
         ):
             continue
-        if not requirement.specifier.contains(ours, prereleases=True):
+        # The manual of 0.1 advised "<0.2", and a plugin that ran on its last release keeps working.
+        if not any(requirement.specifier.filter([ours, "0.1.4"], prereleases=True)):
             raise PluginError(
                 candidate.name,
                 "compatibility",
