@@ -1,6 +1,7 @@
 """`quartet raft node`: one member of a real cluster."""
 
 import gc
+import json
 import os
 import signal
 import ssl
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from host.api import Command, HostError, PluginContext, first_error, print_result
+from host.api import Command, HostError, PluginContext, first_error
 
 SECRET_BYTES_MIN: Final = 16
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
@@ -233,7 +234,7 @@ async def run_node(
             try:
                 with running:
                     async with trio.open_nursery() as nursery:
-                        print_result(await nursery.start(process.run), indent=None)
+                        sys.stdout.write(json.dumps(await nursery.start(process.run)) + "\n")
                         sys.stdout.flush()
             except* HostError as group:
                 failure = first_error(group)
