@@ -30,7 +30,7 @@ pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 PATIENCE_MS = 90_000
 SITES = [("nginx", "", LAST), pytest.param(("caddy", "/quartet", "0.1.2"), marks=[pytest.mark.slow, pytest.mark.long])]
 if os.environ.get("QUARTET_TEST_PROXIES") == "all":
-    SITES = list(product(("nginx", "caddy"), ("", "/quartet"), (LAST, "0.1.2")))
+    SITES = [*product(("nginx", "caddy"), ("", "/quartet"), (LAST, "0.1.2")), ("nginx", "", "0.1.3")]
 # A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
 FORGET = "([name, url]) => caches.open(name).then((cache) => cache.delete(url, { ignoreVary: true }))"

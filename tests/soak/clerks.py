@@ -101,7 +101,8 @@ class GroupClerk(Clerk):
     async def visit(self) -> None:
         await super().visit()
         event_id, seats, area = self.lot.choice(self._events)
-        if not (orders := _ORDER.findall((await self.http.get(f"{OFFICE}/orders")).text)):
+        page = await self.http.get(f"{OFFICE}/orders", params={"performance": self.lot.choice(self._events)[0]})
+        if not (orders := _ORDER.findall(page.text)):
             return
         order = (await self.http.get(f"/api/frontrow/orders/{self.lot.choice(orders)}")).json()
         tickets = order.get("seats", [])[:2] or [1]
