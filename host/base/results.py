@@ -2,7 +2,7 @@
 
 import json
 import sys
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
 
@@ -15,7 +15,7 @@ def print_result(document: Any, *, indent: int | None = 2, summary: str = "") ->
     sys.stdout.write(f"{text}\n")
 
 
-def _aligned(rows: list[list[str]]) -> list[str]:
+def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     """Each row as a line, with its cells in columns."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
@@ -25,14 +25,14 @@ def _lines(value: Any, summary: Collection[str]) -> Iterator[str]:
     if isinstance(value, dict) and value:
         members = {name: each for name, each in value.items() if name in summary or not summary}
         blocks = {name: each for name, each in members.items() if _is_block(each)}
-        yield from _aligned([[f"{name}:", _cell(each)] for name, each in members.items() if name not in blocks])
+        yield from aligned([[f"{name}:", _cell(each)] for name, each in members.items() if name not in blocks])
         for name, block in blocks.items():
             yield f"{name}:"
             yield from (f"  {line}" for line in _lines(block, summary))
     elif isinstance(value, list) and value and all(isinstance(row, dict) for row in value):
         used = dict.fromkeys(name for row in value for name, each in row.items() if _cell(each) != "-")
         names = [name for name in used if name in summary or not summary]
-        yield from _aligned([list(map(str.upper, names)), *([_cell(row.get(name)) for name in names] for row in value)])
+        yield from aligned([list(map(str.upper, names)), *([_cell(row.get(name)) for name in names] for row in value)])
     else:
         yield from map(_cell, value if isinstance(value, list) and value else [value])
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final, Literal, TextIO
 
 from host.base.colour import wants_colour
+from host.base.results import aligned
 
 Style = Literal["bold", "dim", "red", "green", "yellow"]
 _CODES: Final[dict[Style, str]] = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
@@ -41,13 +42,10 @@ class Terminal:
         self, headings: Sequence[str], rows: Sequence[Sequence[str]], styles: Sequence[Style | None] = ()
     ) -> None:
         """Write rows in aligned columns under their headings; the last column runs on. `styles` colour the first."""
-        widths = [max(len(row[i]) for row in (headings, *rows)) for i in range(len(headings))]
-        self.line(self.style(_aligned(headings, widths), "bold"))
-        for number, row in enumerate(rows):
-            style = styles[number] if styles else None
-            first = row[0].ljust(widths[0])
-            shown = self.style(first, style) if style else first
-            self.line(f"{shown}{_aligned(['', *row[1:]], [0, *widths[1:]])}".rstrip())
+        heading, *lines = aligned([headings, *rows])
+        self.line(self.style(heading, "bold"))
+        for line, row, style in zip(lines, rows, styles or [None] * len(rows), strict=True):
+            self.line(self.style(row[0], style) + line.removeprefix(row[0]) if style else line)
 
     def problems(self, lines: Sequence[str]) -> None:
         """Write one line for each thing wrong, and their number when there are several."""
@@ -55,7 +53,3 @@ class Terminal:
             self.note(f"{self.style('error:', 'red', error=True)} {text}")
         if len(lines) > 1:
             self.note(f"{len(lines)} errors")
-
-
-def _aligned(cells: Sequence[str], widths: Sequence[int]) -> str:
-    return "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True)).rstrip()

@@ -119,7 +119,7 @@ class Plugin:
         await self.check_attention("payments")
 
     async def check_attention(self, area: Area) -> None:
-        """The office's list has no entry of this area. Health checks are public, so the error names no buyer."""
+        """The office's list has no entry of this area. The error reaches the log, so it names no buyer."""
         sources = self.ctx.postgres, self.settings, self.front_row.office
         entries = await read_attention(*sources, area, await self._survey.kinds(*sources))
         # Cash can wait at the desk for months. An alert for it would hide all others.
