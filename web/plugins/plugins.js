@@ -21,17 +21,21 @@ document.getElementById("reasons")?.addEventListener("click", async () => {
 });
 
 follow({
-  onOverview: async (overview) => {
-    const answer = showsReasons ? await requestJson("/-/plugins.json").catch(() => null) : null;
-    const { host } = answer?.data ?? overview;
-    const line = document.getElementById("lag-line");
-    if (line instanceof SparkLine) line.push(host.loop_lag_ms ?? Number.NaN);
-    for (const plugin of host.plugins) {
-      update(plugin);
-      record(plugin);
-    }
+  onOverview: (overview) => {
+    if (showsReasons) requestJson("/-/plugins.json").then(({ data }) => show(data), () => show(overview));
+    else show(overview);
   },
 });
+
+/** @param {import("/assets/overview.js").Overview} overview */
+function show({ host }) {
+  const line = document.getElementById("lag-line");
+  if (line instanceof SparkLine) line.push(host.loop_lag_ms ?? Number.NaN);
+  for (const plugin of host.plugins) {
+    update(plugin);
+    record(plugin);
+  }
+}
 
 /** @param {PluginState} plugin */
 function update(plugin) {
