@@ -83,8 +83,9 @@ test-hypercorn: setup
 test-cluster: setup
 	@QUARTET_TEST_SERVERS=cluster,pgbouncer $(BIN)/python -m pytest $(EVERY_CORE) tests/plugins
 
-## test-upgrades: a rolling upgrade from 0.1.2, and upgrades of Liveboard behind every proxy and path
+## test-upgrades: rolling upgrades from 0.1.2 and 0.1.3, and upgrades of Liveboard behind every proxy and path
 test-upgrades: setup
+	@QUARTET_TEST_UPGRADE=0.1.3,checkout $(BIN)/python -m pytest tests/released/test_side_by_side.py
 	@QUARTET_TEST_PROXIES=all QUARTET_TEST_UPGRADE=0.1.2,checkout \
 	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py
 
@@ -144,9 +145,10 @@ soak-life: setup
 soak-month: setup
 	@$(BIN)/python -m tests.plugins.gateway.month --workers 2
 
-## soak-board: Liveboard's judge: 10,000 stories of people, each with and without compaction
+## soak-board: Liveboard's judge: 10,000 stories of people, each with and without compaction; then a minute of kill -9, which writes docs/reports/liveboard-storm.md
 soak-board: setup
 	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 10000
+	@$(BIN)/python -m tests.plugins.liveboard.storm --seconds 60 --seed $(SEED) --report docs/reports/liveboard-storm.md
 
 ## soak-cluster: five minutes of load on the deployment of deploy/cluster while each part fails once, which writes docs/reports/soak-cluster.md (needs nginx and PgBouncer)
 soak-cluster: MINUTES = 5

@@ -122,7 +122,7 @@ if TYPE_CHECKING:
     from host.services.redis.pubsub import Missed as Missed
     from host.services.redis.pubsub import PubSubMessage as PubSubMessage
 
-API_VERSION = "1.5"
+API_VERSION = "1.6"
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {

@@ -74,7 +74,7 @@ def test_figures_beside_a_cited_report_are_those_of_a_report() -> None:
         reports = "".join((ROOT / path).read_text(encoding="utf-8") for path in cited)
         for paragraph in re.findall(r"<(?:p|li)>.*?</(?:p|li)>", text, re.DOTALL):
             if 'cite("docs/' in paragraph:
-                figures = re.findall(r"\d{1,3}(?:,\d{3})+", paragraph)
+                figures = re.findall(r"\b(?:\d{1,3}(?:,\d{3})+|\d{3})\b", paragraph)
                 assert [figure for figure in figures if figure not in reports] == [], template.name
                 compared += len(figures)
     assert compared, "no article cites a figure of a report"
