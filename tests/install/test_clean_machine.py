@@ -15,7 +15,7 @@ from tests.install.kit import assert_four_proofs_pass
 from tests.install.machine import Machine
 from tests.needs import needed
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.long, pytest.mark.timeout(1200)]
 
 FIXTURE_TEST = """
 def test_servers(postgres_url, redis_url):
@@ -29,7 +29,6 @@ def manual_commands(heading):
     return [line.strip() for line in re.search(r"(?:^    .*\n)+", section, re.MULTILINE)[0].splitlines()]
 
 
-@pytest.mark.long
 def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.copy(built.wheel, f"/srv/{built.wheel.name}")
     machine.log_in_as_new_user()
@@ -76,7 +75,6 @@ def test_pipx_command_of_the_readme_installs_from_a_git_url(machine, built):
         assert_four_proofs_pass(client)
 
 
-@pytest.mark.long
 def test_commands_of_the_container_file_build_and_serve(machine, built):
     """No container engine runs here: each stage is a clean machine, which has this Python instead of the image's."""
     text = (built.source / "deploy" / "Containerfile").read_text().replace("\\\n", "")

@@ -25,6 +25,7 @@ def toolchain(package, version):
     return subprocess.check_output(command, cwd=CHECKOUT, text=True, timeout=PATIENCE_S).strip()
 
 
+@pytest.mark.long
 @pytest.mark.timeout(1200)
 def test_make_run_serves_the_four_proofs_on_the_newest_python(built, tmp_path):
     download, log = shutil.copytree(built.source, tmp_path / "quartet"), tmp_path / "log"

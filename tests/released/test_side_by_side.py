@@ -9,7 +9,7 @@ from tests.released.releases import CHECKOUT, LAST, code_of
 from tests.released.side_by_side import upgrade
 
 
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.timeout(900)
 # A client that leaves during an answer leaves httpx's generators to the collector. The hosts are other processes.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")

@@ -11,7 +11,7 @@ SECONDS = 10
 
 @pytest.mark.chaos
 @pytest.mark.timeout(300)
-@pytest.mark.slow
+@pytest.mark.long
 def test_the_built_in_plugins_answer_every_request_beside_plugins_that_misbehave(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, postgres_url: str, redis_server_url: str
 ) -> None:

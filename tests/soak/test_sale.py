@@ -12,7 +12,7 @@ SEED = 1
 @pytest.mark.timeout(600)
 # Who leaves in the middle of an answer leaves httpx's generators to the collector. The host is another process.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")
-@pytest.mark.slow
+@pytest.mark.long
 def test_nothing_is_oversold_or_lost_whatever_customers_do() -> None:
     outcome = run(SECONDS, SEED)
     assert outcome["wrong"] == []

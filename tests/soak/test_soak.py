@@ -27,7 +27,7 @@ SEED = 1
 @pytest.mark.timeout(600)
 # Who leaves in the middle of an answer leaves httpx's generators to the collector. The host is another process.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")
-@pytest.mark.slow
+@pytest.mark.long
 def test_every_promise_holds_while_everything_is_broken() -> None:
     outcome = run(Plan(SECONDS, kills=1), SEED)
     assert outcome.problems == []

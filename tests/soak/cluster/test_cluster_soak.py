@@ -23,7 +23,7 @@ SEED = 1
 
 
 @pytest.mark.chaos
-@pytest.mark.slow
+@pytest.mark.long
 @pytest.mark.timeout(900)
 # Who leaves in the middle of an answer leaves httpx's generators to the collector. The hosts are other processes.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")
