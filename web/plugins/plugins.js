@@ -16,7 +16,9 @@ const before = new Map();
 
 // The event stream cannot carry the admin token, so an administrator's page asks for the reasons at each event.
 let showsReasons = false;
-document.getElementById("reasons")?.addEventListener("click", async () => {
+const reasons = /** @type {HTMLButtonElement} */ (document.getElementById("reasons"));
+reasons.disabled = false;
+reasons.addEventListener("click", async () => {
   showsReasons = (await requestJson("/-/admin").catch(() => null)) !== null;
 });
 

@@ -187,6 +187,13 @@ async def _kill(targets: Targets, live: LiveRun, pid: int, record: Record) -> No
     record.update(signal="SIGKILL", pid=pid)
 
 
+async def _kill_for_good(targets: Targets, live: LiveRun, pid: int, record: Record) -> None:
+    await _kill(targets, live, pid, record)
+    # Redis restarts by itself, and the last buyers of a slow run would reach it.
+    if targets.redis_link is not None:
+        targets.redis_link.cancel("Redis is dead for the whole run")
+
+
 async def _redis_flush(targets: Targets, live: LiveRun, pid: int, record: Record) -> None:
     await targets.redis.flushall()
     record.update(command="FLUSHALL")
@@ -257,7 +264,7 @@ ALL_FAULTS: Final = (
         REDIS_DEAD,
         "Kill Redis first",
         "",
-        _kill,
+        _kill_for_good,
         redis_process,
         demo_sentence="SIGKILL to this run’s own Redis, before the first buyer asks.",
     ),

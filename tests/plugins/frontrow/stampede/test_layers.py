@@ -1,8 +1,12 @@
 """A run says how many buyers each layer stopped. Redis and Postgres count for themselves, and must agree."""
 
+from contextlib import suppress
+
 import pytest
 import trio
 
+from host.api import ServiceError
+from plugins.frontrow.stampede.demo.faults import strike_stand
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.visitors import client_of, only_loopback
 from tests.servers.redis_counts import calls_of
@@ -69,3 +73,23 @@ async def test_nobody_reaches_redis_after_a_cut_that_takes_a_moment(site, redis_
     monkeypatch.setattr("plugins.frontrow.stampede.demo.stand._run_link", close_late)
     run, _, refused = await witnessed(site, redis_url, buyers=BUYERS, fault="redis-cut")
     assert (refused, run["layers"]["passed_redis"]) == (9, 41)
+
+
+async def test_nobody_reaches_a_killed_redis_when_the_run_is_slower_than_its_restart(site, redis_url, monkeypatch):
+    async def strike_and_dawdle(fault, stand, live, record):
+        killed = stand.redis_pid()
+        await strike_stand(fault, stand, live, record)
+        while stand.redis_pid() in (None, killed):  # noqa: ASYNC110
+            await trio.sleep(0.02)
+        with trio.move_on_after(1):
+            while not await _answers(stand.redis):  # noqa: ASYNC110
+                await trio.sleep(0.02)
+
+    monkeypatch.setattr("plugins.frontrow.stampede.demo.service.strike_stand", strike_and_dawdle)
+    run, _, _ = await witnessed(site, redis_url, buyers=BUYERS, fault="redis-dead")
+    assert run["layers"]["passed_redis"] == BUYERS
+
+
+async def _answers(redis):
+    with suppress(ServiceError):
+        return await redis.ping()
