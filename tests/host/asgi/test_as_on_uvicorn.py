@@ -166,7 +166,9 @@ async def on_uvicorn(app, root_path):
 
 @pytest.mark.parametrize("has_own_middleware", [False, pytest.param(True, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("prefix", ["", pytest.param("/town", marks=pytest.mark.slow)])
-async def test_answers_and_effects_are_those_on_uvicorn(prefix, has_own_middleware, tmp_path, monkeypatch):
+async def test_answers_and_effects_are_those_on_uvicorn(
+    prefix, has_own_middleware, tmp_path, tmp_path_factory, monkeypatch
+):
     if prefix:
         needed("nginx", "apt install nginx-light")
     (tmp_path / "site.css").write_text("p { color: teal }\n" * 100)
@@ -181,7 +183,7 @@ async def test_answers_and_effects_are_those_on_uvicorn(prefix, has_own_middlewa
     for engine in ENGINES:
         (tmp_path / "closed").unlink()
         sets = (f"server.engine={engine}", f'server.path_prefix="{prefix}"', 'server.trusted_proxies=["127.0.0.1"]')
-        async with running_host({"club": {}}, data_dir=tmp_path, sets=sets) as host:
+        async with running_host({"club": {}}, data_dir=tmp_path_factory.mktemp("data"), sets=sets) as host:
             seen = await observe(host.url.removeprefix("http://"), prefix, tmp_path)
         assert (tmp_path / "closed").exists()
         differences |= {(engine, name): (seen[name], value) for name, value in expected.items() if seen[name] != value}
