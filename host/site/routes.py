@@ -104,7 +104,7 @@ class _SystemRoutes:
 
     @Operation("GET", "/-/plugins.json", "Plugins and their states", responses={200: "the host's state"})
     async def plugins(self, request: Request) -> Response:
-        return json_response(await self.plugins_page(request))
+        return json_response(as_seen({"host": await self._whole.host()}, self._is_admin(request)))
 
     @Operation("GET", "/-/overview.json", "Live figures of every plugin", responses={200: "the overview"})
     async def overview(self, request: Request) -> Response:
@@ -135,7 +135,8 @@ class _SystemRoutes:
         return as_seen(await overview_or_redirect(self._whole, request), self._is_admin(request))
 
     async def plugins_page(self, request: Request) -> Mapping[str, Any]:
-        return as_seen({"host": await self._whole.host()}, self._is_admin(request))
+        is_admin = self._is_admin(request)
+        return as_seen({"host": await self._whole.host(), "is_admin": is_admin}, is_admin)
 
     def _is_admin(self, request: Request) -> bool:
         try:

@@ -38,3 +38,16 @@ def test_a_button_for_administrators_asks_for_the_token_once(browser: Browser, u
     page.goto(url)
     assert page.evaluate("import('/assets/fetch.js').then((module) => module.requestJson('/-/admin'))")["status"] == 200
     page.close()
+
+
+def test_page_of_plugins_asks_for_the_token_before_it_asks_for_reasons(browser: Browser, url: str) -> None:
+    with browser.new_page() as page:
+        statuses = set()
+        page.on("response", lambda response: statuses.add(response.status))
+        page.goto(f"{url}/-/plugins")
+        page.get_by_role("button", name="Show reasons as administrator").click()
+        page.get_by_label("Admin token").last.fill(TOKEN)
+        with page.expect_request("**/-/plugins.json") as asked:
+            page.get_by_role("button", name="Use token").click()
+        assert asked.value.headers["authorization"] == f"Bearer {TOKEN}"
+        assert 401 not in statuses

@@ -1,5 +1,6 @@
 // The host's page: keeps the rendered plugins live, and logs what changes.
 
+import { adminHeaders, askForToken } from "/assets/admin-token.js";
 import { EventLog } from "/assets/components/event-log.js";
 import "/assets/components/host-score.js";
 import { SparkLine } from "/assets/components/spark-line.js";
@@ -19,7 +20,8 @@ let showsReasons = false;
 const reasons = /** @type {HTMLButtonElement} */ (document.getElementById("reasons"));
 reasons.disabled = false;
 reasons.addEventListener("click", async () => {
-  showsReasons = (await requestJson("/-/admin").catch(() => null)) !== null;
+  const hasToken = "authorization" in adminHeaders() || (await askForToken());
+  showsReasons = hasToken && (await requestJson("/-/admin").catch(() => null)) !== null;
 });
 
 follow({
