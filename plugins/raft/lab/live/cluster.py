@@ -29,7 +29,7 @@ from plugins.raft.sim.plan import NODE_VERSION
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Effects, Role
 from quartet_raft.core.inputs import Input
-from quartet_raft.core.messages import Message
+from quartet_raft.core.messages import Message, RequestVote
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.settings import Settings as CoreSettings
@@ -98,6 +98,7 @@ class Cluster:
         group = Configuration(tuple(range(1, self.settings.nodes + 1)))
         self._earlier_totals = self.totals()
         self.watch, self.history = Watch(), History()
+        self.network.clear()
         self._mark({"fresh": True})
         self.elections, self.failover_count = 0, 0
         self.failovers.clear()
@@ -206,8 +207,18 @@ class Cluster:
 
     def _deliver(self, message: Message) -> None:
         lab_node = self.nodes.get(message.to)
-        if lab_node is not None and lab_node.runner is not None:
+        if lab_node is not None and lab_node.runner is not None and not self._is_for_earlier_node(message):
             lab_node.runner.receive(message)
+
+    def _is_for_earlier_node(self, message: Message) -> bool:
+        """A new node may have a removed node's number, but not its votes and entries.
+
+        A leader or candidate with an older log would count it as the removed voter, and lose committed entries.
+        """
+        if type(message) is not RequestVote:
+            return message.term < self.nodes[message.to].joined_after[0]
+        ends = (self.nodes[number] for number in (message.sender, message.to) if number in self.nodes)
+        return any((message.last_term, message.last_index) < end.joined_after for end in ends)
 
     def _record_if_due(self) -> None:
         if self.recorder.is_due(self.now_us()):

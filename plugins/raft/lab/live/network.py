@@ -46,6 +46,10 @@ class Network(Links):
         if link.duplicate and prng.chance(link.duplicate):
             self._put(message, link, is_double=True)
 
+    def clear(self) -> None:
+        """Drop the messages that are under way."""
+        self._heap.clear()
+
     def flush(self) -> None:
         """Do nothing; there is no buffered data to flush."""
 

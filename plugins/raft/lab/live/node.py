@@ -61,6 +61,8 @@ class LabNode:
         self.runner: NodeRunner | None = None
         self.before = Before()
         """Where its node stood after the last step."""
+        self.joined_after = (0, 0)
+        """The term and index of the cluster's newest entry when this node was added."""
         self.flipped: tuple[Path, int] | None = None
         self._scope = trio.CancelScope()
         self._ended = ended

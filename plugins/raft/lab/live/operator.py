@@ -136,7 +136,8 @@ class Operator:
         voters, learners = configuration.voters, configuration.learners
         if not is_learner:
             if number not in cluster.nodes:
-                cluster.make_node(number)
+                logs = [node.core.log for node in cluster.nodes.values() if node.core is not None]
+                cluster.make_node(number).joined_after = max((log.last_term, log.last_index) for log in logs)
             await cluster.start(number)
             self._say("member", number, f"n{number} joins, with an empty disk")
             learners = (*learners, number)

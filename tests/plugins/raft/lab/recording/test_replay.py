@@ -28,6 +28,7 @@ SESSIONS = 20
 
 async def test_replay_of_random_sessions_comes_to_the_live_hash(tmp_path: Path, clock: SteadyClock) -> None:
     found = await run_labs(tmp_path, SESSIONS, seed=7)
+    assert found["broken"] == {}
     assert (found["verdict"], found["sessions"], found["differing"]) == ("holds", SESSIONS, 0), found
     # A session may find all nodes down, or removed; most do not.
     assert found["inputs"] > SESSIONS
