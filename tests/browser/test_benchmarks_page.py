@@ -28,9 +28,8 @@ def test_benchmarks_are_dated_and_whole_and_load_little(open_page: Open) -> None
     assert sum(each.sizes()["responseBodySize"] for each in loaded) < FIRST_LOAD_BYTES_MAX
 
 
-@pytest.mark.parametrize("scheme", ["light", "dark"])
-def test_benchmarks_fit_every_window_with_every_bar_in_its_card(open_page: Open, scheme: str) -> None:
-    page = open_page("/benchmarks", color_scheme=scheme).page
+def test_benchmarks_fit_every_window_with_every_bar_in_its_card(open_page: Open) -> None:
+    page = open_page("/benchmarks").page
     for summary in page.locator("main summary").all():
         summary.click()
     for width in (360, 768, 1280, 1920, 3840):

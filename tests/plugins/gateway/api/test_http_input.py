@@ -88,3 +88,14 @@ async def test_a_providers_answer_may_begin_with_a_byte_order_mark(opened: Opene
     house, providers = opened
     providers.scripts["a"] = marked
     assert (await house.chat("hello", "a/m")).json()["choices"][0]["message"]["content"] == "a"
+
+
+async def test_request_without_its_input_reaches_no_provider(opened):
+    house, providers = opened
+    for path, name in ((CHAT, "messages"), ("/v1/completions", "prompt"), ("/v1/embeddings", "input")):
+        for fields in ({}, {name: None}):
+            answer = await house.http.post(path, json={"model": "a/m", **fields})
+            assert answer.status_code == 400, path
+            error = answer.json()["error"]
+            assert (error["code"], error["param"]) == ("missing_required_parameter", name)
+    assert providers.asked == []

@@ -142,3 +142,13 @@ def test_teams_and_keys_are_administered_from_the_command_line(url: str) -> None
     assert (failed.returncode, failed.stderr) == (1, "there is no team named nobody\n")
     assert run("teams", *at, "delete", "cli-team") is None
     assert run("keys", *at, "list") == {"keys": []}
+
+
+async def test_at_the_limit_a_new_team_is_refused_and_an_old_one_can_change(tmp_path, monkeypatch):
+    monkeypatch.setattr("plugins.gateway.keys.teams.TEAMS_MAX", 1)
+    async with open_house(tmp_path) as house:
+        await put_team(house, "first")
+        assert (await house.http.put("/api/gateway/teams/second", json={})).status_code == 429
+        await put_team(house, "first", budget_usd=2)
+        teams = (await house.http.get("/api/gateway/teams")).json()["teams"]
+        assert [(team["name"], team["budget_usd"]) for team in teams] == [("first", 2)]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from plugins.liveboard.api import session
 from plugins.liveboard.core import frames as f
 from tests.plugins.liveboard.api.kit import NEVER, ROOMS, ask, make, sql
 from tests.plugins.liveboard.conftest import Client
@@ -166,3 +167,16 @@ async def test_owner_who_chose_the_next_key_needs_no_answer(host, postgres_url, 
     assert [(await look_up(host, room, key)).get("role") for key in (old, chosen, "f" * 32)] == [None, "owner", None]
     await ask(host, "POST", room, chosen, "/links/owner")
     assert (await look_up(host, room, chosen))["state"] == "refused"
+
+
+async def test_link_that_is_renewed_while_its_holder_enters_lets_nobody_in(host, monkeypatch):
+    made = await make(host, access="link")
+    claim = session.claim
+
+    async def renew_then_claim(*arguments):
+        (await ask(host, "POST", made["room"], made["owner_key"], "/links/edit")).raise_for_status()
+        return await claim(*arguments)
+
+    monkeypatch.setattr(session, "claim", renew_then_claim)
+    bye = await goodbye(host, made["room"], made["edit_key"])
+    assert (bye.reason, "revoked" in bye.text) == (f.ByeReason.NO_ACCESS, True)

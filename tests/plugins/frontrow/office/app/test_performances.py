@@ -205,3 +205,12 @@ async def test_publishing_places_at_price_0_asks_first(organiser):
         assert (organiser.page.status_code, "Tin (6 places)" in text, "Unused" in text) == (422, True, False)
         assert "Draft" in text
     assert "On sale" in await organiser.send(f"{path}/sale", **organiser.hidden | {"state": "open", "sure": "yes"})
+
+
+async def test_performance_on_an_unknown_seat_plan_is_refused_and_keeps_what_was_typed(organiser):
+    await make(organiser)
+    await organiser.see("/performances/new")
+    await organiser.send("/performances/new", **details(name="Winter gala", venue=987654))
+    assert organiser.page.status_code == 422
+    assert "Choose one of these." in organiser.page.text
+    assert "Winter gala" in organiser.page.text
