@@ -3,7 +3,7 @@
 from typing import Final
 from uuid import UUID
 
-from quart import abort, redirect, render_template, request, url_for
+from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
@@ -23,6 +23,7 @@ class BuyerPages:
 
     def __init__(self, guard: Guard, ctx: PluginContext, page: OrderPage) -> None:
         self._office = guard.office
+        self._performance = guard.performance
         self._ctx = ctx
         self._page = page
         page.parts["orders_of_buyer"] = self._count_orders
@@ -54,11 +55,6 @@ class BuyerPages:
 
     async def _count_orders(self, order: FoundOrder) -> int:
         return await count_orders(self._ctx.postgres, order.id) if account().may() else 0
-
-    async def _performance(self, event_id: int) -> Performance:
-        if (found := await self._office().sale.performances.find(event_id)) is None:
-            abort(404)
-        return found
 
     async def _message_page(self, performance: Performance, form: Form) -> str:
         mails = self._office().mails

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final
 
-from quart import Response, g, redirect, render_template, request, url_for
+from quart import Response, abort, g, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 from quart_trio import QuartTrio
 
@@ -17,6 +17,7 @@ from plugins.frontrow.office.app.once import REPEAT_COOKIE, act_once, form_id
 from plugins.frontrow.office.app.texts import method_of, money, number, plain, say, when
 from plugins.frontrow.office.sent_forms import SentForms
 from plugins.frontrow.office.service import Office
+from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.texts import COOKIE as LANGUAGE_COOKIE
 from plugins.frontrow.texts import LANGUAGE_NAMES, LANGUAGES
 
@@ -47,6 +48,10 @@ class Guard:
         app.context_processor(_context)
         app.add_template_global(form_id)
         app.add_template_global(number)
+
+    async def performance(self, event_id: int) -> Performance:
+        """The performance that a page is about. Answers 404 if there is none."""
+        return await self.office().sale.performances.find(event_id) or abort(404)
 
     def add(
         self,

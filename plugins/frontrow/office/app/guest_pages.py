@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from quart import Response, abort, render_template, request
+from quart import Response, render_template, request
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
@@ -18,16 +18,14 @@ class GuestPages:
     """For everybody in the office."""
 
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
-        self._office = guard.office
+        self._performance = guard.performance
         self._ctx = ctx
         guard.app.jinja_env.globals["kind_of"] = kind_of
         guard.add("/performances/<int:event_id>/guests", self.guest_list, "box-office", "door")
         guard.add("/performances/<int:event_id>/guests.xlsx", self.guest_file, "box-office")
 
     async def guest_list(self, event_id: int) -> ResponseReturnValue:
-        performance = await self._office().sale.performances.find(event_id)
-        if performance is None:
-            abort(404)
+        performance = await self._performance(event_id)
         by_place = request.args.get("by") == "place"
         words = request.args.get("words", "").replace("\x00", "").strip()[:WORDS_CHARS_MAX]
         postgres, zone = self._ctx.postgres, zone_of(performance.time_zone)

@@ -3,7 +3,7 @@
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
-from quart import Response, abort, redirect, render_template, request, url_for
+from quart import Response, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import OutcomeUnknown, PluginContext
@@ -26,6 +26,7 @@ class MoneyPages:
 
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
         self._office = guard.office
+        self._performance = guard.performance
         self._postgres = ctx.postgres
         self._payouts = Payouts(ctx.postgres)
         guard.add("/money", self.money, post=self.add_payout)
@@ -82,9 +83,7 @@ class MoneyPages:
     async def _event_page(
         self, event_id: int, *, compared: Reconciliation | None = None, unanswered: bool = False
     ) -> str:
-        performance = await self._office().sale.performances.find(event_id)
-        if performance is None:
-            abort(404)
+        performance = await self._performance(event_id)
         return await render_template(
             "event_money.html",
             performance=performance,

@@ -20,7 +20,6 @@ from plugins.frontrow.office.prices import Tier
 from plugins.frontrow.office.programme import InvalidProgramme
 from plugins.frontrow.office.repeats import SEATS_NAMED_MAX, new_places
 from plugins.frontrow.office.setup import read_setup
-from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.tickets.check_in import count_earlier
 
 PICTURE_BYTES_MAX: Final = 15 * 1024 * 1024
@@ -37,6 +36,7 @@ class PerformancePages:
 
     def __init__(self, guard: Guard, ctx: PluginContext) -> None:
         self._office = guard.office
+        self._performance = guard.performance
         self._ctx = ctx
         guard.add("/", self.home, "box-office", "door")
         guard.add("/performances/new", self.new_performance, post=self.add_performance)
@@ -88,7 +88,7 @@ class PerformancePages:
         return await self._page(event_id, Form({}), saved=saved)
 
     async def save_performance(self, event_id: int) -> ResponseReturnValue:
-        found = await self._found(event_id)
+        found = await self._performance(event_id)
         form = Form(await request.form)
         details = replace(
             read_times(form, found),
@@ -117,7 +117,7 @@ class PerformancePages:
         return _saved(event_id)
 
     async def set_sale(self, event_id: int) -> ResponseReturnValue:
-        found = await self._found(event_id)
+        found = await self._performance(event_id)
         form = Form(await request.form)
         state = form.choice("state", SALE_STATES)
         if form.errors:
@@ -142,7 +142,7 @@ class PerformancePages:
         return _saved(event_id)
 
     async def repeat(self, event_id: int) -> ResponseReturnValue:
-        found = await self._found(event_id)
+        found = await self._performance(event_id)
         form, zone = Form(await request.form), ZoneInfo(found.time_zone)
         times = [form.local_time(f"repeat_{n}", zone) for n in range(REPEATS_MAX)]
         starts = sorted({time for time in times if time is not None})
@@ -159,7 +159,7 @@ class PerformancePages:
         return redirect(url_for("home", words=found.name), 303)
 
     async def cancel_performance(self, event_id: int) -> ResponseReturnValue:
-        await self._found(event_id)
+        await self._performance(event_id)
         form = Form(await request.form)
         reason = form.text("reason", chars_max=500)
         if form.errors:
@@ -170,7 +170,7 @@ class PerformancePages:
         return _saved(event_id)
 
     async def archive(self, event_id: int) -> ResponseReturnValue:
-        found = await self._found(event_id)
+        found = await self._performance(event_id)
         # Scripts for earlier versions send no `archived`, and mean the opposite of the present state.
         form = Form({"archived": "no" if found.archived_at else "yes"} | (await request.form).to_dict())
         is_archived = form.choice("archived", ("yes", "no")) == "yes"
@@ -192,12 +192,6 @@ class PerformancePages:
     async def _untaxed(self, event_id: int) -> list[Tier]:
         return [tier for tier in await self._office().prices.tiers(event_id) if tier.price and not tier.tax_rate]
 
-    async def _found(self, event_id: int) -> Performance:
-        found = await self._office().sale.performances.find(event_id)
-        if found is None:
-            abort(404)
-        return found
-
     async def _refuse(self, event_id: int, text: str) -> ResponseReturnValue:
         return await self._page(event_id, Form({}), refused=text), 422
 
@@ -210,7 +204,7 @@ class PerformancePages:
     async def _page(
         self, event_id: int, form: Form, *, saved: str = "", refused: str = "", repeated: Form | None = None
     ) -> str:
-        found = await self._found(event_id)
+        found = await self._performance(event_id)
         return await render_template(
             "performance.html",
             form=form,

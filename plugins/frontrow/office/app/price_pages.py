@@ -3,7 +3,7 @@
 import unicodedata
 
 import trio
-from quart import abort, redirect, render_template, request, url_for
+from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from plugins.frontrow.office.app.forms import Form
@@ -12,7 +12,6 @@ from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.prices import REDUCTIONS_MAX, InvalidPrices, Tier
 from plugins.frontrow.orders.models import HOLDERS_MAX
 from plugins.frontrow.sale import reductions
-from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.venue_plan import PRICE_MAX
 
 NAME_CHARS_MAX = 80
@@ -25,6 +24,7 @@ class PricePages:
 
     def __init__(self, guard: Guard) -> None:
         self._office = guard.office
+        self._performance = guard.performance
         guard.add("/performances/<int:event_id>/prices", self.prices, post=self.save_prices)
         guard.add_action("/performances/<int:event_id>/prices/add", self.add_price)
         guard.add_action("/performances/<int:event_id>/prices/assign", self.assign_price)
@@ -39,7 +39,7 @@ class PricePages:
 
     async def correct_rates(self, event_id: int) -> ResponseReturnValue:
         """Correct the invoices whose tax rates differ from those of their categories."""
-        await self._found(event_id)
+        await self._performance(event_id)
         invoices, corrected = self._office().orders.invoices, 0
         ends_at = trio.current_time() + CORRECTIONS_S
         for order_id in await invoices.with_other_rates(event_id):
@@ -49,7 +49,7 @@ class PricePages:
         return redirect(url_for("prices", event_id=event_id, corrected=corrected), 303)
 
     async def save_prices(self, event_id: int) -> ResponseReturnValue:
-        found, prices = await self._found(event_id), self._office().prices
+        found, prices = await self._performance(event_id), self._office().prices
         form = Form(await request.form)
         if code := form.values.get("remove", "").replace("\x00", " "):
             await prices.remove(event_id, code, account().name)
@@ -71,7 +71,7 @@ class PricePages:
         return self._saved(event_id)
 
     async def add_price(self, event_id: int) -> ResponseReturnValue:
-        found = await self._found(event_id)
+        found = await self._performance(event_id)
         form = Form(await request.form)
         tier = _read(form, found.currency or "EUR", "", "")
         if not form.errors:
@@ -84,7 +84,7 @@ class PricePages:
 
     async def save_reduction(self, event_id: int) -> ResponseReturnValue:
         """Add a reduction, change the one that the field `was` names, or remove the one in `remove`."""
-        found, prices = await self._found(event_id), self._office().prices
+        found, prices = await self._performance(event_id), self._office().prices
         form = Form(await request.form)
         known = await prices.reductions(event_id)
         was = form.values.get("was", "")
@@ -108,7 +108,7 @@ class PricePages:
         return await self._page(event_id, Form({}), reduction=form), 422
 
     async def assign_price(self, event_id: int) -> ResponseReturnValue:
-        await self._found(event_id)
+        await self._performance(event_id)
         form, prices = Form(await request.form), self._office().prices
         kind, _, place = form.values.get("place", "").partition(":")
         code = form.values.get("tier", "")
@@ -128,12 +128,6 @@ class PricePages:
         else:
             await prices.assign(event_id, place, rows, code, account().name)
         return self._saved(event_id)
-
-    async def _found(self, event_id: int) -> Performance:
-        found = await self._office().sale.performances.find(event_id)
-        if found is None:
-            abort(404)
-        return found
 
     async def _refuse(self, event_id: int, text: str) -> ResponseReturnValue:
         return await self._page(event_id, Form({}), refused=text), 422
@@ -164,7 +158,7 @@ class PricePages:
             reduction_limits=await prices.reduction_limits(event_id),
             other_rates=len(await self._office().orders.invoices.with_other_rates(event_id)),
             reduction_chars_max=reductions.NAME_CHARS_MAX,
-            performance=await self._found(event_id),
+            performance=await self._performance(event_id),
             tiers=await prices.tiers(event_id),
             sections=await prices.sections(event_id),
             areas=await prices.areas(event_id),

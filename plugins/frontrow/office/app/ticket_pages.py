@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import Final
 from uuid import UUID
 
-from quart import abort, redirect, request, url_for
+from quart import redirect, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, PluginContext
@@ -27,7 +27,7 @@ class TicketPages:
     """For the box office. The field `ticket` names a ticket as "PLACE-NTH"."""
 
     def __init__(self, guard: Guard, ctx: PluginContext, page: OrderPage) -> None:
-        self._office = guard.office
+        self._performance = guard.performance
         self._ctx = ctx
         self._page = page
         self._changes = TicketChanges(ctx.postgres)
@@ -43,8 +43,7 @@ class TicketPages:
         guard.add_action("/performances/<int:event_id>/undo-earlier-check-ins", self.undo_earlier_check_ins)
 
     async def undo_earlier_check_ins(self, event_id: int) -> ResponseReturnValue:
-        if await self._office().sale.performances.find(event_id) is None:
-            abort(404)
+        await self._performance(event_id)
         await self._changes.undo_earlier(event_id, account().name)
         return redirect(url_for("performance", event_id=event_id, saved=1), 303)
 
