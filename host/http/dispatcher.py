@@ -16,7 +16,7 @@ import structlog
 import trio
 
 from host.asgi import ClientDisconnected, Request, Response, problem_from, problem_response, send_problem
-from host.base.crashes import crash_in
+from host.base.crashes import crash_in, leaves
 from host.base.errors import HttpProblem
 from host.base.redaction import redact_path
 from host.base.running_plugin import RUNNING_PLUGIN
@@ -438,9 +438,7 @@ def _is_health_check(scope: Scope) -> bool:
 
 def _is_quiet(error: BaseException) -> bool:
     """Whether nothing but the client's leaving, or an end that was reported already, is behind the error."""
-    if isinstance(error, BaseExceptionGroup):
-        return error.split((AnswerAborted, ClientDisconnected))[1] is None
-    return isinstance(error, AnswerAborted | ClientDisconnected)
+    return all(isinstance(leaf, AnswerAborted | ClientDisconnected) for leaf in leaves(error))
 
 
 async def refuse_websocket(scope: Scope, send: Send, problem: HttpProblem, request_id: bytes = b"") -> None:

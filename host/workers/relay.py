@@ -11,7 +11,7 @@ from typing import Any, Final
 import structlog
 import trio
 
-from host.base.crashes import crash_in, first_line
+from host.base.crashes import crash_in, first_line, leaves
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.descriptors import ASGIApp, Message, Receive, Scope, Send
 from host.http.dispatcher import RELAYED
@@ -200,6 +200,4 @@ def _lost(scope: Scope) -> Exception:
 
 def _is_about_the_end(error: BaseException) -> bool:
     """Whether nothing but the end of the connection, or of an answer that was cut already, is behind the error."""
-    if isinstance(error, BaseExceptionGroup):
-        return error.split((ChannelClosed, AnswerAborted))[1] is None
-    return isinstance(error, (ChannelClosed, AnswerAborted))
+    return all(isinstance(leaf, ChannelClosed | AnswerAborted) for leaf in leaves(error))

@@ -13,6 +13,7 @@ import orjson
 from plugins.gateway.core.callers import OUTPUT_LIMITS
 from plugins.gateway.core.translation.conversation import Reasoning
 from plugins.gateway.core.translation.efforts import budget_of
+from plugins.gateway.core.usage import nested
 
 Path = tuple[str, ...]
 
@@ -69,7 +70,7 @@ class Overrides:
             # A summary alone would make a translated request think.
             made.pop("reasoning", None)
         for name, paths in _PATHS.get(endpoint, {}).items():
-            given = [path for path in paths if _value_at(made, path) is not None]
+            given = [path for path in paths if nested(made, *path) is not None]
             if name in self.removed:
                 for path in given:
                     made = _without(made, path)
@@ -87,9 +88,9 @@ class Overrides:
             body = _without_thinking(body)
         if _EFFORT in self.forced:
             return _with_effort(body, self.forced[_EFFORT])
-        if _EFFORT not in self.defaults or _value_at(body, _EFFORT_OF_MESSAGES) is not None:
+        if _EFFORT not in self.defaults or nested(body, *_EFFORT_OF_MESSAGES) is not None:
             return body
-        effort, kind = self.defaults[_EFFORT], _value_at(body, ("thinking", "type"))
+        effort, kind = self.defaults[_EFFORT], nested(body, "thinking", "type")
         # Adaptive thinking says that the model thinks, and leaves open how much.
         return _with_effort(body, effort) if kind is None or (kind == "adaptive" and effort != "none") else body
 
@@ -119,9 +120,9 @@ def _with_effort(body: dict[str, Any], effort: Any) -> dict[str, Any]:
     """A Messages request with this effort, and a `thinking` that agrees with it."""
     if effort == "none":
         return _without_thinking(body) | {"thinking": {"type": "disabled"}}
-    if _value_at(body, ("thinking", "type")) == "disabled":
+    if nested(body, "thinking", "type") == "disabled":
         body = _without(body, ("thinking",))
-    elif _value_at(body, ("thinking", "budget_tokens")) is not None:
+    elif nested(body, "thinking", "budget_tokens") is not None:
         limit = body.get("max_tokens")
         budget = budget_of(Reasoning(str(effort)), limit if isinstance(limit, int) else None)
         body = _with(body, ("thinking", "budget_tokens"), budget) if budget else _without_thinking(body)
@@ -131,12 +132,12 @@ def _with_effort(body: dict[str, Any], effort: Any) -> dict[str, Any]:
 def _without_thinking(body: dict[str, Any]) -> dict[str, Any]:
     """A Messages request that says nothing about thinking."""
     made = _without(body, ("thinking",))
-    if _value_at(made, _EFFORT_OF_MESSAGES) is not None:
+    if nested(made, *_EFFORT_OF_MESSAGES) is not None:
         made = _without(made, _EFFORT_OF_MESSAGES)
-    edits = _value_at(made, ("context_management", "edits"))
+    edits = nested(made, "context_management", "edits")
     if isinstance(edits, list):
         # Claude refuses to clear thoughts in a request without `thinking`.
-        kept = [edit for edit in edits if not str(_value_at(edit, ("type",))).startswith("clear_thinking")]
+        kept = [edit for edit in edits if not str(nested(edit, "type")).startswith("clear_thinking")]
         made = _with(made, ("context_management", "edits"), kept) if kept else _without(made, ("context_management",))
     return made
 
@@ -150,12 +151,6 @@ def _merged(lower: Mapping[str, Any], upper: Mapping[str, Any]) -> dict[str, Any
         elif value is not None or name not in made:
             made[name] = value
     return made
-
-
-def _value_at(body: Any, path: Path) -> Any:
-    for name in path:
-        body = body.get(name) if isinstance(body, dict) else None
-    return body
 
 
 def _with(body: dict[str, Any], path: Path, value: Any) -> dict[str, Any]:
