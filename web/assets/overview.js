@@ -83,6 +83,16 @@ export function follow(listener) {
   };
 }
 
+/** Follows one plugin's state. @param {string} name @param {(state: string, reason: string) => void} show */
+export function followPlugin(name, show) {
+  follow({
+    onOverview: ({ host }) => {
+      const plugin = host.plugins.find((each) => each.name === name);
+      show(plugin?.state ?? "off", plugin?.reason ?? "");
+    },
+  });
+}
+
 /** Tries to connect now instead of later. */
 export function retryNow() {
   stream?.retryNow();

@@ -9,7 +9,7 @@ import { WORDS } from "/assets/components/verdict-mark.js";
 import { html, setDisabled } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, counted, shortMoment, span } from "/assets/format.js";
-import { follow, RUNNING } from "/assets/overview.js";
+import { followPlugin, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { RunResult, stamp } from "./run-result.js";
 import { runStampede } from "./runner.js";
@@ -36,12 +36,7 @@ void wanted([lab]).then(() => retryImport(() => import("./lab/lab.js")));
 for (const time of document.querySelectorAll(".runs time")) stamp(time, when);
 enable();
 prepare(fromAddress() ?? form.read() ?? { buyers: 1000, seats: 1, seed: null });
-follow({
-  onOverview: ({ host }) => {
-    const plugin = host.plugins.find(({ name }) => name === "frontrow");
-    showPlugin(plugin?.state ?? "off", plugin?.reason ?? "");
-  },
-});
+followPlugin("frontrow", showPlugin);
 
 /** @param {import("./stampede-form.js").Wish} wish */
 function prepare(wish) {

@@ -8,7 +8,7 @@ import { ProblemNote } from "/assets/components/problem-note.js";
 import { one as element, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
-import { follow, RUNNING } from "/assets/overview.js";
+import { followPlugin, RUNNING } from "/assets/overview.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import "./groups.js";
@@ -80,12 +80,7 @@ void wanted([...document.querySelectorAll(".break, budget-proof, gateway-playgro
   if (lastStatus !== null) below.show(lastStatus);
 });
 
-follow({
-  onOverview: ({ host }) => {
-    const plugin = host.plugins.find(({ name }) => name === "gateway");
-    showPlugin(plugin?.state ?? "off", plugin?.reason ?? "");
-  },
-});
+followPlugin("gateway", showPlugin);
 
 /** @param {import("./source.js").Source} chosen the gateway that lanes, figures and lists show from now on */
 function watch(chosen) {

@@ -4,7 +4,7 @@ import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
-import { follow, RUNNING } from "/assets/overview.js";
+import { followPlugin, RUNNING } from "/assets/overview.js";
 import { Checks } from "./checks/checks.js";
 import { followFragment } from "./panels/expert.js";
 import { Frames } from "./frames.js";
@@ -62,12 +62,7 @@ one("#show-progress", HTMLInputElement).addEventListener("change", changed);
 // The timeline gets its size when the expert panels open.
 new ResizeObserver(changed).observe(timeline);
 
-follow({
-  onOverview: ({ host }) => {
-    const plugin = host.plugins.find(({ name }) => name === "raft");
-    showPlugin(plugin?.state ?? "off", plugin?.reason ?? "");
-  },
-});
+followPlugin("raft", showPlugin);
 
 /** @param {any} state */
 function began(state) {
