@@ -1,7 +1,7 @@
 // <proof-card plugin="…">: a promise, the button that tests it, the verdict, and the way to the evidence.
 
 import { askForToken } from "../admin-token.js";
-import { html, setDisabled, write } from "../dom.js";
+import { html, setDisabled, write, writeIn } from "../dom.js";
 import { explain, Problem, reach, requestJson } from "../fetch.js";
 import { OUTCOMES } from "../outcomes.js";
 import { follow, RUNNING } from "../overview.js";
@@ -90,11 +90,11 @@ export class ProofCard extends HTMLElement {
    */
   #showState(state, reason) {
     const isUp = RUNNING.has(state);
-    this.#write("[data-down-reason]", reason);
+    writeIn(this, "[data-down-reason]", reason);
     if (this.dataset.state === state) return;
     this.dataset.state = state;
-    this.#write("[data-state-word]", state);
-    this.#write("[data-down-state]", state);
+    writeIn(this, "[data-state-word]", state);
+    writeIn(this, "[data-down-state]", state);
     this.#reveal("[data-down]", !isUp);
     const dot = /** @type {HTMLElement | null} */ (this.querySelector(".state-dot"));
     if (dot !== null) dot.dataset.state = state;
@@ -103,15 +103,6 @@ export class ProofCard extends HTMLElement {
 
   #enable() {
     if (this.#button !== null) setDisabled(this.#button, this.#isBusy || !RUNNING.has(this.dataset.state ?? ""));
-  }
-
-  /**
-   * @param {string} selector
-   * @param {string} words
-   */
-  #write(selector, words) {
-    const element = this.querySelector(selector);
-    if (element !== null) write(element, words);
   }
 
   /** @param {Card} card */
@@ -190,7 +181,7 @@ export class ProofCard extends HTMLElement {
       mark.hidden = false;
       mark.verdict = verdict;
     }
-    this.#write("[data-outcome]", words);
+    writeIn(this, "[data-outcome]", words);
   }
 
   /**

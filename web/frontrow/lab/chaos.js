@@ -1,7 +1,7 @@
 // Faults in the middle of a stampede: the buttons, the run as it goes, and what it came to.
 
 import { ProblemNote } from "/assets/components/problem-note.js";
-import { VerdictMark } from "/assets/components/verdict-mark.js";
+import "/assets/components/verdict-mark.js";
 import { html, one, setDisabled, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { ago, count, MISSING, toDate } from "/assets/format.js";
@@ -191,7 +191,5 @@ export class Chaos {
 
 /** @param {string} verdict */
 function mark(verdict) {
-  const made = new VerdictMark();
-  made.verdict = verdict;
-  return made;
+  return html("verdict-mark", { verdict });
 }

@@ -1,6 +1,6 @@
 // The strategies' table: a row for each, bad figures marked by shape, word and colour.
 
-import { VerdictMark } from "/assets/components/verdict-mark.js";
+import "/assets/components/verdict-mark.js";
 import { html } from "/assets/dom.js";
 import { count, MISSING, span } from "/assets/format.js";
 
@@ -39,8 +39,7 @@ function outcomeOf({ oversold, undersold, payments_wasted, statements_per_sale }
  * @returns {HTMLTableRowElement}
  */
 export function strategyRow(strategy) {
-  const mark = new VerdictMark();
-  mark.verdict = verdictOf(strategy);
+  const mark = html("verdict-mark", { verdict: verdictOf(strategy) });
   const { winners, losers } = strategy;
   const perSale = strategy.statements_per_sale;
   return html(

@@ -1,6 +1,6 @@
 // The waiting room: a place that moves, kept over a reload, and a lottery that this browser checks by itself.
 
-import { VerdictMark } from "/assets/components/verdict-mark.js";
+import "/assets/components/verdict-mark.js";
 import { html, setDisabled, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { moment, toDate } from "/assets/format.js";
@@ -140,7 +140,5 @@ export class WaitingRoom {
 
 /** @param {boolean} holds */
 function mark(holds) {
-  const made = new VerdictMark();
-  made.verdict = holds ? "holds" : "broke";
-  return made;
+  return html("verdict-mark", { verdict: holds ? "holds" : "broke" });
 }

@@ -2,7 +2,7 @@
 
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { VerdictMark } from "/assets/components/verdict-mark.js";
-import { setDisabled } from "/assets/dom.js";
+import { setDisabled, writeIn } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { ProofCount, proofWords } from "./proof-words.js";
 
@@ -69,8 +69,7 @@ export class GatewayProof extends HTMLElement {
     /** @type {HTMLElement} */ (this.querySelector("[data-outcome]")).hidden = false;
     const mark = this.querySelector("verdict-mark");
     if (mark instanceof VerdictMark && mark.verdict !== verdict) mark.verdict = verdict;
-    const sentence = this.querySelector("[data-sentence]");
-    if (sentence !== null && sentence.textContent !== words) sentence.textContent = words;
+    writeIn(this, "[data-sentence]", words);
   }
 }
 

@@ -1,7 +1,7 @@
 // <steady-stream>: this browser as a client that asks its demo gateway at a steady rate, and counts.
 
 import "/assets/components/verdict-mark.js";
-import { setDisabled } from "/assets/dom.js";
+import { setDisabled, writeIn } from "/assets/dom.js";
 import { count, counted } from "/assets/format.js";
 import { ask } from "../playground/chat.js";
 import { announce, DEMO_PROVIDERS } from "../source.js";
@@ -106,8 +106,7 @@ export class SteadyStream extends HTMLElement {
 
   /** @param {string} words */
   #note(words) {
-    const note = this.querySelector("[data-note]");
-    if (note !== null && note.textContent !== words) note.textContent = words;
+    writeIn(this, "[data-note]", words);
   }
 }
 

@@ -1,6 +1,7 @@
 // Lines of an Excalidraw element as points of the board: placed, turned, and with their corners or curves. Pure.
 
 import { UNITS_PER_PIXEL } from "../../core/operations.js";
+import { turned as turnedAbout } from "../../geometry/boxes.js";
 
 /** In pixels. @typedef {[x: number, y: number]} Point */
 
@@ -11,12 +12,7 @@ const CURVE_ERROR_MAX = 1;
 /** Turns points about the middle of an element. @param {any} element @param {Point[]} points @returns {Point[]} */
 export function turned({ x, y, width, height, angle }, points) {
   if (!angle) return points;
-  const [middleX, middleY] = [x + width / 2, y + height / 2];
-  const [cosine, sine] = [Math.cos(angle), Math.sin(angle)];
-  return points.map(([px, py]) => [
-    middleX + (px - middleX) * cosine - (py - middleY) * sine,
-    middleY + (px - middleX) * sine + (py - middleY) * cosine,
-  ]);
+  return points.map((point) => turnedAbout(point, [x + width / 2, y + height / 2], angle));
 }
 
 /**

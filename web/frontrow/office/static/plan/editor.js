@@ -1,6 +1,6 @@
 // The editor of seat plans put together: what its buttons do, files, and saving.
 
-import { setDisabled } from "/assets/dom.js";
+import { html, setDisabled } from "/assets/dom.js";
 import { csvOf, draftOfCsv } from "./csv.js";
 import { EditorState } from "./editor-state.js";
 import { draftOf, planOf } from "./draft.js";
@@ -123,9 +123,7 @@ function tell(faults, warnings) {
   for (const [id, texts] of /** @type {const} */ ([["plan-faults", faults], ["plan-warnings", warnings]])) {
     const box = part(id);
     box.querySelector("ul")?.remove();
-    const list = document.createElement("ul");
-    list.append(...texts.map((text) => Object.assign(document.createElement("li"), { textContent: text })));
-    box.append(list);
+    box.append(html("ul", {}, ...texts.map((text) => html("li", {}, text))));
     box.hidden = texts.length === 0;
   }
 }
@@ -194,11 +192,9 @@ async function open({ json, table, warnings }, name) {
  * @param {string} content
  */
 function download(ending, type, content) {
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([content], { type }));
-  link.download = `${desk.draft.name || "plan"}.${ending}`;
-  link.click();
-  URL.revokeObjectURL(link.href);
+  const href = URL.createObjectURL(new Blob([content], { type }));
+  html("a", { href, download: `${desk.draft.name || "plan"}.${ending}` }).click();
+  URL.revokeObjectURL(href);
 }
 
 /** @param {string} tool */

@@ -1,5 +1,6 @@
 // The fields beside the plan: they show what is selected, and change it.
 
+import { html } from "/assets/dom.js";
 import { codeFor } from "./draft.js";
 import { bendOf } from "./layout.js";
 
@@ -114,13 +115,11 @@ export class Panel {
     const decimals = JSON.parse(this.#words["decimals"] ?? "{}")[this.#desk.draft.currency] ?? 2;
     const unit = 10 ** decimals;
     const field = (/** @type {string} */ label, /** @type {string} */ value, /** @type {(value: string) => void} */ change) => {
-      const input = document.createElement("input");
-      input.setAttribute("aria-label", `${label}: ${tier.name}`);
+      const input = html("input", { "aria-label": `${label}: ${tier.name}` });
       input.value = value;
       input.addEventListener("change", () => this.#desk.change(() => change(input.value.trim())));
       return input;
     };
-    const row = document.createElement("li");
     const name = field(this.#words["category"] ?? "", tier.name, (value) => (tier.name = value || tier.name));
     const price = field(this.#words["price"] ?? "", (tier.price / unit).toFixed(decimals), (value) => {
       const sum = Math.round(Number(value.replace(",", ".")) * unit);
@@ -131,7 +130,6 @@ export class Panel {
     Object.assign(remove, { type: "button", className: "button button-small", textContent: "×", disabled: isUsed || this.#desk.draft.tiers.length === 1 });
     remove.setAttribute("aria-label", `${this.#words["remove"]}: ${tier.name}`);
     remove.addEventListener("click", () => this.#desk.change(() => (this.#desk.draft.tiers = this.#desk.draft.tiers.filter((each) => each !== tier))));
-    row.append(name, price, remove);
-    return row;
+    return html("li", {}, name, price, remove);
   }
 }
