@@ -88,11 +88,6 @@ export class Toolbar {
     if (value) this.colour(parseInt(value, 16));
   }
 
-  /** @param {number} width in pixels */
-  width(width) {
-    this.choose("width", width);
-  }
-
   /** @param {1 | -1} step to the next of the widths */
   widthBy(step) {
     void this.panel().then((panel) => panel.step(step));
