@@ -32,6 +32,12 @@ export class SparkLine extends HTMLElement {
     this.#draw();
   }
 
+  /** @param {number[]} values oldest first */
+  set values(values) {
+    this.#values = values.filter(Number.isFinite).slice(-POINTS_MAX);
+    this.#draw();
+  }
+
   #draw() {
     if (!this.#isBuilt) return;
     const points = sparkPoints(this.#values, WIDTH, HEIGHT);
