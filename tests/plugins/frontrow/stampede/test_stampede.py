@@ -13,6 +13,7 @@ from plugins.frontrow.core import outcome
 from plugins.frontrow.seats.holds import GRANTED, KEPT, TAKEN
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.gate import Gate
+from plugins.frontrow.stampede.stampede import Stampede
 from tests.plugins.frontrow.conftest import invariant, run_stampede
 from tests.plugins.frontrow.seats.kit import LoneClaims
 
@@ -215,10 +216,21 @@ async def test_control_phantom_sold_out_breaks_the_run(front_row, monkeypatch):
 
 
 async def test_run_cut_short_tells_apart_who_asked_and_who_did_not(front_row, monkeypatch):
+    # On a slow machine, the run's time would be over before anybody has asked.
+    until_asked, run = trio.CancelScope(shield=True), Stampede.run
+
+    async def run_shielded(stampede):
+        with until_asked:
+            await run(stampede)
+
     class Hanging(LoneClaims):
         async def claim(self, claim, *, is_repeated=False):
+            while live.stampede.history.count(outcome.WAITING):
+                await trio.lowlevel.checkpoint()
+            until_asked.shield = False
             await trio.sleep_forever()
 
+    monkeypatch.setattr(Stampede, "run", run_shielded)
     monkeypatch.setattr(front_row.seats.box_office, "claims", Hanging(front_row.ctx.postgres))
     short = front_row.ctx.config.model_copy(update={"run_timeout": 0.2, "claim_timeout": 0.4})
     monkeypatch.setattr(front_row.seats.box_office, "settings", short)
