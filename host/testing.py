@@ -138,6 +138,7 @@ class HostProcess:
     config: Path
     url: str = ""
     output: list[str] = field(default_factory=list)
+    _reader: threading.Thread | None = field(default=None, init=False, repr=False)
 
     @property
     def pid(self) -> int:
@@ -149,7 +150,10 @@ class HostProcess:
 
     def wait(self, timeout_s: float = STOP_TIMEOUT_S) -> int:
         """Wait for its end and return the exit code, negative when a signal ended it."""
-        return self.process.wait(timeout_s)
+        if self.process.wait(timeout_s) >= 0 and self._reader is not None:
+            # Its last lines may still be in the pipe. A child that outlives it keeps the pipe open.
+            self._reader.join(timeout=2)
+        return self.process.returncode
 
     def stop(self) -> int:
         """SIGTERM it, unless it has ended, and return the exit code."""
@@ -195,7 +199,7 @@ def started_host(config: Path, *, sets: tuple[str, ...] = (), python: str = sys.
     ) as process:
         host = HostProcess(process, config)
         ready = threading.Event()
-        reader = threading.Thread(target=_read_output, args=(host, ready), daemon=True)
+        reader = host._reader = threading.Thread(target=_read_output, args=(host, ready), daemon=True)
         reader.start()
         try:
             if not ready.wait(START_TIMEOUT_S) or not host.url:

@@ -93,10 +93,12 @@ class LoopWatchdog:
                 signalled_s = signalled_s or time.monotonic()
             now_s = time.monotonic()
             blocked_s = now_s - self._last_beat_s
+            if signalled_s is not None and self._last_beat_s > signalled_s:
+                signalled_s = None
             if blocked_s < BLOCKED_S:
                 if is_reported:
                     log.warning("the event loop runs again")
-                signalled_s, is_reported = None, False
+                is_reported = False
                 continue
             if not is_reported and (blocked_s >= _STARTING_S or not self.is_starting):
                 is_reported = True

@@ -23,7 +23,7 @@ from tests.host.http.memory import exchange
 from tests.host.http.serving import hello
 
 BLOCKING = """
-import time
+import os, signal, time
 from host.api import Mount, PluginInfo, Request, Router, hookimpl, json_response
 
 @hookimpl
@@ -43,6 +43,11 @@ def quartet_routes(ctx):
     async def forever(request: Request):
         while True:
             pass
+
+    @router.get("/api/blocking/signalled")
+    async def signalled(request: Request):
+        os.kill(os.getpid(), signal.SIGTERM)
+        time.sleep(600)
 
     return [Mount("/api/blocking", router)]
 """
@@ -97,7 +102,14 @@ def test_a_host_whose_loop_is_blocked_for_ever_ends_when_told_to(host: HostProce
     with httpx.Client(base_url=host.url, timeout=1.5) as client, pytest.raises(httpx.ReadTimeout):
         client.get("/api/blocking/forever")
     host.process.send_signal(signal.SIGTERM)
-    assert host.process.wait(60) == EXIT_FORCED
+    assert host.wait(60) == EXIT_FORCED
     last = next(line for line in reversed(host.output) if "told to stop" in line)
     assert '"plugin": "blocking"' in last
     assert re.search(rf"blocking_module\.py:({PASS_LINE}|{PASS_LINE - 1})", last)
+
+
+@pytest.mark.slow
+def test_signal_at_the_very_start_of_a_block_ends_the_host_too(host):
+    with pytest.raises(httpx.TransportError):
+        httpx.get(f"{host.url}/api/blocking/signalled", timeout=20)
+    assert host.wait(5) == EXIT_FORCED
