@@ -273,11 +273,17 @@ class Rooms:
                 continue
             room = self.open.get(item.channel.removeprefix(CHANNEL))
             kind, sender, payload = data[:1], data[1 : 1 + HOST_BYTES], data[1 + HOST_BYTES :]
-            if room is None or sender == self.host:
+            if room is None or (sender == self.host and kind != REV):
                 continue
             try:
                 if kind == REV:
-                    await self._catch_up(room, int.from_bytes(payload, "big"))
+                    rev = int.from_bytes(payload, "big")
+                    # A query for each late hint would keep this task behind for good. Only a hint that goes back
+                    # needs one, because the database may have been restored.
+                    is_late = room.hinted_rev < rev <= room.log.rev
+                    room.hinted_rev = max(room.hinted_rev, rev)
+                    if not is_late and sender != self.host:
+                        await self._catch_up(room, rev)
                 elif kind == ROW:
                     await self._ask([room.id])
                 else:

@@ -82,6 +82,8 @@ class Room:
         self.is_closed = False
         # A client with an earlier revision may lack marks that have come back from the archive.
         self.revived_at = 0
+        # The highest revision that any host has announced.
+        self.hinted_rev = row.rev
         self.sessions: set[Any] = set()
         # How many copies plugins have open, and their tasks that wait for a commit or the end.
         self.copies = 0
