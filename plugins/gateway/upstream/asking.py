@@ -22,7 +22,7 @@ from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call
 from plugins.gateway.upstream.response import UpstreamResponse
 
 LEFT_SHARE: Final = 0.5
-"""A client's leaving counts against a target that has been silent for this share of `clocks.first_token`."""
+"""A client's leaving counts against a target after a silence of this share of `clocks.first_token` or its timeout."""
 _SILENCES: Final = ("first_token_timeout", "idle_timeout", "write_timeout")
 _STATE_TOOLS: Final = ("code_execution", "code_interpreter", "file_search", "shell")
 
@@ -53,7 +53,8 @@ class Asker:
             raise
         except trio.Cancelled:
             silent_s = trio.current_time() - attempt.heard_s
-            is_left = not attempt.is_stopped and silent_s >= self._clocks.first_token * LEFT_SHARE
+            patience_s = min(self._clocks.first_token, call.client_timeout_s)
+            is_left = not attempt.is_stopped and silent_s >= patience_s * LEFT_SHARE
             raise
         finally:
             target.in_flight -= 1

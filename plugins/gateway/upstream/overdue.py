@@ -21,18 +21,17 @@ THINKING_CLOCKS: Final = 5
 
 
 def due_at(attempt: Attempt, call: Call, clocks: ClockSettings) -> float:
-    """When an attempt is overdue, on Trio's clock. The next target always gets half of the remaining time."""
+    """When an attempt is overdue, on Trio's clock. The next target always gets half of the remaining time.
+
+    The client's timeout has no part in this: it is often an SDK's default, and a second attempt costs money.
+    """
     silence_s = max(clocks.first_token, clocks.thinking)
     if clocks.thinking == THINKING_S:
         silence_s = min(silence_s, clocks.first_token * THINKING_CLOCKS)
     if not works_silently(call, attempt.target):
         unseen_tokens = 0 if call.stream else output_limit_of(call.body)
         silence_s = min(silence_s, clocks.first_token * (1 + unseen_tokens / TOKENS_PER_CLOCK))
-    deadline_s = call.deadline_s
-    if not call.stream and not call.expects_events:
-        # This client gets no byte before the answer, so its timeout spans all attempts.
-        deadline_s = min(deadline_s, (call.asked_s or attempt.began_s) + call.client_timeout_s)
-    return min(attempt.heard_s + min(silence_s, call.client_timeout_s / 2), (attempt.began_s + deadline_s) / 2)
+    return min(attempt.heard_s + silence_s, (attempt.began_s + call.deadline_s) / 2)
 
 
 class OverdueChecks:

@@ -84,6 +84,9 @@ class Pipeline:
             needs=needs_of(call.body) if route.depends_on_needs else frozenset(),
             caller=call.caller() if is_troubled else None,
         )
+        if call.is_repeat:
+            # The client may have given up on a hung target, before that one was overdue.
+            targets = sorted(targets, key=lambda target: target.breaker.failures > 0)
         self.retry_budget.deposit()
         if len(targets) == 1 or self.nursery is None:
             return Search(call, targets, self._means)

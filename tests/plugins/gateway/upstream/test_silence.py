@@ -90,6 +90,25 @@ async def test_leaving_counts_only_after_a_long_silence(tmp_path: Path, first_to
         assert (await house.chat("hello", "a/m")).status_code == 200
 
 
+async def test_a_client_that_gave_up_on_a_hung_target_gets_the_next_one_with_its_retry(tmp_path: Path) -> None:
+    async with open_scripted(tmp_path, clocks={"first_token": 600}) as (house, providers):
+        providers.scripts["a"] = Asked.hang
+
+        async def ask(retries: int) -> Any:
+            headers = {"x-stainless-timeout": "0.1", "x-stainless-retry-count": str(retries)}
+            return await house.http.post(CHAT, json={"model": "ab", "messages": HELLO}, headers=headers)
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(ask, 0)
+            await eventually(lambda: providers.asked)
+            await trio.sleep(0.3)
+            nursery.cancel_scope.cancel()
+        await eventually(lambda: not house.gateway.current.targets.target("a/m").in_flight)
+        assert len(providers.asked) == 1
+        assert (await ask(1)).status_code == 200
+        assert len(providers.asked) == 2
+
+
 def test_impatient_clients_only_send_their_own_kind_to_the_next_target() -> None:
     breaker = Breaker(failures_max=2)
     for kind, tenant in enumerate("aaabc"):
@@ -125,20 +144,20 @@ def test_the_longest_silences(
 @pytest.mark.parametrize(
     ("body", "clocks", "timeout_s", "began_s", "due_s"),
     [
-        ({"max_tokens": 1024}, {}, 60, 1, 31),
-        ({"max_tokens": 1024}, {}, 60, 31, 46),
-        ({"stream": True}, {}, 60, 31, 61),
+        ({"max_tokens": 1000}, {}, 60, 1, 91),
+        ({}, {"first_token": 200}, 60, 1, 201),
+        ({"stream": True}, {}, 60, 31, 91),
+        ({"stream": True}, {}, 60, 580, 590),
         ({"reasoning_effort": "none"}, {}, math.inf, 1, 61),
         ({"max_tokens": 32_000}, {"first_token": 2}, math.inf, 1, 11),
         ({"reasoning_effort": "high"}, {"first_token": 2, "thinking": 300}, math.inf, 1, 11),
         ({"reasoning_effort": "high"}, {"first_token": 2, "thinking": 200}, math.inf, 1, 201),
     ],
 )
-def test_an_attempt_is_overdue_before_its_client_gives_up(
+def test_only_the_operators_clocks_make_an_attempt_overdue(
     body: dict[str, Any], clocks: dict[str, float], timeout_s: float, began_s: float, due_s: float
 ) -> None:
     call = call_of("ollama/m", body, timeout_s)
-    call.asked_s = 1
     assert due_at(Attempt(call.route.members[0].target, began_s, began_s), call, ClockSettings(**clocks)) == due_s
 
 
