@@ -1,7 +1,7 @@
 """Serves an ASGI app with the host's engine, for commands such as `quartet raft node`."""
 
 import socket
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import trio
@@ -23,6 +23,7 @@ async def serve(
     certfile: Path | None = None,
     keyfile: Path | None = None,
     grpc: bool = False,
+    is_ready: Callable[[], bool] | None = None,
     task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serve an app over HTTP/1.1 and WebSocket on listening sockets, with the host's own engine and its default limits.
@@ -38,7 +39,11 @@ async def serve(
     With `grpc`, it also speaks HTTP/2 without TLS, allows 1,000 streams per connection, and offers ASGI's trailers
     over HTTP/2. The last part of a body then waits for its trailers, which must come in one message. The app
     does not get the header `grpc-timeout`; it is cancelled when the client gives up.
+
+    While `is_ready` returns False, gRPC clients use their other servers: open HTTP/2 connections get GOAWAY, and new
+    ones get no SETTINGS. Clients that ask without waiting for those, such as curl, still reach the app.
     """
-    engine = NativeEngine(tls=None if certfile is None else TLS(certfile, keyfile or certfile), serves_grpc=grpc)
+    tls = None if certfile is None else TLS(certfile, keyfile or certfile)
+    engine = NativeEngine(tls=tls, serves_grpc=grpc, is_ready=is_ready)
     limits = _GRPC_LIMITS if grpc else Limits()
     await engine.serve(app, sockets, limits, drain=trio.Event() if drain is None else drain, task_status=task_status)

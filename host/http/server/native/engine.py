@@ -2,7 +2,7 @@
 
 import errno
 import socket
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 import structlog
@@ -33,7 +33,10 @@ _LAST_REQUEST_S = 1.0
 
 
 class NativeEngine:
-    def __init__(self, *, tls: TLS | None = None, serves_grpc: bool = False) -> None:
+    def __init__(
+        self, *, tls: TLS | None = None, serves_grpc: bool = False, is_ready: Callable[[], bool] | None = None
+    ) -> None:
+        self._is_ready = is_ready
         self._tls = tls
         self._serves_grpc = serves_grpc
         self._gate: ConnectionGate
@@ -57,6 +60,7 @@ class NativeEngine:
         certificates = None if self._tls is None else Certificates(self._tls, PROTOCOLS)
         async with trio.open_nursery() as nursery:
             server_state = self._server_state = ServerState(app, limits, nursery, serves_grpc=self._serves_grpc)
+            server_state.is_ready = self._is_ready
             if certificates is not None:
                 server_state.tls_context = certificates.context
                 nursery.start_soon(certificates.run_renewals)

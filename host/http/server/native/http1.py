@@ -2,7 +2,8 @@
 
 import math
 import socket
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 
 import structlog
 import trio
@@ -10,7 +11,7 @@ import trio
 from host.http.server.native import handshake
 from host.http.server.native.connection import LEAVE_S, LINGER_S, Address, Connection
 from host.http.server.native.http2 import Http2Session
-from host.http.server.native.http2_frames import PREFACE
+from host.http.server.native.http2_frames import FRAME_BYTES_MAX, HEADERS, PREFACE, FrameReader, Http2ConnectionError
 from host.http.server.native.request import Refusal, Request
 from host.http.server.native.response import DISCARDED_BYTES_MAX, Http1Cycle
 from host.http.server.native.server_state import ServerState, run_guarded
@@ -20,6 +21,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 # In a request's scope. After an app has called it, the app is cancelled as soon as its client leaves.
 CANCEL_AT_DISCONNECT = "quartet.cancel_at_disconnect"
+_READY_POLL_S = 0.1
 
 
 class HttpConnection(Connection):
@@ -127,11 +129,30 @@ class HttpConnection(Connection):
             data += more
         return data
 
+    async def _wait_until_ready(self, is_ready: Callable[[], bool], opening: bytes) -> bytes | None:
+        """Stay silent until the app is ready or the client asks. Returns all that was read; None if nothing follows."""
+        reader, data = FrameReader(FRAME_BYTES_MAX), opening
+        # The session finds the same error, and reports it.
+        with suppress(Http2ConnectionError):
+            while not is_ready() and len(opening) < FRAME_BYTES_MAX:
+                if any(frame.kind == HEADERS for frame in reader.read(data)):
+                    break
+                data = b""
+                with trio.move_on_after(_READY_POLL_S):
+                    if not (data := await self.wire.receive()):
+                        return None
+                opening += data
+        return opening
+
     async def _serve(self) -> None:
         server_state = self.server_state
         self.set_deadline(server_state.limits.header_read_s)
         opening = await self._read_opening() if server_state.serves_grpc and server_state.tls_context is None else b""
         if self.wire.protocol == "h2" or opening.startswith(PREFACE):
+            if server_state.is_ready is not None:
+                if (read := await self._wait_until_ready(server_state.is_ready, opening)) is None:
+                    return
+                opening = read
             self._successor = Http2Session(self)
             await self._successor.run(opening)
             return

@@ -54,6 +54,7 @@ class Http2Session:
         self._nursery: trio.Nursery
         self._reading = trio.CancelScope()
         self._unread = b""
+        self._is_draining = connection.server_state.is_draining
         self._resets = self._reset_at_s = 0.0
         self._linger_s_max = self._limits.keep_alive_s
         self._serves_grpc = connection.server_state.serves_grpc
@@ -87,6 +88,8 @@ class Http2Session:
 
     def tick(self, now_s: float) -> None:
         """The engine's clock."""
+        if (is_ready := self._server_state.is_ready) is not None and not (self._is_draining or is_ready()):
+            self.begin_drain()
         for exchange in list(self._exchanges.values()):
             exchange.tick(now_s)
 
@@ -100,6 +103,7 @@ class Http2Session:
 
     def begin_drain(self) -> None:
         """Finish the requests under way and refuse new ones; clients send those again elsewhere (RFC 9113 §6.8)."""
+        self._is_draining = True
         if not self._exchanges:
             self._end_idle()
             return
@@ -159,7 +163,7 @@ class Http2Session:
 
     def _begin(self, number: int, fields: Fields, is_end: bool) -> None:
         streams_max = self._limits.http2_streams_max
-        if self._server_state.is_draining or self._reading.cancel_called:
+        if self._is_draining or self._reading.cancel_called:
             raise Http2StreamError(ErrorCode.REFUSED_STREAM, "the connection is ending")
         # A closed stream may still have an app.
         if len(self._streams.open) >= streams_max or self._apps >= 2 * streams_max:
@@ -209,14 +213,15 @@ class Http2Session:
 
     def _end_when_done(self) -> None:
         """End after the last stream, if either side has sent GOAWAY (RFC 9113 §6.8)."""
-        if not self._exchanges and (self._server_state.is_draining or self._receiver.goaway_code is not None):
+        if not self._exchanges and (self._is_draining or self._receiver.goaway_code is not None):
             self._reading.cancel(reason="the last stream has ended")
 
     def _end_idle(self) -> None:
         """End without waiting for the client, unless an answer is still on its way there."""
         if self._reading.cancel_called:
             return
-        if not self._wire.holds_bytes:
+        # A gRPC call may be on its way. A reset would hide the GOAWAY, which lets the client repeat that call.
+        if not (self._wire.holds_bytes or self._serves_grpc):
             self._wire.stop_receiving()
         self._reading.cancel(reason="the connection idles")
 

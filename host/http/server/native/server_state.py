@@ -41,6 +41,8 @@ class ServerState:
     keeps_alive: bool = True
     is_draining: bool = False
     serves_grpc: bool = field(default=False, kw_only=True)
+    # While it returns False, gRPC clients are kept away.
+    is_ready: Callable[[], bool] | None = field(default=None, kw_only=True)
     # Trio's time at the last look at the clocks.
     now_s: float = 0.0
     date: bytes = b""

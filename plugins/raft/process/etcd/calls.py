@@ -44,3 +44,5 @@ class Call(NamedTuple):
     is_stream: bool = False
     is_open: bool = False
     """Whether it is served without a login."""
+    admit: Callable[[Scope], None] | None = None
+    """A further check of the caller. Raises EtcdError."""

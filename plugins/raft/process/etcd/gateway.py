@@ -1,6 +1,6 @@
 """The routes of etcd's API: gRPC, `/version`, `/health`, and the calls in JSON under `/v3`."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 import trio
@@ -38,23 +38,32 @@ def is_for_gateway(scope: Scope) -> bool:
 class Gateway:
     """An ASGI app for the gateway's requests. `run` first."""
 
-    def __init__(self, client: StoreClient, feed: Feed, member: Member, health: Health, login: Login | None) -> None:
+    def __init__(
+        self,
+        client: StoreClient,
+        feed: Feed,
+        member: Member,
+        health: Health,
+        login: Login | None,
+        more_calls: Mapping[str, Call] | None = None,
+    ) -> None:
         self._client = client
         self._member = member
         self._health = health
-        self._service = Service(client, feed, member, health, login)
-        calls = self._service.calls.copy()
+        self.service = Service(client, feed, member, health, login)
+        self.service.calls.update(more_calls or {})
+        calls = self.service.calls.copy()
         calls |= {f"kv/lease/{name}": calls[f"lease/{name}"] for name in ("revoke", "timetolive", "leases")}
         self._calls = {prefix + name: call for prefix in PREFIXES for name, call in calls.items()}
 
     async def run(self) -> None:
         """Do the gateway's background work until cancelled."""
-        await self._service.run()
+        await self.service.run()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one HTTP request."""
         if is_grpc(scope):
-            await serve_grpc(self._service, scope, receive, send)
+            await serve_grpc(self.service, scope, receive, send)
             return
         call = self._calls.get(scope["path"])
         if call is None or scope["method"] != "POST":
@@ -75,7 +84,7 @@ class Gateway:
         scope = request.scope
         needs_leader = _NEEDS_LEADER in scope["headers"]
         try:
-            self._service.admit(call, scope, needs_leader=needs_leader)
+            self.service.admit(call, scope, needs_leader=needs_leader)
         except HttpProblem:
             if not scope["path"].endswith("/watch"):
                 raise

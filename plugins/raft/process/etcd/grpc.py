@@ -27,9 +27,7 @@ _OK: Final = ((b"grpc-status", b"0"),)
 _INSTEAD: Final = {
     "/etcdserverpb.Auth/": "this store has no roles, and its users are those of each node's --users-file",
     "/etcdserverpb.Cluster/": "change the members with `quartet raft member`",
-    "/etcdserverpb.Maintenance/Snapshot": "use `quartet raft backup`",
     "/etcdserverpb.Maintenance/Defragment": "this store frees its space by itself",
-    "/etcdserverpb.Maintenance/MoveLeader": "a leader hands over when it gets SIGTERM",
     "": "this store has no such method",
 }
 

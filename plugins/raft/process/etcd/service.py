@@ -33,7 +33,7 @@ class Service:
         self._client = client
         self._feed = feed
         self._login = login
-        self._locks = locks = Locks(client, member, self._idle)
+        self.locks = locks = Locks(client, member, self._idle)
         maintenance = Maintenance(client, member, health)
         self.calls = {
             "kv/range": Call(lambda asked: self._operate(asked, *messages.read_range(asked.document))),
@@ -67,12 +67,14 @@ class Service:
         try:
             await self._idle.run()
         finally:
-            self._locks.stop()
+            self.locks.stop()
 
     def admit(self, call: Call, scope: Scope, *, needs_leader: bool) -> None:
         """Refuse a call before its request is read. Raises HttpProblem for the login, and EtcdError."""
         if self._login is not None and not call.is_open:
             self._login.admit(scope)
+        if call.admit is not None:
+            call.admit(scope)
         if needs_leader and not self.member.has_leader:
             raise EtcdError(*NO_LEADER)
 
