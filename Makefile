@@ -177,6 +177,8 @@ bench-peers: setup $(VENV)/.benchmarks
 ## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
 lock: $(VENV)/.ready
 	@$(BIN)/python -m tests.dependencies.lock
+	@$(MAKE) --no-print-directory setup
+	@$(BIN)/python -m tests.example_models
 	@$(MAKE) --no-print-directory test-all
 
 ## test-newest: the first tier on the newest dependencies that pyproject.toml allows; ON=3.13 chooses another Python

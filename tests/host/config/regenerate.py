@@ -92,7 +92,7 @@ TABLES: Final = {
         """,
         "models": """
             [plugins.gateway.models]
-            fast = ["groq/llama-3.3-70b-versatile", "openai/gpt-4o-mini"]
+            fast = ["groq/openai/gpt-oss-120b", "openai/gpt-5.4-mini"]
         """,
         "virtual_keys": """
             [plugins.gateway.virtual_keys.carol]
@@ -113,7 +113,7 @@ TABLES: Final = {
             command = ["mcp-server-filesystem", "/srv"]
         """,
         "prices": """
-            [plugins.gateway.prices."openai/gpt-4o-mini"]
+            [plugins.gateway.prices."openai/gpt-5.4-mini"]
             input = 0.15
             output = 0.6
         """,

@@ -23,7 +23,7 @@ STANDBYS = {
     "Anthropic": Target("anthropic", "claude-sonnet-5-5"),
     "Gemini": Target("gemini", "gemini-3.5-flash"),
     "Bedrock": Target("bedrock", "us.anthropic.claude-opus-5-5"),
-    "Groq": Target("groq", "meta-llama/llama-4-scout-17b-16e-instruct"),
+    "Groq": Target("groq", "qwen/qwen3.8-27b"),
 }
 FURTHER_STANDBYS = {
     "Anthropic": Target("anthropic", "claude-sonnet-4-6"),
