@@ -1,4 +1,7 @@
-"""Finds out which of a group's requests each target could take, by translating a sample without sending it."""
+"""Finds out which of a group's requests each target could take, by translating a sample without sending it.
+
+A translation knows only the gateway's rules. So the answers and refusals of real attempts count too.
+"""
 
 import random
 import re
@@ -24,6 +27,9 @@ SKIPPED_MAX: Final = 32
 SAMPLES_KEPT: Final = 200
 KEPT_S: Final = 86_400.0
 REASON_CHARS_MAX: Final = 160
+_ATTEMPTS_MIN: Final = 5
+"""So many real attempts can outweigh the sample. Fewer only add their refusals to it."""
+_REFUSED: Final = {"client_error": "a request", "not_found": "a model", "auth": "a key", "quota": "an account"}
 _QUOTED: Final = re.compile(r"""(?<!\w)['"].*['"]""", re.DOTALL)
 _API_WORD: Final = re.compile(r"'[a-z_./]{1,40}(\d{8})?'")
 _PUBLIC_PARAMETERS: Final = (
@@ -52,6 +58,22 @@ class Standbys:
     def __init__(self, processor_s: Callable[[], float] = time.process_time) -> None:
         self._groups: defaultdict[str, _Group] = defaultdict(_Group)
         self._processor_s = processor_s
+        self._attempts: defaultdict[tuple[str, str], deque[tuple[float, Obstacle | None]]]
+        self._attempts = defaultdict(lambda: deque(maxlen=SAMPLES_KEPT))
+
+    def note_attempts(self, call: Call, answered_by: Target | None) -> None:
+        """Record who answered and who refused. A request that every target calls wrong is its client's fault."""
+        if call.endpoint in COUNTED or (not answered_by and all(each.is_about_request for _, each in call.failures)):
+            return
+        found: dict[str, Obstacle | None] = {}
+        for name, failure in call.failures:
+            if failure.status and (what := _REFUSED.get(failure.cause)):
+                reason = f"the provider refused {what} with status {failure.status}; the request log has its words"
+                found[name] = Obstacle(f"{what} that it refuses", reason)
+        if answered_by:
+            found[answered_by.name] = None
+        for name, obstacle in found.items():
+            self._attempts[call.route.name, name].append((time.monotonic(), obstacle))
 
     def sample(self, call: Call, answered_by: Target) -> None:
         """Try an answered call at the other targets, if its group has processor time left."""
@@ -75,7 +97,11 @@ class Standbys:
         """The recent samples by their obstacle. None counts those that the target could take."""
         samples = self._groups[group].samples if group in self._groups else ()
         oldest_s = time.monotonic() - KEPT_S
-        return Counter(found[target] for at_s, found in samples if at_s > oldest_s and target in found)
+        sampled = Counter(found[target] for at_s, found in samples if at_s > oldest_s and target in found)
+        real = Counter(found for at_s, found in self._attempts.get((group, target), ()) if at_s > oldest_s)
+        if real.total() < _ATTEMPTS_MIN or real[None] == real.total():
+            return sampled + Counter(filter(None, real.elements()))
+        return real if real[None] * sampled.total() <= sampled[None] * real.total() else sampled
 
 
 def _obstacle(call: Call, member: Member) -> Obstacle | None:

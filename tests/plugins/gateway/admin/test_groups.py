@@ -46,6 +46,24 @@ async def test_a_weak_standby_shows_before_the_outage(tmp_path: Path, monkeypatc
         assert (group["number"], weak["sampled"], weak["obstacles"][0]["requests"]) == (3, 16, 6)
 
 
+@pytest.mark.parametrize(("first", "second", "counts"), [(503, 400, True), (503, 404, True), (400, 400, False)])
+async def test_a_standby_that_really_refuses_shows_it_after_the_outage(tmp_path, monkeypatch, first, second, counts):
+    monkeypatch.setattr(standbys, "SAVED_S_MAX", 1e6)
+    async with open_scripted(tmp_path, retries={"rounds": 1}, breaker={"failures": 99, "window": 99}) as opened:
+        house, scripted = opened
+        for outage, shown in ((1, (6, 7)), (4, (0, 5))):
+            scripted.scripts = {"a": lambda it: it.error(first, "No"), "b": lambda it: it.error(second, "My Diary")}
+            for _ in range(outage):
+                assert (await house.chat("hi", "ab")).is_error
+            scripted.scripts = {}
+            for _ in range(6):
+                await house.chat("hi", "ab")
+            await house.settled()
+            found = house.gateway.current.pipeline.standbys.outcomes("ab", "b/m")
+            assert (found[None], found.total()) == shown if counts else list(found) == [None]
+            assert "Diary" not in str(found)
+
+
 @pytest.mark.parametrize(("thread", "count"), [({"type": "create"}, 1), ({"previous_message_id": "msg_1"}, 0)])
 def test_only_the_first_request_of_a_thread_is_sampled(thread, count):
     settings = Settings.model_validate({"providers": {"ollama": {}}, "models": {"g": ["ollama/a", "ollama/b"]}})
