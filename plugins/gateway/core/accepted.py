@@ -109,7 +109,7 @@ _TOGETHER: Final = Accepted(
     lacks=frozenset(("files",)),
     variant="together",
 )
-# DeepSeek, "Create chat completion" and "Thinking mode": text in and out, and JSON without a schema.
+# DeepSeek, "Create chat completion", "Thinking mode" and "Vision": JSON has no schema, and Flash reads pictures.
 _DEEPSEEK: Final = Accepted(
     _OLD_MAX_TOKENS,
     efforts=(*_THREE, "xhigh", "max"),
@@ -117,16 +117,17 @@ _DEEPSEEK: Final = Accepted(
     reasoning_member="reasoning_content",
     thinks=True,
     apis=("chat",),
-    lacks=_MEDIA | {"images", "structured_output"},
+    lacks=_MEDIA | {"structured_output"},
     variant="deepseek",
 )
-# xAI, "Reasoning": the penalties are errors there, and most models have no effort to set.
+# xAI, "Reasoning": the penalties are errors there, and from 4.5 on, thinking cannot be switched off.
 _GROK: Final = Accepted(dropped=_PENALTIES, thinks=True)
 _GROKS: Final = (
     (r"grok-3-mini", replace(_GROK, efforts=("low", "high"))),
     (r"grok-4\.20-multi-agent", replace(_GROK, efforts=(*_THREE, "xhigh"))),
     (r"grok-(4(?!\.)|4\.1|4\.20|code|build)", replace(_GROK, efforts=())),
     (r"grok-4\.3", replace(_GROK, efforts=("none", *_THREE))),
+    (r"grok-4\.[5-9]", replace(_GROK, efforts=(*_THREE, "xhigh"))),
     (r"grok-[4-9]", _GROK),
 )
 
@@ -185,6 +186,7 @@ _TABLE: Final[tuple[tuple[str, str, Accepted], ...]] = (
         replace(_MISTRAL, efforts=()),
     ),
     ("mistral", "", _MISTRAL),
+    ("deepseek", r"deepseek-(chat|reasoner|v4-pro)", replace(_DEEPSEEK, lacks=_DEEPSEEK.lacks | {"images"})),
     ("deepseek", "", _DEEPSEEK),
     ("together", r"openai/gpt-oss", replace(_TOGETHER, thinks=True)),
     (

@@ -135,14 +135,19 @@ def _for_groq(body: dict[str, Any], left_out: list[str]) -> None:
     if is_json and _functions(body) and body.get("tool_choice") != "none":
         raise lacking("a JSON format beside tools", "unsupported_parameter", "response_format")
     for message in body["messages"]:
-        if message.get("role") == "tool":
-            message.pop("name", None)
+        # Groq, "OpenAI Compatibility": a name gives 400, although its SDK has the member.
+        if message.get("role") != "function" and message.pop("name", None) and message.get("role") != "tool":
+            left_out.append("messages.name")
 
 
 def _for_deepseek(body: dict[str, Any], left_out: list[str]) -> None:
+    """While it thinks, it refuses a forced call, and beside tools every earlier answer without its thoughts."""
+    thinks = (body.get("thinking") or {}).get("type") != "disabled"
+    if thinks and body.get("tool_choice") not in (None, "auto", "none"):
+        body["thinking"] = {"type": "disabled"}
+        left_out.append("reasoning_effort" if body.pop("reasoning_effort", None) else "thinking")
     for message in body["messages"]:
-        if _calls(message):
-            # While it thinks, it refuses an earlier call without this member. Other models' calls have none.
+        if _calls(message) or (body.get("tools") and message.get("role") == "assistant"):
             message.setdefault("reasoning_content", "")
 
 

@@ -212,6 +212,7 @@ def _of_claude(document: dict[str, Any], unknown: tuple[str, ...] = ()) -> Usage
         ),
         tier=tier_of(document.get("service_tier"), document.get("speed")),
         geo=str(document.get("inference_geo") or ""),
+        cost_nano_usd=_cost_of(document),
         unknown=unknown,
     )
 

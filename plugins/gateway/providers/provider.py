@@ -149,6 +149,9 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
     if dialect == "bedrock":
         access = access_to_bedrock(given, environment)
         base_url, key, signer = access.base_url, access.key, access.signer
+    elif dialect == "azure":
+        # Microsoft's guides show the address with this ending.
+        base_url = base_url.rstrip("/").removesuffix("/openai/v1")
     supplier = None
     if given.credentials:
         region = given.aws.completed(environment).region if dialect == "bedrock" else ""

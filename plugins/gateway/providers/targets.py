@@ -25,12 +25,13 @@ from plugins.gateway.core.accepted import BOTH, Accepted, Trait, accepted_by, is
 from plugins.gateway.core.breaker import Breaker
 from plugins.gateway.core.callers import Caller
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.dialects.relayed import PATHS as MEDIA_PATHS
 from plugins.gateway.core.dialects.rerank import PATH as RERANK
 from plugins.gateway.core.dialects.table import codec_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.histogram import RollingHistogram
-from plugins.gateway.core.needs import Need
+from plugins.gateway.core.needs import Need, needs_of
 from plugins.gateway.core.overrides import Overrides
 from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.rests import Rest
@@ -105,6 +106,10 @@ class Target:
         """This target's codec for an endpoint, or None if there is none."""
         if self.provider.responses == "chat":
             return codec_of(self.provider.dialect, endpoint, ("chat",))
+        own = FORWARDED.get(self.provider.known_as) if body and endpoint == "messages" else None
+        lacks = self.accepted.lacks if own and self.accepted else None
+        if own and self.provider.dialect == "openai" and not (body and lacks and lacks & needs_of(body)):
+            return own
         if body and body.get("tools") and "no_chat_tools" in self.traits and body.get("reasoning_effort") != "none":
             return codec_of(self.provider.dialect, endpoint, ("responses",))
         return codec_of(self.provider.dialect, endpoint, BOTH if self.accepted is None else self.accepted.apis)
@@ -141,6 +146,8 @@ class Target:
         if path == RERANK and base.endswith("/compatibility/v1"):
             # Cohere ranks at its own API only.
             return f"{base.removesuffix('/compatibility/v1')}/v2{path}"
+        if path == "/messages" and (self.provider.known_as, self.provider.dialect) == ("deepseek", "openai"):
+            return f"{base.removesuffix('/v1').removesuffix('/beta')}/anthropic/v1{path}"
         if self.provider.dialect == "azure":
             version = self.provider.api_version
             if path.startswith("/responses") or (version == "v1" and path not in MEDIA_PATHS):

@@ -20,6 +20,7 @@ from plugins.gateway.config.settings import ClockSettings
 from plugins.gateway.core.cache_markers import add_cache_markers
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.deployments import request_for
+from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCodec
 from plugins.gateway.core.dialects.relayed import CONTENT_TYPE, RelayedEvents, stream_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock
 from plugins.gateway.core.fitting import fit
@@ -33,7 +34,7 @@ from plugins.gateway.core.reading import (
     read_whole,
 )
 from plugins.gateway.core.sse import EventTooLarge
-from plugins.gateway.core.translation.codec import READERS
+from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.usage import CHARACTERS
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.billing import charge_for, note_unused
@@ -79,7 +80,13 @@ class Upstreams:
             return await ask_for_response(call, target, partial(self._ask, attempt), account)
         codec = target.codec(call.endpoint, body)
         assert codec is not None, "targets that do not speak for the endpoint are not planned"
-        return await self._ask(attempt, call, target, codec, body)
+        try:
+            return await self._ask(attempt, call, target, codec, body)
+        except AttemptFailed as failed:
+            # A proxy in front of such a provider may pass on only OpenAI's paths.
+            if failed.status not in (404, 405) or not isinstance(codec, ForwardedMessagesCodec):
+                raise
+        return await self._ask(attempt, call, target, TranslatingCodec("messages", "chat"), body)
 
     async def _ask(
         self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]

@@ -13,6 +13,7 @@ import trio
 
 from host.api import clock_of
 from plugins.gateway.core.counting import COUNTED
+from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.estimate import output_limit
 from plugins.gateway.core.reading import Malformed, UpstreamError
 from plugins.gateway.core.translation.namespaces import all_tools
@@ -170,7 +171,10 @@ def _estimate(call: Call, cut: Unused) -> Usage:
     """The usage of an attempt without a final report. `cut.seconds` is the time in which no output arrived."""
     target, reported = cut.target, cut.reported
     # Messages streams report one token at their start, and the rest at their end.
-    if reported is not None and reported.output_tokens and target.provider.dialect not in ("anthropic", "bedrock"):
+    is_messages = target.provider.dialect in ("anthropic", "bedrock") or (
+        call.endpoint == "messages" and target.provider.known_as in FORWARDED
+    )
+    if reported is not None and reported.output_tokens and not is_messages:
         return reported
     output = estimate_tokens(cut.output_bytes)
     if cut.was_left:

@@ -84,7 +84,9 @@ class MessagesReader(ShapeReader):
         framed = frame(data if b"\n" not in data else to_json(event), kind.encode())
         if kind in ("message_start", "message_delta"):
             self._usage |= usage_in(event)
-            self.usage = usage_of_anthropic(self._usage)
+            usage = usage_of_anthropic(self._usage)
+            # A provider may begin with zeros, and a stream that stops early would then have a free prompt.
+            self.usage = usage if kind == "message_delta" or (usage and usage.input_tokens) else None
             if kind == "message_delta":
                 delta = event.get("delta")
                 self.is_final = isinstance(delta, dict) and delta.get("stop_reason") in _FINAL

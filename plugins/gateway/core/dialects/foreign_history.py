@@ -58,8 +58,8 @@ def blocks_of(message: dict[str, Any]) -> list[dict[str, Any]]:
 def _own_block(block: dict[str, Any]) -> dict[str, Any] | None:
     """The block as Claude takes it, or None if it has to go."""
     kind = block.get("type")
-    if kind == "thinking":
-        thought = unpack_signature(block.get("signature") or "", "", "anthropic")
+    if kind in ("thinking", "redacted_thinking"):
+        thought = unpack_signature(block.get("signature") or block.get("data") or "", "", "anthropic")
         return block if thought.signature and thought.maker == "anthropic" else None
     if kind == "text":
         if not block.get("text", "").strip():

@@ -9,7 +9,7 @@ from typing import Any, Final
 from plugins.gateway.core.dialects.foreign_history import blocks_of
 from plugins.gateway.core.translation.turns import BINDS_THOUGHTS
 
-_BEFORE_4_8: Final = re.compile(r"claude-(3|[a-z]+-4(?!-[89]))")
+_BEFORE_4_8: Final = re.compile(r"claude-(3|[a-z]+-4(?![-.][89]))")
 """These models take no system messages inside a conversation."""
 _THOUGHTS: Final = ("thinking", "redacted_thinking")
 _DONE_BY_PROVIDER: Final = (

@@ -4,6 +4,7 @@ Settings are called as Chat Completions calls them. What a reader finds under an
 that an error can say what the client said.
 """
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal
@@ -271,7 +272,9 @@ def unpack_signature(text: str, thought: str, maker: str) -> Thought:
     found = tag.removesuffix("-redacted")
     if colon and found in MAKERS:
         return Thought(thought, signature, found, is_redacted=tag != found)
-    return Thought(thought, text, maker)
+    return Thought(thought, "" if _NO_SIGNATURE.match(text) else text, maker)
 
 
+_NO_SIGNATURE: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$|openrouter\.")
+"""What DeepSeek and OpenRouter put in the place of a signature. Other providers would refuse it."""
 MAKERS: Final = frozenset(("anthropic", "google", "openai", "amazon"))

@@ -112,7 +112,7 @@ def _part(block: dict[str, Any]) -> list[Part]:
     if kind == "thinking":
         return [unpack_signature(block.get("signature") or "", block.get("thinking") or "", "anthropic")]
     if kind == "redacted_thinking":
-        return [Thought("", block["data"], "anthropic", is_redacted=True)]
+        return [Thought("", unpack_signature(block["data"], "", "").signature, "anthropic", is_redacted=True)]
     if kind == "tool_use":
         return [Call(block["id"], block["name"], to_json(block.get("input") or {}).decode(), cache=cache)]
     if kind == "tool_result":

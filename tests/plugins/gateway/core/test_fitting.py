@@ -43,6 +43,8 @@ def ask(target: str, client: str = "chat", **body: Any) -> tuple[dict[str, Any],
         ("together/openai/gpt-oss-20b", "none", {"reasoning_effort": "low"}, ()),
         ("xai/grok-4-0709", "high", {}, ("reasoning_effort",)),
         ("xai/grok-3-mini", "medium", {"reasoning_effort": "high"}, ()),
+        ("xai/grok-4.7", "none", {"reasoning_effort": "low"}, ()),
+        ("xai/grok-4.6", "max", {"reasoning_effort": "xhigh"}, ()),
         ("azure/gpt-5-mini", "none", {"reasoning_effort": "minimal"}, ()),
         ("azure/gpt-35-turbo", "high", {}, ("reasoning_effort",)),
         ("openai/gpt-6-sol", "max", {"reasoning_effort": "max"}, ()),
@@ -60,6 +62,11 @@ def test_what_was_left_out_or_lowered_has_the_clients_name() -> None:
     assert (body["max_tokens"], left_out) == (32_768, ("max_output_tokens", "prompt_cache_key"))
     assert ask("openai/gpt-4o", max_tokens=32_000)[0]["max_tokens"] == 16_384
     assert ask("openai/o3", temperature=0)[1] == ("temperature",)
+
+
+def test_groq_gets_no_name_of_a_message() -> None:
+    body, left_out = ask(OSS, messages=[HI | {"name": "ann"}])
+    assert (body["messages"], left_out) == ([HI], ("messages.name",))
 
 
 def test_qwens_thoughts_are_parsed_only_for_translated_requests() -> None:
