@@ -14,6 +14,7 @@ Prints one JSON object with the medians of each contestant, or the reason why it
   cache hit, and a miss that is cached. `..._rps` are their rates.
 - `budget_cpu_us`: the agent's request on a budget of $20, with a new last tool result in each request.
 - `added_us`, `added_first_token_us`: the median time of one greeting at a time, minus that of the upstream alone.
+- `paused_added_us`: the same at one greeting per second, as a person asks.
 - `cold_start_s`: from the start of the process to its first answer, with a new database. `rss_mb`: the host's memory
   after its first 2,500 requests.
 """
@@ -41,6 +42,8 @@ LATENCY_REQUESTS: Final = 300
 LATENCY_S: Final = 0.5
 LATENCY_TURNS: Final = 6
 """Each round's requests and seconds are spread over this many turns, because latency drifts within a second."""
+PAUSED_TURNS: Final = 8
+"""The seconds of each round in which every contestant gets one request."""
 _NEWS: Final = "#" * 20
 """Each request has its own number here. The agent's call ids contain `SERIAL`, and must stay as they are."""
 _HOSTS: Final = ("ours", "release", "local")
@@ -140,6 +143,25 @@ def measure_latency(rounds: Rounds, contestants: list[Contestant], direct: Conte
         rounds.add(f"{each.name}.added_first_token_us", first_us - direct_first_us)
 
 
+def measure_paused(rounds: Rounds, contestants: list[Contestant], direct: Contestant, count: int) -> None:
+    """Record what each contestant adds to one request per second. Their requests are spread evenly over the second."""
+    everybody = [*contestants, direct]
+    with ExitStack() as stack:
+        socks = [stack.enter_context(connect(each.port)) for each in everybody]
+        for turn in range(count * PAUSED_TURNS + 1):
+            took_us = {}
+            for each, sock in zip(everybody, socks, strict=True):
+                request, mark, _ = each.load("small")
+                time.sleep(1 / len(everybody))
+                began_ns = time.perf_counter_ns()
+                answer, _ = ask(sock, request)
+                took_us[each.name] = (time.perf_counter_ns() - began_ns) / 1e3
+                if mark not in answer:
+                    raise LoadError(f"{each.name} answered {answer[:600]!r}")
+            for each in contestants if turn else ():
+                rounds.add(f"{each.name}.paused_added_us", took_us[each.name] - took_us[direct.name])
+
+
 def measure_starts(rounds: Rounds, upstream_port: int, count: int) -> None:
     """Record the cold start and the memory of ours and of the release."""
     for name in rounds.turns(("ours", "release"), count):
@@ -175,8 +197,9 @@ def main() -> None:
                     count = options.rounds * ROUNDS_FACTORS.get(kind, 1)
                     measure_costs(rounds, kind, contestants, options.seconds, count)
             if "latency" in options.loads:
-                forwarding = [each for each in running if each.name in _FORWARDING]
-                measure_latency(rounds, forwarding, Contestant("upstream", upstream_port, 0), options.rounds)
+                forwarding = [each for each in running if each.name in (*_FORWARDING, "local", "call")]
+                for measure in (measure_latency, measure_paused):
+                    measure(rounds, forwarding, Contestant("upstream", upstream_port, 0), options.rounds)
         measure_starts(rounds, upstream_port, options.starts)
     print(json.dumps(rounds.output({"benchmark": "gateway_requests", "agent_bytes": len(agent_body("m")), **missing})))
 

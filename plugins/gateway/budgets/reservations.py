@@ -4,6 +4,7 @@ A request reserves the most that it can cost, out of what this process holds in 
 request waits while one task asks the book for more. That task also writes the bills and gives back what is not needed.
 """
 
+import math
 from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
@@ -31,6 +32,10 @@ ROUGH_SHARE: Final = 0.03
 """Rough bounds will do while a process reserves at most this share of what an account has left."""
 STARVING_S: Final = 1.0
 """When a request has waited so long, other processes give freed room back instead of using it again."""
+_RECORD_S: Final = 0.005
+"""The book hears of a request on an advance after this time, in which the request or its answer goes out."""
+_ADVANCES_MAX: Final = 256
+"""A process with more shares takes no new advance, because it must renew each one."""
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
@@ -47,6 +52,7 @@ class Reservation:
     wake: Callable[[], None]
     likely: Callable[[], int] | None = None
     estimated: "set[Reservation] | None" = None
+    wake_soon: Callable[[], None] = lambda: None
 
     def try_to_take(self) -> bool:
         """Set it aside if the shares hold enough, without asking the book."""
@@ -59,6 +65,8 @@ class Reservation:
                 share.requests.take(requests)
             share.reservations += 1
             share.count += 1
+            if share.money.used > share.money.recorded:
+                self.wake_soon()
         if self.estimated is not None:
             self.estimated.add(self)
         return True
@@ -80,7 +88,7 @@ class Reservation:
             share.requests.used -= requests
             share.reservations -= 1
             if share.waiters or not share.is_busy:
-                self.wake()
+                (self.wake_soon if share.advance and not share.waiters else self.wake)()
 
 
 @dataclass(slots=True, eq=False)
@@ -121,6 +129,8 @@ class Budgets:
         self._settling = trio.Lock()
         self._woken = trio.Event()
         self._needed = trio.Event()
+        self._pause = trio.CancelScope()
+        self._wake_at = math.inf
         self._is_book_away = False
         self._answered: set[Share] = set()
         """The shares that got a grant although the last batch was settled only in part."""
@@ -164,7 +174,10 @@ class Budgets:
             is_crowded = is_optional and money and 2 * (share.money.used + money) > share.money.room
             if is_crowded or share.waiters >= WAITERS_MAX:
                 raise refusal(account, "reserved" if money else "parallel", RETRY_AFTER_MS)
-        reservation = Reservation(parts, self._wake, likely, self._estimated if likely and nano_usd else None)
+            if 2 * money > share.advance and likely and len(self._shares) <= _ADVANCES_MAX:
+                share.expect(money)
+        estimated = self._estimated if likely and nano_usd else None
+        reservation = Reservation(parts, self._wake, likely, estimated, self._wake_soon)
         if is_first and reservation.try_to_take():
             return reservation
         now = trio.current_time()
@@ -228,26 +241,27 @@ class Budgets:
             if self._batch is not None:
                 await self._settle()
             for account in accounts:
-                self._share(account)
+                self._share(account).renew_at = -math.inf
             if accounts or self._charges or self._ledger.has_unwritten:
                 await self._settle()
 
     async def close(self) -> None:
         """Write all bills and give back all that is not in use. Raises like `flush`."""
         for share in self._shares.values():
-            share.count = share.earlier_count = 0
+            share.count = share.earlier_count = share.advance = 0
         await self.flush(*[share.account for share in self._shares.values()])
 
     async def run(self) -> None:
         """Serve the waiting requests and write to the book, until cancelled."""
-        tick_at = renew_at = trio.current_time()
+        tick_at = trio.current_time()
         while True:
             if not (self._shares or self._woken.is_set() or self._has_news()):
                 self._needed = trio.Event()
                 await self._needed.wait()
                 tick_at = trio.current_time() + TICK_S
             has_work = self._shares or self._charges or self._batch is not None
-            with trio.move_on_at(tick_at if has_work else trio.current_time() + TICK_S):
+            until_s = min(self._wake_at, tick_at if has_work else trio.current_time() + TICK_S)
+            with trio.move_on_at(until_s) as self._pause:
                 await self._woken.wait()
             is_woken, self._woken = self._woken.is_set(), trio.Event()
             now = trio.current_time()
@@ -255,8 +269,9 @@ class Budgets:
                 tick_at = now + TICK_S
                 for share in self._shares.values():
                     share.tick()
-            if is_woken or self._has_news() or (self._shares and now >= renew_at):
-                renew_at = now + RENEW_S
+            is_due = now >= self._wake_at or any(now >= share.renew_at for share in self._shares.values())
+            if is_woken or is_due or self._has_news():
+                self._wake_at = math.inf
                 await self._serve()
 
     def _has_news(self) -> bool:
@@ -264,10 +279,14 @@ class Budgets:
         return bool(is_unwritten or self._waiters) or any(share.has_surplus for share in self._shares.values())
 
     def _follow_changes(self) -> None:
-        """Apply changed limits to the waiting requests, and refuse those whose key has ended."""
+        """Apply changed limits to advances and waiting requests, and refuse the requests whose key has ended."""
         if self._account_named is None:
             return
-        current = {share: self._account_named(tenant) for tenant, share in self._shares.items() if share.waiters}
+        affected = (share for share in self._shares.values() if share.waiters or share.advance)
+        current = {share: self._account_named(share.account.tenant) for share in affected}
+        for share, account in current.items():
+            if account is not share.account:
+                share.follow(account or share.account)
         for waiter in list(self._waiters):
             parts = waiter.reservation.parts
             for index, (share, _, _) in enumerate(parts):
@@ -288,6 +307,10 @@ class Budgets:
                 log.warning("spend could not be written; it is kept in memory", reason=str(error))
             self._is_book_away = True
             answered = self._answered
+            for share in self._shares.values():
+                if share.advance and share not in answered and not share.is_busy:
+                    # The book frees the advance of a process that it does not hear from.
+                    share.follow(share.account)
             unanswered = [each for each in asked if any(part[0] not in answered for part in each.reservation.parts)]
             self.unavailable_count += len(unanswered)
             if self.may_go_alone:
@@ -355,13 +378,14 @@ class Budgets:
 
     def _claims(self) -> tuple[list[Share], list[Claim]]:
         """Ask only for waiters that all their accounts have room for: the others must not keep money from anybody."""
-        shares = list(self._shares.values())
+        now = trio.current_time()
+        shares = [share for share in self._shares.values() if now >= share.renew_at or not share.is_resting]
         for share in shares:
+            share.renew_at = now + RENEW_S
             share.money.planned = share.requests.planned = share.last = share.unlikely = 0
             share.waited_s = 0.0
         for reservation in self._estimated:
             reservation.note_unlikely()
-        now = trio.current_time()
         for waiter in self._waiters:
             parts = waiter.reservation.parts
             if (blocker := _blocker(parts)) is not None:
@@ -432,6 +456,10 @@ class Budgets:
     def _wake(self) -> None:
         self._woken.set()
         self._needed.set()
+
+    def _wake_soon(self) -> None:
+        self._wake_at = min(self._wake_at, trio.current_time() + _RECORD_S)
+        self._pause.deadline = min(self._pause.deadline, self._wake_at)
 
 
 def _limited(account: Account, nano_usd: int, requests: int) -> tuple[int, int]:

@@ -1,5 +1,6 @@
 """One process's share of an account: what it holds in the book, and how much of that is in use. No I/O."""
 
+import math
 from dataclasses import dataclass
 from typing import Final, Protocol
 
@@ -13,6 +14,10 @@ BUSY_REQUESTS: Final = 4
 """With so many reservations in one tick, a process holds spare money, so that requests need not wait for the book."""
 SPARE_PARTS: Final = 4
 """Spare money is at most this part of what is left, so that other processes find room."""
+_ADVANCE_PARTS: Final = 8
+"""An advance is at most this part of what is left."""
+_ADVANCE_TICKS: Final = 300
+"""An advance goes back after so many ticks without a request."""
 
 
 class Account(Protocol):
@@ -36,10 +41,12 @@ class Quota:
     earlier_peak: int = 0
     planned: int = 0
     """What waiting requests would add to `used`."""
+    recorded: float = math.inf
+    """Where the advance begins in the hold. One request may go beyond this before the book has recorded it."""
 
     def fits(self, amount: int) -> bool:
         """Whether so much can be used without asking the book."""
-        return self.used < self.room and self.used + amount <= self.held
+        return self.used < self.room and self.used + amount <= self.held and self.used <= self.recorded
 
     def has_room(self, amount: int) -> bool:
         """Whether the book is likely to grant so much, after what is planned."""
@@ -51,9 +58,9 @@ class Quota:
         if self.used > self.peak:
             self.peak = self.used
 
-    def claim(self, *, is_busy: bool) -> tuple[int, int]:
+    def claim(self, *, is_busy: bool, advance: int = 0) -> tuple[int, int]:
         """What to keep and what to ask for. From now on no more is used than is kept, since the rest goes back."""
-        wanted = self.used + self.planned
+        wanted = self.used + self.planned + advance
         if is_busy:
             wanted += max(0, min(2 * max(self.peak, self.earlier_peak) - wanted, (self.room - wanted) // SPARE_PARTS))
         self.held = max(self.used, min(self.held, wanted))
@@ -61,7 +68,11 @@ class Quota:
 
 
 class Share:
-    """`money.used` is the open reservations plus `unwritten`, the bills that are in no batch yet."""
+    """`money.used` is the open reservations plus `unwritten`, the bills that are in no batch yet.
+
+    A share that is not busy holds an `advance`: money for its next request, which then need not wait for the book.
+    An unused advance does not count after a kill, so the book must hear at once of a request that uses it.
+    """
 
     def __init__(self, account: Account) -> None:
         self.account = account
@@ -76,6 +87,9 @@ class Share:
         """The part of the open and the planned reservations that a kill would not have cost."""
         self.waited_s = 0.0
         self.count = self.earlier_count = 0
+        self.advance = self._quiet_ticks = 0
+        self._recording: float = math.inf
+        self.renew_at = -math.inf
         self.follow(account)
 
     @property
@@ -88,8 +102,15 @@ class Share:
         return not (self.reservations or self.waiters or self.money.held or self.requests.held or self.unwritten)
 
     @property
+    def is_resting(self) -> bool:
+        """Whether it holds only its advance, and the book knows that."""
+        return bool(self.advance) and not (self.reservations or self.waiters or self.has_surplus)
+
+    @property
     def has_surplus(self) -> bool:
-        """Whether it holds more than it uses, or has bills to write."""
+        """Whether it holds more than it uses, or has bills or a use of its advance to write."""
+        if self.advance:
+            return bool(self.unwritten) or self.money.recorded != self.money.used
         return bool(self.unwritten) or self.money.held > self.money.used or self.requests.held > self.requests.used
 
     def follow(self, account: Account) -> None:
@@ -100,6 +121,15 @@ class Share:
         self.requests.room = account.parallel_requests_max or 0
         self.money.held = min(self.money.held, self.money.used)
         self.requests.held = min(self.requests.held, self.requests.used)
+        self.advance = 0
+
+    def expect(self, nano_usd: int) -> None:
+        """Hold an advance for a request of twice this cost, if the budget has ample room.
+
+        An account with a parallel limit gets none, because an idle process must not hold one of its few places.
+        """
+        if not self.account.parallel_requests_max and 2 * nano_usd * _ADVANCE_PARTS <= self.money.room:
+            self.advance = max(self.advance, 2 * nano_usd)
 
     def bill(self, nano_usd: int) -> None:
         """Money was spent."""
@@ -112,9 +142,13 @@ class Share:
         money.used -= written
         money.held = max(0, money.held - written)
         money.room -= written
+        money.recorded -= written
 
     def tick(self) -> None:
         """Begin the next tick."""
+        self._quiet_ticks = 0 if self.count or self.reservations else self._quiet_ticks + 1
+        if self._quiet_ticks >= _ADVANCE_TICKS:
+            self.advance = 0
         self.earlier_count, self.count = self.count, 0
         for quota in (self.money, self.requests):
             quota.earlier_peak, quota.peak = quota.peak, quota.used
@@ -124,12 +158,19 @@ class Share:
         account, kind = self.account, self.account.budget_period
         period = period_of(kind)
         budget = min(account.spending.budget_nano_usd or 0, AMOUNT_MAX)
-        money, requests = self.money.claim(is_busy=self.is_busy), self.requests.claim(is_busy=self.is_busy)
+        advance = 0 if self.is_busy else self.advance
+        money = self.money.claim(is_busy=self.is_busy, advance=advance)
+        requests = self.requests.claim(is_busy=self.is_busy)
+        self._recording = money[1] - advance if advance else math.inf
+        self.money.recorded = min(self.money.recorded, self._recording)
         requests_max, since = account.parallel_requests_max or 0, start_of(kind, period)
-        rest = (self.waited_s, max(0, money[1] - self.unlikely))
+        rest = (self.waited_s, max(0, money[1] - advance - self.unlikely))
         return Claim(account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, *rest)
 
     def accept(self, grant: Grant) -> None:
         """Go by the book's answer."""
         self.money.room, self.money.held = grant.room, grant.held
         self.requests.room, self.requests.held = grant.request_room, grant.held_requests
+        self.money.recorded = self._recording
+        if self.advance * _ADVANCE_PARTS > grant.room - self.money.used:
+            self.advance = 0

@@ -254,3 +254,30 @@ async def test_rough_bounds_take_only_a_small_share_of_a_budget(own, of_team, ro
                 requests.start_soon(reserve)
         nursery.cancel_scope.cancel()
     assert sorted(amounts) == [30] * (20 - rough_count) + [100] * rough_count
+
+
+@pytest.mark.parametrize("kind", ["postgres", "redis"])
+async def test_another_process_can_spend_what_an_idle_one_held_in_advance(
+    tmp_path, postgres_url, redis_url, monkeypatch, kind
+):
+    monkeypatch.setattr("plugins.gateway.budgets.reservations.RENEW_S", 0.05)
+
+    async def spend(budgets, account, cost):
+        reservation = await budgets.reserve([account], cost, wait_s=30, likely=lambda: cost)
+        budgets.bill("a", cost)
+        reservation.release()
+        await budgets.flush(account)
+
+    monkeypatch.setattr("plugins.gateway.budgets.shares._ADVANCE_TICKS", 10**9)
+    async with books(kind, tmp_path, postgres_url, redis_url) as open_book, trio.open_nursery() as nursery:
+        idle, other = [(Budgets(await open_book(seat), Ledger(None, None)), accounts_of("")["a"]) for seat in "12"]
+        for budgets, _ in (idle, other):
+            nursery.start_soon(budgets.run)
+        await spend(*idle, 100)
+        for cost in (2700, 100, 100):
+            await spend(*other, cost)
+        for each in (idle, other):
+            with pytest.raises(ApiError) as refused:
+                await spend(*each, 1)
+            assert refused.value.code == "insufficient_quota"
+        nursery.cancel_scope.cancel()
