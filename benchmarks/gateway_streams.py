@@ -8,6 +8,7 @@ has 400 chunks, 50 in a second. The loads are:
 
 - `full`: as many streams as take 60 % of a core in nginx, which is measured first and printed as `streams`;
 - `light`: 100 streams, with TLS to the provider;
+- `few`: 50 streams of tool calls;
 - `one`: one stream of text.
 
 Prints a line for each turn, then one JSON object with the medians by relay, load and kind:
@@ -49,7 +50,7 @@ KINDS: Final = {
     "translated": ("responses", "anthropic", "messages"),
 }
 """The client's endpoint, the kind of provider, and the shape of its stream."""
-LOADS: Final = ("full", "light", "one")
+LOADS: Final = ("full", "light", "few", "one")
 LIGHT_STREAMS: Final = 100
 NGINX_SHARE: Final = 0.6
 STREAMS_USUAL: Final = 500
@@ -174,15 +175,19 @@ def main() -> None:
         relays = start_relays(stack, has_release=not options.no_release)
         full = options.streams or (full_load(relays["nginx"], options.seconds) if "nginx" in relays else STREAMS_USUAL)
         for load in options.loads:
-            scheme, count = {"full": ("http", full), "light": ("https", LIGHT_STREAMS), "one": ("http", 1)}[load]
-            kinds = {"full": options.kinds, "light": options.light_kinds or options.kinds, "one": ["text"]}[load]
+            scheme, count, kinds = {
+                "full": ("http", full, options.kinds),
+                "light": ("https", LIGHT_STREAMS, options.light_kinds or options.kinds),
+                "few": ("http", LIGHT_STREAMS // 2, ["tools"]),
+                "one": ("http", 1, ["text"]),
+            }[load]
             for kind in kinds:
                 for name in rounds.turns(relays, options.rounds):
                     figures = turn(relays[name], kind, scheme, count, options.seconds)
                     print(load, kind, name, {key: round(value, 2) for key, value in figures.items()}, flush=True)
                     broken += figures.pop("broken") * (name == "ours")
                     rounds.add_all(f"{name}.{load}.{kind}.", figures)
-            if load != "one":
+            if load in ("full", "light"):
                 add_worst(rounds, list(relays), load, kinds)
     print(json.dumps(rounds.output({"benchmark": "gateway_streams", "streams": full, "broken": broken})))
 

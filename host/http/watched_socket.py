@@ -5,14 +5,16 @@ Waiting by Trio's own means costs a system call for each wait. Here each socket 
 peers that closed their side (`EPOLLRDHUP`) even while unread bytes are in front. Where no `SocketWatch` runs, sockets
 wait by Trio's means.
 
-Waking the loop costs more than relaying a small message. So while many sockets are busy with `on_news`, their bytes are
-reported to a second epoll, which is read on a tick. A task that reads for itself never waits for that tick.
+Waking the loop costs more than relaying a small message. So while many sockets are busy with `on_news` and the loop is
+short of processor time, their bytes are reported to a second epoll, which is read on a tick. The tick grows until the
+loop has time left, and shrinks again. A task that reads for itself never waits for that tick.
 """
 
 import math
 import select
 import socket
 import sys
+import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import Any, Final, NoReturn
@@ -28,9 +30,13 @@ TICK_S: Final = 0.05
 _LOOKS_PER_TURN: Final = 256
 PACE_SOCKETS_MIN: Final = 40
 BUSY_S: Final = 0.2
-"""The tick runs while `on_news` of at least `PACE_SOCKETS_MIN` sockets is called within this time."""
+"""The tick may run while `on_news` of at least `PACE_SOCKETS_MIN` sockets is called within this time."""
 PACE_S: Final = 0.016
-"""The length of a tick, unless its reading takes longer. New requests run between the slices of that reading."""
+"""The longest tick, unless its reading takes longer. New requests run between the slices of that reading."""
+_PACE_MIN_S: Final = 0.002
+_LOAD_HIGH: Final = 0.9
+_LOAD_LOW: Final = 0.75
+"""The tick grows while the loop works for more than the first share of its time, and shrinks below the second."""
 _PACED_AT_ONCE: Final = 8
 _SLICE_S: Final = 0.0003
 _TURNS_GIVEN_MAX: Final = 8
@@ -128,7 +134,8 @@ class SocketWatch:
     """Tells sockets of their news, while `run` runs. Where there is no epoll it never watches."""
 
     def __init__(self, pace_s: float = PACE_S) -> None:
-        self._pace_s = pace_s
+        self._pace_max_s = pace_s
+        self._pace_s = self._worked_s = 0.0
         self._epoll: Any = None
         self._paced: Any = None
         self.sockets: dict[int, WatchedSocket] = {}
@@ -221,9 +228,8 @@ class SocketWatch:
 
     def _hand_out(self, events: list[tuple[int, int]]) -> None:
         now_s, busy = trio.current_time(), self._busy
-        if (passed_s := now_s - self._counted_s) >= BUSY_S:
-            self.is_pacing, self._counted_s = len(busy) >= PACE_SOCKETS_MIN and passed_s < 2 * BUSY_S, now_s
-            busy.clear()
+        if now_s - self._counted_s >= BUSY_S:
+            self._follow_load(now_s)
         for number, event in events:
             # Of one that was closed a moment ago, news may still be on its way.
             if (sock := self.sockets.get(number)) is not None:
@@ -242,6 +248,19 @@ class SocketWatch:
                         sock.wake(outcome.Error(error))
                 sock.wake()
 
+    def _follow_load(self, now_s: float) -> None:
+        passed_s, self._counted_s = now_s - self._counted_s, now_s
+        is_crowded = len(self._busy) >= PACE_SOCKETS_MIN
+        self._busy.clear()
+        earlier_s, self._worked_s = self._worked_s, _worked_s() if is_crowded else 0.0
+        load = (self._worked_s - earlier_s) / passed_s if earlier_s and is_crowded else 0.0
+        if load > _LOAD_HIGH:
+            self._pace_s = min(self._pace_max_s, 2 * max(_PACE_MIN_S, self._pace_s))
+        elif load < _LOAD_LOW:
+            shorter_s = self._pace_s * load
+            self._pace_s = shorter_s if shorter_s >= _PACE_MIN_S else 0.0
+        self.is_pacing = self._pace_s > 0
+
     def _pace(self, sock: WatchedSocket) -> None:
         """Leave the socket's bytes to the tick. Its end is still reported at once."""
         if sock.on_news is not None:
@@ -250,6 +269,13 @@ class SocketWatch:
                 self._paced.register(sock.number, _WATCHED_EVENTS)
                 sock.paced_by = self
                 self._epoll.modify(sock.number, _WATCHED_EVENTS & ~select.POLLIN)
+
+
+def _worked_s() -> float:
+    """How long this thread has run or waited for a processor. A container's quota makes it wait, too."""
+    with suppress(OSError), open("/proc/thread-self/schedstat", "rb", buffering=0) as times_ns:
+        return time.thread_time() + int(times_ns.read().split()[1]) / 1e9
+    return time.thread_time()
 
 
 async def _give_way() -> float:

@@ -59,7 +59,7 @@ class ClientStatistics:
 
 
 STREAM_PACE_S = 0.033
-"""Under load, a token stream is read at most 30 times in a second. A faster model's chunks then share reads."""
+"""At full load, a token stream is read 30 times per second. A faster model's chunks then share reads."""
 
 
 class TrioTransport(httpx.AsyncBaseTransport):

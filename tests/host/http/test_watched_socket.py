@@ -40,8 +40,25 @@ class Relay:
         return self.got[-1:] == [data]
 
 
+class Load:
+    """The loop works for `share` of the time."""
+
+    share, worked_s, at_s = 1.0, 1.0, 0.0
+
+    def __call__(self):
+        self.worked_s += self.share * (trio.current_time() - self.at_s)
+        self.at_s = trio.current_time()
+        return self.worked_s
+
+
 @pytest.fixture
-async def relays(nursery, mock_clock):
+def load(monkeypatch):
+    monkeypatch.setattr("host.http.watched_socket._worked_s", made := Load())
+    return made
+
+
+@pytest.fixture
+async def relays(nursery, mock_clock, load):
     watch = SocketWatch()
     await nursery.start(watch.run)
     with ExitStack() as stack:
@@ -52,15 +69,15 @@ async def relays(nursery, mock_clock):
         yield made
 
 
-async def keep_busy(relays, clock):
-    for _ in range(round(3 * BUSY_S / PACE_S)):
+async def keep_busy(relays, clock, windows=7):
+    for _ in range(round(windows * BUSY_S / PACE_S)):
         clock.jump(PACE_S)
         for relay in relays:
             relay.peer.send(b"x")
         await wait_all_tasks_blocked()
 
 
-async def test_only_many_busy_sockets_wait_for_a_tick(relays, mock_clock):
+async def test_only_many_busy_sockets_wait_for_a_tick(relays, mock_clock, load):
     first = relays[0]
     await keep_busy(relays[: PACE_SOCKETS_MIN - 1], mock_clock)
     assert await first.gets_at_once(b"a")
@@ -70,9 +87,26 @@ async def test_only_many_busy_sockets_wait_for_a_tick(relays, mock_clock):
     mock_clock.jump(PACE_S)
     await wait_all_tasks_blocked()
     assert first.got[-1] == b"bc"
+    load.share = 0
     mock_clock.jump(2 * BUSY_S)
     assert await first.gets_at_once(b"d")
     assert await first.gets_at_once(b"e")
+
+
+async def test_the_tick_runs_only_while_the_loop_is_short_of_time(relays, mock_clock, load):
+    for load.share, is_at_once in ((0.3, True), (0.8, True), (1.0, False), (0.5, True)):
+        await keep_busy(relays, mock_clock)
+        assert await relays[0].gets_at_once(b"a") == is_at_once
+
+
+async def test_the_tick_stops_growing_when_the_loop_has_time_left(relays, mock_clock, load):
+    await keep_busy(relays, mock_clock, windows=2.5)
+    load.share = 0.8
+    await keep_busy(relays, mock_clock)
+    assert not await relays[0].gets_at_once(b"a")
+    mock_clock.jump(PACE_S / 3)
+    await wait_all_tasks_blocked()
+    assert relays[0].got[-1] == b"a"
 
 
 async def test_a_first_message_an_end_and_a_reading_task_wait_for_no_tick(relays, mock_clock):
