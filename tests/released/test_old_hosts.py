@@ -181,6 +181,6 @@ def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgr
     ((billed,),) = rows(postgres_url, "SELECT sum(nano_usd) FROM gateway.ledger")
     spent = dict(rows(postgres_url, "SELECT kind, nano_usd FROM gateway.spent WHERE tenant = 'k'"))
     assert billed > 0
-    assert spent == dict.fromkeys(("day", "month", "total"), billed)
+    assert spent == dict.fromkeys(("day", "week", "month", "total"), billed)
     boards = rows(postgres_url, "SELECT owned_by, image_bytes FROM liveboard.rooms WHERE id = %s", board["room"])
     assert boards == [("edit", len(PIXEL) + 4096)]

@@ -57,7 +57,7 @@ def _limits(parser: ArgumentParser) -> None:
     parser.add_argument("--tokens-per-minute", type=int, metavar="N")
     parser.add_argument("--parallel-requests-max", type=int, metavar="N")
     parser.add_argument("--budget-usd", type=float, metavar="USD")
-    parser.add_argument("--budget-period", choices=("day", "month", "total"))
+    parser.add_argument("--budget-period", choices=("day", "week", "month", "total"))
 
 
 def _subcommands(parser: ArgumentParser) -> Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]:

@@ -1,19 +1,22 @@
-"""Budget periods: days and months in UTC, and all time."""
+"""Budget periods: days, weeks from Monday and months in UTC, and all time."""
 
 import time
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Final
 
-KINDS: Final = ("day", "month", "total")
+KINDS: Final = ("day", "month", "total", "week")
 SECONDS_A_DAY: Final = 86_400
+_FIRST_MONDAY: Final = -3
 
 
 def period_of(kind: str) -> int:
-    """The number of the present day or month (UTC); always 0 for "total"."""
+    """The number of the present day, week or month (UTC); always 0 for "total"."""
     if kind == "total":
         return 0
     day = int(time.time() // SECONDS_A_DAY)
+    if kind == "week":
+        return (day - _FIRST_MONDAY) // 7
     return day if kind == "day" else _month_of(day)
 
 
@@ -22,7 +25,7 @@ def start_of(kind: str, period: int) -> float:
     if kind == "month":
         year, month = divmod(period - 1, 12)
         return datetime(year, month + 1, 1, tzinfo=UTC).timestamp()
-    return period * SECONDS_A_DAY
+    return (period * 7 + _FIRST_MONDAY if kind == "week" else period) * SECONDS_A_DAY
 
 
 @lru_cache(maxsize=2)

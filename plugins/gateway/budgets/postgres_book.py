@@ -56,7 +56,9 @@ class PostgresBook:
         await self._postgres.execute(_DELETE_IDLE_HOLDERS)
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:
-        tables = [to_json([row._asdict() for row in rows]).decode() for rows in (batch.lines, batch.charges, claims)]
+        # A trigger adds each day's charge to its week.
+        charges = [charge for charge in batch.charges if charge.kind != "week"]
+        tables = [to_json([row._asdict() for row in rows]).decode() for rows in (batch.lines, charges, claims)]
         rows = await self._postgres.fetch_all(_SETTLE, (self._holder, self._seat, ALIVE_S, batch.number, *tables))
         return [Grant(*row) for row in rows]
 

@@ -118,4 +118,5 @@ class RedisBook:
 def _keys_of(tenant: str) -> list[str]:
     # The braces keep them on one node of a cluster.
     name = f"{PREFIX}{{{tenant}}}"
-    return [f"{name}:holds", *(f"{name}:{kind}:{period_of(kind)}" for kind in KINDS)]
+    # The week is read before the day, so that midnight cannot put a Sunday into the next week.
+    return [f"{name}:holds", *reversed([f"{name}:{kind}:{period_of(kind)}" for kind in reversed(KINDS)])]

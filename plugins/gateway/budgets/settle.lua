@@ -1,11 +1,12 @@
 -- One account in the book of hosts that share a Redis and no Postgres. books.py describes charges, claims and grants.
--- KEYS: 1 a hash from holder to its hold and its total of a day, 2 to 4 the spend of the day, the month and all time.
+-- KEYS: 1 a hash from holder to its hold and its total of a day, 2 to 4 the spend of the day, the month and all time,
+--       5 a hash with the spend of each day of the week.
 -- ARGV: 1 holder, 2 a day, 3 its total of that day in nano-dollars, 4 seconds that it stays alive. With a claim also:
 --       5 the index of its period in KEYS, 6 since, 7 budget, 8 kept, 9 wanted, 10 last, 11 requests_max,
 --       12 kept_requests, 13 wanted_requests, 14 waited_s, 15 likely.
 --       The last is always the part of 3 that must not be added again.
 -- A hold is: day, alive_until, money, requests, wait, likely, total.
-local KEPT_S = {[2] = 2 * 86400, [3] = 40 * 86400}
+local KEPT_S = {[2] = 2 * 86400, [3] = 40 * 86400, [5] = 8 * 86400}
 local time = redis.call('TIME')
 local me, now, now_ms = ARGV[1], tonumber(time[1]), time[1] * 1000 + math.floor(time[2] / 1000)
 
@@ -36,11 +37,20 @@ if due > 0 then
     end
   end
 end
+-- The week copies the day's spend, which hosts of earlier releases add to as well.
+local today = redis.call('GET', KEYS[2])
+if today and redis.call('HSET', KEYS[5], KEYS[2], today) == 1 then
+  redis.call('EXPIRE', KEYS[5], KEPT_S[5])
+end
 
 local grant, my_wait, must_yield = {}, 0, false
 if ARGV[6] then
   local since, budget, kept, wanted, last, requests_max, kept_requests, wanted_requests = unpack(ARGV, 6, 13)
-  local spent = tonumber(redis.call('GET', KEYS[tonumber(ARGV[5])]) or 0)
+  local spent = ARGV[5] ~= '5' and tonumber(redis.call('GET', KEYS[tonumber(ARGV[5])]) or 0) or 0
+  local days = ARGV[5] == '5' and redis.call('HGETALL', KEYS[5]) or {}
+  for index = 2, #days, 2 do
+    spent = spent + days[index]
+  end
   local others, unsettled, other_requests = 0, 0, 0
   if tonumber(ARGV[14]) > 0 then
     my_wait = now_ms - math.floor(ARGV[14] * 1000)

@@ -6,7 +6,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import BeforeValidator, Field, JsonValue, model_validator
 
-from host.api import Secret
+from host.api import Duration, Secret
 from plugins.gateway.config.aws import AwsSettings, Signer, secret_of
 from plugins.gateway.config.part import Part
 from plugins.gateway.config.secret_values import BaseUrl, Header, UrlSecret
@@ -109,6 +109,8 @@ class TargetSettings(Part):
     )
     context: int | None = Field(default=None, gt=0, description="Its context window, in tokens.")
     lacks: frozenset[Need] = Field(default=frozenset(), description="Requests that need these skip the target.")
+    timeout: Duration = Field(default=0.0, ge=0, description='Its own `clocks.attempt`, unless this is "0s".')
+    stream_timeout: Duration = Field(default=0.0, ge=0, description="The same for streams; by default `timeout`.")
     overrides: OverrideSettings = OverrideSettings()
 
 

@@ -52,6 +52,12 @@ class ClockSettings(Part):
         ge=0,
         description='A silent stream gets a comment this often, so that no proxy closes it. "0s" sends none.',
     )
+    attempt: Duration = Field(
+        default=0.0,
+        ge=0,
+        description="Ends an attempt after this silence, with or without a stream, and only then asks the next target. "
+        'It replaces `first_token`, `thinking` and `between_chunks`, unless it is "0s".',
+    )
     total: Duration = Field(
         default=600.0, gt=0, description="The timeout for the whole request, including all attempts."
     )
@@ -148,8 +154,8 @@ class LimitedSettings(Part):
     budget_usd: float | None = Field(
         default=None, ge=0, le=LIMIT_MAX, description="The most that may be spent in one budget period."
     )
-    budget_period: Literal["day", "month", "total"] = Field(
-        default="month", description="The budget applies per day or month (UTC), or in total."
+    budget_period: Literal["day", "week", "month", "total"] = Field(
+        default="month", description="The budget applies per day, week (from Monday) or month in UTC, or in total."
     )
 
 
@@ -348,6 +354,13 @@ class Settings(Part):
         default={},
         description="Names that clients may ask for, each with a list of targets that the gateway tries in order. A "
         "table instead of the list sets strategy, weights, hedging or a shadow copy. See docs/gateway/routing.md.",
+    )
+    direct_models: tuple[str, ...] = Field(
+        default=("*",),
+        description="The targets that clients may ask for beside `models`, as provider/model with * as a wildcard.",
+    )
+    litellm_requests: bool = Field(
+        default=False, description="Whether to read LiteLLM's own members of a request. See docs/gateway/litellm.md."
     )
     virtual_keys: dict[Name, KeySettings] = Field(
         default={},

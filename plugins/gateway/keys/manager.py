@@ -30,7 +30,7 @@ from plugins.gateway.config.settings import KeySettings, LimitedSettings, Name
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
 from plugins.gateway.keys.limits import LocalLimits
-from plugins.gateway.keys.teams import NAME, TeamManager, limits_of
+from plugins.gateway.keys.teams import LIMITS_SQL, NAME, TeamManager, limits_of, stored
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
@@ -147,8 +147,9 @@ class KeyManager:
         digest = hashlib.sha256(text.encode()).digest()
         key = self._checked(wanted, digest)
         if self._postgres is not None:
-            query = "INSERT INTO gateway.keys (name, digest, limits) VALUES (%s, %s, %s) ON CONFLICT DO NOTHING"
-            if not await self._postgres.execute(query, (wanted.name, digest, _stored(wanted))):
+            query = "INSERT INTO gateway.keys (name, digest, limits, weekly_limits) VALUES (%s, %s, %s, %s)"
+            query += " ON CONFLICT DO NOTHING"
+            if not await self._postgres.execute(query, (wanted.name, digest, *stored(wanted))):
                 raise HttpProblem(409, f"there is a key named {wanted.name}")
             self._mark_stored(has_keys=True)
         self._admission.add(key)
@@ -174,8 +175,8 @@ class KeyManager:
         changed = NewKey(name=name, **wanted.model_dump(exclude={"name"}))
         key = self._checked(changed, digest)
         if self._postgres is not None:
-            query = "UPDATE gateway.keys SET limits = %s WHERE digest = %s"
-            if not await self._postgres.execute(query, (_stored(changed), digest)):
+            query = "UPDATE gateway.keys SET limits = %s, weekly_limits = %s WHERE digest = %s"
+            if not await self._postgres.execute(query, (*stored(changed), digest)):
                 raise HttpProblem(404, f"there is no key named {name}")
         self._admission.add(key)
         await self._flush(key)
@@ -328,7 +329,7 @@ class KeyManager:
         if self._admission.awaits_stored_keys and isinstance(self._book, PostgresBook):
             await self._book.open()
         await self.teams.load()
-        rows = await self._postgres.fetch_all("SELECT name, digest, limits::text FROM gateway.keys")
+        rows = await self._postgres.fetch_all(f"SELECT name, digest, {LIMITS_SQL}::text FROM gateway.keys")
         if await self._postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
             self._admission.remember_keys_existed()
         self._mark_stored(has_keys=bool(rows))
@@ -373,11 +374,6 @@ class KeyManager:
 
 def _period_start(account: Key) -> float:
     return start_of(account.budget_period, period_of(account.budget_period))
-
-
-def _stored(wanted: NewKey) -> str:
-    # Hosts of an earlier version on the same database refuse limits that they do not know.
-    return wanted.model_dump_json(exclude_none=True)
 
 
 def _key(wanted: NewKey, digest: bytes) -> Key:

@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING, Any, Final
 
 from host.api import HttpProblem
-from plugins.gateway.config.settings import TeamSettings
+from plugins.gateway.config.settings import LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import Admission, Key, period_of
 
@@ -16,6 +16,8 @@ if TYPE_CHECKING:
 
 TEAMS_MAX: Final = 1000
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
+LIMITS_SQL: Final = """CASE limits WHEN weekly_limits THEN limits || '{"budget_period": "week"}' ELSE limits END"""
+"""Reads what `stored` wrote."""
 
 
 class TeamManager:
@@ -38,10 +40,10 @@ class TeamManager:
             raise HttpProblem(429, f"there are {TEAMS_MAX} teams already")
         if self._postgres is not None:
             query = (
-                "INSERT INTO gateway.teams (name, limits) VALUES (%s, %s) "
-                "ON CONFLICT (name) DO UPDATE SET limits = excluded.limits"
+                "INSERT INTO gateway.teams (name, limits, weekly_limits) VALUES (%s, %s, %s) "
+                "ON CONFLICT (name) DO UPDATE SET limits = excluded.limits, weekly_limits = excluded.weekly_limits"
             )
-            await self._postgres.execute(query, (name, limits.model_dump_json(exclude_none=True)))
+            await self._postgres.execute(query, (name, *stored(limits)))
         self._admission.add_team(name, limits)
 
     async def delete(self, name: str) -> None:
@@ -74,7 +76,7 @@ class TeamManager:
     async def load(self) -> None:
         """Take over what other hosts have made, changed or deleted."""
         assert self._postgres is not None
-        rows: dict[str, str] = dict(await self._postgres.fetch_all("SELECT name, limits::text FROM gateway.teams"))
+        rows = dict[str, str](await self._postgres.fetch_all(f"SELECT name, {LIMITS_SQL}::text FROM gateway.teams"))
         for name, limits in rows.items():
             if self._loaded.get(name) != limits and name not in self._admission.configured_teams:
                 self._admission.add_team(name, TeamSettings.model_validate_json(limits))
@@ -86,6 +88,13 @@ class TeamManager:
     def _check_own(self, name: str) -> None:
         if name in self._admission.configured_teams:
             raise HttpProblem(409, f"the team {name} is in the configuration: change it there")
+
+
+def stored(limits: LimitedSettings) -> tuple[str, str | None]:
+    """The columns `limits` and `weekly_limits`. Hosts of earlier releases refuse limits that they do not know."""
+    is_weekly = limits.budget_period == "week"
+    text = limits.model_copy(update={"budget_period": "month"} if is_weekly else {}).model_dump_json(exclude_none=True)
+    return text, text if is_weekly else None
 
 
 def limits_of(account: Key) -> dict[str, Any]:
