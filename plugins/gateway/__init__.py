@@ -87,6 +87,7 @@ def _notes(config: Settings) -> Iterable[str]:
                 if target.partition("/")[0] not in simulated and (reason := targets.absence(target)):
                     yield f"the group {name} lacks its target {target}: {reason}"
         unpriced = [offer.name for offer in targets.offers({}) if not targets.is_priced(offer)]
+        unpriced += sorted(targets.unpriced().difference(unpriced))
         if unpriced:
             effect = f"keys with a budget ({', '.join(budgets)}) are refused" if budgets else "the bill leaves out"
             limit = "This check sees only the installed price list."

@@ -134,7 +134,8 @@ def _for_one_attempt(settings: Settings, provider: Provider, key_index: int) -> 
         providers[provider.name] = providers[provider.name].model_copy(update=one_key)
     retries = settings.retries.model_copy(update={"rounds": 1, "attempts_max": 1})
     clocks = settings.clocks.model_copy(update={"total": min(settings.clocks.total, TIMEOUT_S)})
-    return settings.model_copy(update={"providers": providers, "retries": retries, "clocks": clocks, "models": {}})
+    changes = {"providers": providers, "retries": retries, "clocks": clocks, "models": {}, "direct_models": ("*",)}
+    return settings.model_copy(update=changes)
 
 
 async def _ask_model(own: Generation, name: str, test: ProviderTest) -> _Passed | ApiError:

@@ -264,7 +264,7 @@ class Api:
             self._check_body(exchange, body)
         name = exchange.model
         route = self._targets.resolve(name) if exchange.is_stranger else await self.search.resolve(name)
-        self._admission.check(key, exchange.model, route, exchange.scope, headers)
+        route = self._admission.check(key, exchange.model, route, exchange.scope, headers)
         self._admission.check_fallbacks(key, body)
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)

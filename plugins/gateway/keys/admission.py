@@ -251,8 +251,8 @@ class Admission:
             raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key no longer exists")
         return key
 
-    def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
-        """Whether this key may use this model.
+    def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> Route:
+        """The part of a model's route that this key may use: with a budget, the targets that have a price.
 
         Raises:
             ApiError: 403, or 401 for an open gateway that is asked by a stranger.
@@ -260,13 +260,16 @@ class Admission:
         if key.is_open:
             if not route.is_simulated:
                 self.check_spender(scope, headers)
-            return
+            return route
         if not key.may_use(name, route.name):
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:
+            if route.priced is not None:
+                return route.priced
             message = f"This key has a budget, and {target.name[:200]} has no price. {REMEDY}"
             raise ApiError(403, "model_without_price", message, param="model")
+        return route
 
     def check_fallbacks(self, key: Key, body: Mapping[str, Any]) -> None:
         """Refuse a restricted key the parameters that let a provider answer with a model that was not checked.
@@ -330,7 +333,9 @@ def _is_among(patterns: tuple[str, ...], *names: str) -> bool:
 
 
 def _shown(headers: Mapping[bytes, bytes]) -> bytes:
-    """The key that a request shows, as OpenAI's clients do or as Anthropic's."""
+    """The key that a request shows, as the clients of LiteLLM, OpenAI, Anthropic or Azure do."""
+    if own := headers.get(b"x-litellm-api-key"):
+        return own.rpartition(b" ")[2]
     scheme, _, shown = headers.get(b"authorization", b"").partition(b" ")
     if scheme.lower() == b"bearer" and shown:
         return shown.strip()

@@ -10,7 +10,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import cached_property, reduce
 from typing import Any, Final, NamedTuple
@@ -198,6 +198,8 @@ class Route:
     """By target name, for the targets that have any."""
     cost_bounds: dict[tuple[object, ...], int] = field(default_factory=dict, compare=False, repr=False)
     """What plain requests can cost, by endpoint, prompt tokens, output limit and minute."""
+    timeouts_s: Mapping[str, tuple[float, float]] = field(default_factory=dict, hash=False)
+    """By target name: its own `clocks.attempt` without and with a stream, or 0."""
 
     def overridden(self, target: Target, endpoint: str, body: dict[str, Any]) -> dict[str, Any]:
         """The client's request as it goes to a target: `body` itself if the target has no overrides."""
@@ -225,6 +227,16 @@ class Route:
     def unpriced(self) -> Target | None:
         """One of the route's targets with an unknown price."""
         return next((target for target in self._all() if not target.price.is_known), None)
+
+    @cached_property
+    def priced(self) -> "Route | None":
+        """The route without its unpriced targets. None if that leaves only fallbacks."""
+        first = [each for each in self.members if each.weight and self.strategy != "priority"] or self.members[:1]
+        if not any(each.target.price.is_known for each in first):
+            return None
+        members = tuple(each for each in self.members if each.target.price.is_known)
+        shadow = self.shadow if self.shadow and self.shadow.price.is_known else None
+        return replace(self, members=members, shadow=shadow, cost_bounds={})
 
     def _all(self) -> Iterator[Target]:
         yield from (member.target for member in self.members)
@@ -309,13 +321,20 @@ class Targets:
             shadow = None if self.absence(group.shadow) else self.target(group.shadow)
             layers = {canonical(each.model): [group.overrides, each.overrides] for each in present}
             overrides = self._overrides(({shadow.name: [group.overrides]} if shadow else {}) | layers)
-            route = Route(name, members, group.strategy, group.hedge, shadow, group.cache, overrides)
+            timeouts = {canonical(each.model): (each.timeout, each.stream_timeout or each.timeout) for each in present}
+            route = Route(name, members, group.strategy, group.hedge, shadow, group.cache, overrides, {}, timeouts)
             self._routes[name] = route
             return route
-        target = self.target(self.names.full_name(name))
+        if not self._is_direct(full_name := self.names.full_name(name)):
+            raise not_found(name)
+        target = self.target(full_name)
         if target.route is None:
             target.route = Route(target.name, (Member(target),), overrides=self._overrides({target.name: []}))
         return target.route
+
+    def _is_direct(self, name: str) -> bool:
+        patterns, provider = self._settings.direct_models, self.providers[name.partition("/")[0]]
+        return "*" in patterns or provider.is_simulated or any(fnmatchcase(name, each) for each in patterns)
 
     def absence(self, name: str) -> str:
         """Why the target `provider/model` is absent, or "" if it is there. The text names no model."""
@@ -373,14 +392,15 @@ class Targets:
             if provider.is_simulated:
                 is_shown = self.offers_simulated and not provider.name.startswith("proof")
                 models, owner = ("echo", "story", "embed") if is_shown else (), "simulated"
-            listed += [Offer(f"{provider.name}/{model}", owner, provider.is_simulated) for model in models]
+            names = filter(self._is_direct, (f"{provider.name}/{model}" for model in models))
+            listed += [Offer(name, owner, provider.is_simulated) for name in names]
         return listed
 
     def is_priced(self, offer: Offer) -> bool:
-        """Whether the offer's price is known."""
+        """Whether a key with a budget can use the offer."""
         route = self._routes.get(offer.name)
         if route is not None:
-            return route.unpriced is None
+            return route.priced is not None
         return self.price_of(offer.name).is_known
 
     def unpriced(self) -> set[str]:

@@ -5,6 +5,7 @@ it is. Source: OpenAI's guide "Realtime API with WebSocket", and its reference o
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from typing import Final
 from urllib.parse import parse_qsl
 
@@ -101,11 +102,14 @@ class Realtime:
         for name in _REFUSED_PARAMETERS:
             if query.pop(name, exchange.model) != exchange.model:
                 raise ApiError(400, "unsupported_parameter", f"Unsupported parameter: '{name}'.", param=name)
-        route = self._targets().resolve(exchange.model)
+        route = self._admission.check(key, exchange.model, self._targets().resolve(exchange.model), scope, headers)
+        target = None
 
         def authorize() -> Key:
             current = self._admission.identify(headers)
-            self._admission.check(current, exchange.model, route, scope, headers)
+            # The key may have got a budget since, and the session cannot leave its target.
+            used = tuple(each for each in route.members if each.target is target) or route.members
+            self._admission.check(current, exchange.model, replace(route, members=used), scope, headers)
             self._check_key(current)
             return current
 

@@ -259,17 +259,18 @@ async def test_a_model_without_a_price_is_not_for_a_key_with_a_budget(tmp_path: 
     upstream.answer = 200, "application/json", b'{"choices": [{"message": {}, "finish_reason": "stop"}]}'
     providers = {"mine": {"base_url": f"http://127.0.0.1:{upstream.port}/v1", "models": ["free", "unknown"]}}
     models = {"both": ["mine/free", "mine/unknown"], "copied": {"targets": ["mine/free"], "shadow": "mine/unknown"}}
+    models["reversed"] = ["mine/unknown", "mine/free"]
     prices = {"mine/free": {"input": 0}}
     async with open_house(tmp_path, providers=providers, models=models, prices=prices) as house:
         poor, rich = await make(house, "poor", budget_usd=5), await make(house, "rich")
-        for model in ("mine/unknown", "both", "copied"):
+        for model in ("mine/unknown", "reversed"):
             refused = await ask(house, model, poor)
             assert (refused.status_code, refused.json()["error"]["code"]) == (403, "model_without_price")
         assert upstream.asked == []
         assert (await ask(house, "mine/free", poor)).status_code == 200
         assert (await ask(house, "mine/unknown", rich)).status_code == 200
-        assert await names(house, poor) == {"mine/free", *SIMULATED}
-        assert await names(house, rich) == {"mine/free", "mine/unknown", "both", "copied", *SIMULATED}
+        assert await names(house, poor) == {"mine/free", "both", "copied", *SIMULATED}
+        assert await names(house, rich) == {"mine/free", "mine/unknown", *models, *SIMULATED}
 
 
 SIMULATED = {
