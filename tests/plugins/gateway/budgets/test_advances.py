@@ -52,14 +52,14 @@ class Process:
 
 
 @pytest.fixture
-async def process(nursery, autojump_clock):
+async def process(nursery):
     made = Process()
     nursery.start_soon(made.budgets.run)
     assert await made.ask()
     return made
 
 
-async def test_only_the_first_request_after_a_quiet_minute_waits(process):
+async def test_only_the_first_request_after_a_quiet_minute_waits(autojump_clock, process):
     for pause_s in (0, 0, 5, 50):
         await trio.sleep(pause_s)
         assert not await process.ask()
@@ -68,7 +68,7 @@ async def test_only_the_first_request_after_a_quiet_minute_waits(process):
     assert await process.ask()
 
 
-async def test_a_kill_counts_an_open_request_and_no_unused_advance(process):
+async def test_a_kill_counts_an_open_request_and_no_unused_advance(autojump_clock, process):
     assert process.book.holds["a"] == (200, 0)
     reservation = await process.reserve()
     await trio.sleep(0.01)
@@ -78,13 +78,13 @@ async def test_a_kill_counts_an_open_request_and_no_unused_advance(process):
     assert process.book.holds["a"] == (200, 0)
 
 
-async def test_a_second_request_waits_until_the_book_knows_both(process):
+async def test_a_second_request_waits_until_the_book_knows_both(autojump_clock, process):
     await process.reserve()
     await process.reserve()
     assert process.book.holds["a"][1] == 80
 
 
-async def test_nothing_counts_after_a_burst(process):
+async def test_nothing_counts_after_a_burst(autojump_clock, process):
     for each in [await process.reserve() for _ in range(10)]:
         each.release()
     await trio.sleep(1)
@@ -92,20 +92,20 @@ async def test_nothing_counts_after_a_burst(process):
 
 
 @pytest.mark.parametrize("key", [None, Key("a", spending=Spending(150)), Key("a")], ids=["revoked", "lower", "none"])
-async def test_a_changed_key_gives_its_advance_back(process, key):
+async def test_a_changed_key_gives_its_advance_back(autojump_clock, process, key):
     process.keys["a"] = key
     await trio.sleep(RENEW_S)
     assert process.book.holds["a"] == (0, 0)
 
 
 @pytest.mark.parametrize(("budget", "parallel"), [(1000, None), (10_000, 2)])
-async def test_a_small_budget_and_a_parallel_limit_get_no_advance(process, budget, parallel):
+async def test_a_small_budget_and_a_parallel_limit_get_no_advance(autojump_clock, process, budget, parallel):
     process.keys["b"] = Key("b", spending=Spending(budget), parallel_requests_max=parallel)
     assert [await process.ask("b") for _ in range(2)] == [True, True]
     assert process.book.holds["b"] == (0, 0)
 
 
-async def test_an_advance_that_cannot_be_renewed_is_not_used(process):
+async def test_an_advance_that_cannot_be_renewed_is_not_used(autojump_clock, process):
     process.book.is_away = True
     await trio.sleep(RENEW_S)
     with pytest.raises(ApiError) as refused:
@@ -113,12 +113,12 @@ async def test_an_advance_that_cannot_be_renewed_is_not_used(process):
     assert refused.value.code == "limits_unavailable"
 
 
-async def test_resting_keys_do_not_lengthen_the_writes_of_others(process):
+async def test_resting_keys_do_not_lengthen_the_writes_of_others(autojump_clock, process):
     process.book.claims.clear()
     await process.ask("b")
     assert {claim.tenant for claim in process.book.claims} == {"b"}
 
 
-async def test_a_stop_gives_the_advance_back(process):
+async def test_a_stop_gives_the_advance_back(autojump_clock, process):
     await process.budgets.close()
     assert process.book.holds["a"] == (0, 0)
